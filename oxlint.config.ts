@@ -7,7 +7,7 @@ const SERVER = ['server/node', 'server/api', 'server/arbiter', ...STORAGE];
 /**
  * The architecture's layering: for each part (a source folder), the parts that it may import
  * besides itself. There are no cycles. docs/concepts/architecture.md describes the parts, and
- * test/house.ts enforces this table.
+ * test/architecture.ts enforces this table.
  */
 export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   proto: [],
@@ -81,7 +81,7 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
  * and `bench`.
  */
 export const LOCAL_COMMANDS: readonly string[] = [
-  'cmd/backup/local-founding.ts',
+  'cmd/backup/new-local-cluster.ts',
   'cmd/bank/demo.ts',
   'cmd/bench/',
   'cmd/demo/',

@@ -45,7 +45,7 @@ const SLOW = [
   // Whole simulated clusters.
   'sim/{books,load,plan,regressions,run,scenarios}/**/*.test.ts',
   'sim/{capacity/probe,world/served-gateway}.test.ts',
-  'cmd/drill/{report,own-cluster}.test.ts',
+  'cmd/drill/{report,user-cluster}.test.ts',
   'test/envelopes.test.ts',
   // Very many cases.
   'consensus/quorum-exhaustive.test.ts',

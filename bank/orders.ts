@@ -7,36 +7,36 @@ import { pastDueOf } from './arrears/past-due.ts';
 import { BankError } from './basics/error.ts';
 import { inParallel } from './basics/in-parallel.ts';
 import { assertOpen, isClosed } from './customers/closed.ts';
-import { bookStep, previewStep } from './instalments/book-step.ts';
+import { bookEvent, previewEvent } from './instalments/book-event.ts';
 import {
-  chargeFeeStep,
+  bookFeeEvent,
   drawOnce,
   repaymentOrder,
-  reverseStep,
-  writeOffStep,
+  reverseEvent,
+  writeOffEvent,
 } from './instalments/orders.ts';
 import type { LoanSchedule } from './instalments/schedule.ts';
 import { readSchedule } from './instalments/schedule.ts';
 import {
-  cancelStep,
+  cancelEvent,
   changeOrder,
   type NewTerms,
   paidOut,
-  refundStep,
-  repriceStep,
+  refundEvent,
+  repriceEvent,
   type Undoing,
-  undoStep,
-  waiveStep,
+  undoEvent,
+  waiveEvent,
 } from './instalments/servicing.ts';
 import { createLaterAccounts } from './institution/own-accounts.ts';
 import { termsOn } from './interest/terms.ts';
 import { amountWrittenOff } from './loans/claim.ts';
 import { type Correction, correctLine } from './loans/correct.ts';
 import { readCredit } from './loans/credit.ts';
+import type { Repayment } from './loans/draft.ts';
 import { receiptOf, sendDraw, sendFee, transfersOfDraw } from './loans/draw.ts';
 import { type NewLimit, setLimitOfLine } from './loans/limit.ts';
 import type { Loan } from './loans/loan.ts';
-import type { Repayment } from './loans/offer.ts';
 import {
   assertId,
   assertNote,
@@ -75,7 +75,7 @@ export async function bookDraw(loan: Loan, order: Order): Promise<Receipt> {
   await assertMayDraw(loan, order);
   return isLine(loan)
     ? receiptOf(loan, await sendDraw(loan, order), today)
-    : plain(drawOnce(loan, order));
+    : receiptOnly(drawOnce(loan, order));
 }
 
 /**
@@ -92,14 +92,14 @@ export async function draw(loan: Loan, order: Order): Promise<void> {
 export async function bookFee(loan: Loan, order: Order): Promise<Receipt> {
   assertOrder(order);
   await assertMayOwe(loan, order.id);
-  return receiptOf(loan, await (isLine(loan) ? sendFee : chargeFeeStep)(loan, order));
+  return receiptOf(loan, await (isLine(loan) ? sendFee : bookFeeEvent)(loan, order));
 }
 
 /** Charges a fee like `bookFee`, but returns no receipt, which saves a read. */
 export async function chargeFee(loan: Loan, order: Order): Promise<void> {
   assertOrder(order);
   await assertMayOwe(loan, order.id);
-  await (isLine(loan) ? sendFee : chargeFeeStep)(loan, order);
+  await (isLine(loan) ? sendFee : bookFeeEvent)(loan, order);
 }
 
 /**
@@ -110,7 +110,7 @@ export async function bookRepayment(loan: Loan, repayment: Repayment): Promise<R
   assertOrder(repayment);
   if (repayment.lowersInstalment) assertSchedule(loan, 'lower-instalment');
   if (isLine(loan)) return repayLine(loan, repayment);
-  const { isNew, day, transfers } = await bookStep(loan, repaymentOrder(loan, repayment));
+  const { isNew, day, transfers } = await bookEvent(loan, repaymentOrder(loan, repayment));
   return { isNew, day, ...repaidBy(loan, transfers) };
 }
 
@@ -134,7 +134,7 @@ export async function bookCorrection(loan: Loan, correction: Correction): Promis
   if (correction.lowersInstalment) assertSchedule(loan, 'lower-instalment');
   if (isLine(loan)) return correctLine(loan, correction);
   if (correction.kind === 'draw') return repriced(loan, drawOnce(loan, correction, correction.day));
-  return plain(bookStep(loan, repaymentOrder(loan, correction, correction.day)));
+  return receiptOnly(bookEvent(loan, repaymentOrder(loan, correction, correction.day)));
 }
 
 /** Books a backdated draw or repayment like `bookCorrection`, without returning a receipt. */
@@ -155,7 +155,7 @@ export async function reverseRepayment(
   assertId('repayment', reversal.repaymentId);
   assertNote(reversal.note);
   await assertMayOwe(loan, reversal.id);
-  return (isLine(loan) ? reverseOnLine : reverseStep)(loan, reversal);
+  return (isLine(loan) ? reverseOnLine : reverseEvent)(loan, reversal);
 }
 
 /**
@@ -184,7 +184,10 @@ export async function writeOff(
   assertNote(order.note);
   const { institution } = loan;
   if (institution.version === 0) await createLaterAccounts(institution);
-  const { isNew, day, timestamp } = await (isLine(loan) ? writeOffLine : writeOffStep)(loan, order);
+  const { isNew, day, timestamp } = await (isLine(loan) ? writeOffLine : writeOffEvent)(
+    loan,
+    order,
+  );
   return { isNew, day, amount: await amountWrittenOff(loan, timestamp) };
 }
 
@@ -196,7 +199,7 @@ export async function changeLoan(loan: Loan, terms: NewTerms): Promise<Receipt> 
   assertId('id', terms.id);
   assertNote(terms.note);
   assertSchedule(loan, 'loan');
-  return repriced(loan, bookStep(loan, changeOrder(loan, terms)));
+  return repriced(loan, bookEvent(loan, changeOrder(loan, terms)));
 }
 
 /**
@@ -207,7 +210,7 @@ export async function previewChange(
   terms: Omit<NewTerms, 'id'>,
 ): Promise<LoanSchedule> {
   assertSchedule(loan, 'loan');
-  return previewStep(loan, changeOrder(loan, { ...terms, id: 1n }));
+  return previewEvent(loan, changeOrder(loan, { ...terms, id: 1n }));
 }
 
 /**
@@ -221,7 +224,7 @@ export async function previewRepayment(
   const order = { ...repayment, id: 1n };
   assertOrder(order);
   assertSchedule(loan, 'preview');
-  return previewStep(loan, repaymentOrder(loan, order));
+  return previewEvent(loan, repaymentOrder(loan, order));
 }
 
 /** Waives fees or interest that are owed. The receipt has the amount waived. */
@@ -234,7 +237,7 @@ export async function waive(
   if (waiver.debt === 'interest' && waiver.fee !== undefined)
     throw new BankError('bad_input', 'fee: a waiver of interest has none; leave it out');
   assertRelief(loan, waiver, 'a waiver');
-  return (isLine(loan) ? waiveOnLine : waiveStep)(loan, waiver);
+  return (isLine(loan) ? waiveOnLine : waiveEvent)(loan, waiver);
 }
 
 /**
@@ -248,14 +251,14 @@ export async function refundFee(
   if (refund.amount === undefined && !refund.all)
     throw new BankError('bad_input', 'amount: missing; give it, or all');
   assertRelief(loan, refund, 'a refund');
-  return (isLine(loan) ? refundOnLine : refundStep)(loan, refund);
+  return (isLine(loan) ? refundOnLine : refundEvent)(loan, refund);
 }
 
 /** Cancels a loan that was never disbursed. For a credit line, sets the limit to 0. */
 export async function cancelLoan(loan: Loan, order: WriteOff): Promise<Receipt> {
   assertId('id', order.id);
   assertNote(order.note);
-  if (!isLine(loan)) return plain(cancelStep(loan, order));
+  if (!isLine(loan)) return receiptOnly(cancelEvent(loan, order));
   const [principal] = await loan.institution.client.lookupAccounts([loan.account('principal')]);
   if (principal!.debitsPosted > 0n) throw paidOut(loan);
   return setLimitOfLine(loan, { id: order.id, limit: 0n }, order.note);
@@ -270,7 +273,7 @@ export async function undoOrder(loan: Loan, undoing: Undoing): Promise<Receipt> 
   assertId('order', undoing.orderId ?? 1n);
   assertNote(undoing.note);
   await assertMayOwe(loan, undoing.id);
-  if (!isLine(loan)) return repriced(loan, undoStep(loan, undoing));
+  if (!isLine(loan)) return repriced(loan, undoEvent(loan, undoing));
   if (undoing.orderId === undefined) return repriced(loan, undoWriteOffOfLine(loan, undoing));
   throw new BankError(
     'bad_input',
@@ -368,7 +371,7 @@ function assertRelief(loan: Loan, order: FeeRefund, what: string): void {
     );
 }
 
-async function plain(booking: Promise<Receipt>): Promise<Receipt> {
+async function receiptOnly(booking: Promise<Receipt>): Promise<Receipt> {
   const { isNew, day } = await booking;
   return { isNew, day };
 }
@@ -379,9 +382,10 @@ async function plain(booking: Promise<Receipt>): Promise<Receipt> {
  * completes it.
  */
 async function repriced(loan: Loan, booking: Promise<Receipt>): Promise<Receipt> {
-  const receipt = await plain(booking);
+  const receipt = await receiptOnly(booking);
   const present = await loan.institution.present();
-  if (present.backdated.length > 0) await (isLine(loan) ? repriceLine : repriceStep)(loan, present);
+  if (present.backdated.length > 0)
+    await (isLine(loan) ? repriceLine : repriceEvent)(loan, present);
   return receipt;
 }
 

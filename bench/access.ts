@@ -2,15 +2,15 @@ import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ClientError, type EvenkeelClient } from '../client/index.ts';
-import { loneClientsOf } from '../live/cluster/clients.ts';
+import { pinnedClientsOf } from '../live/cluster/clients.ts';
 import type { LocalCluster } from '../live/cluster/local-cluster.ts';
 import { tlsFilesIn } from '../server/system/tls/names.ts';
 import { certsFolderOf, SUPERVISOR } from '../tools/local/certificates.ts';
 import { LEDGER } from './accounts.ts';
 import { type OnClusterOptions, onCluster, SETTLE_MS_MAX } from './on-cluster.ts';
 import { loadFully, openLoad } from './runner/load.ts';
+import { inRounds } from './runner/rounds.ts';
 import { mean, round, standardError, timed } from './runner/timings.ts';
-import { inTurns } from './runner/turns.ts';
 
 export interface AccessBenchOptions extends OnClusterOptions {
   readonly accounts: number;
@@ -20,7 +20,7 @@ export interface AccessBenchOptions extends OnClusterOptions {
 }
 
 /** Throughput lost, in percent: the mean over all rounds, and its standard error. */
-export interface Loss {
+export interface RateLoss {
   readonly mean: number;
   readonly standard_error: number;
 }
@@ -32,9 +32,9 @@ export interface Loss {
  */
 export interface AccessBenchReport {
   readonly plaintext_per_second: number;
-  readonly lost_by_tls: Loss;
-  readonly lost_by_rights: Loss;
-  readonly lost_by_codes: Loss;
+  readonly lost_by_tls: RateLoss;
+  readonly lost_by_rights: RateLoss;
+  readonly lost_by_codes: RateLoss;
   /**
    * Longest time from requesting the revocation of a role until its open streams on all servers
    * have ended.
@@ -57,30 +57,32 @@ const [FREE, LIMITED] = ['free', 'limited'];
  * of the previous client. The setups alternate, so that all see the same machine conditions.
  */
 export function benchAccess(options: AccessBenchOptions): Promise<AccessBenchReport> {
-  const step = <T>(name: string | null, work: (step: Step) => Promise<T>): Promise<T> => {
+  const setup = <T>(name: string | null, work: (setup: Setup) => Promise<T>): Promise<T> => {
     const dataDir = mkdtempSync(join(options.dataDir, name ?? 'plain'));
     const administrators = name === FREE || name === LIMITED ? { administrators: [name] } : {};
     const more = { zones: 3, tls: name !== null, ...administrators } as const;
     return onCluster({ ...options, dataDir }, more, (cluster) => {
       const tls = name === null ? {} : { tls: tlsFilesIn(certsFolderOf(dataDir), name) };
-      return work({ cluster, clients: loneClientsOf(cluster, tls) });
+      return work({ cluster, clients: pinnedClientsOf(cluster, tls) });
     });
   };
-  return step(null, (plain) =>
-    step(SUPERVISOR, (tls) =>
-      step(FREE, (free) => step(LIMITED, (limited) => measure(options, plain, tls, free, limited))),
+  return setup(null, (plain) =>
+    setup(SUPERVISOR, (tls) =>
+      setup(FREE, (free) =>
+        setup(LIMITED, (limited) => measure(options, plain, tls, free, limited)),
+      ),
     ),
   );
 }
 
-interface Step {
+interface Setup {
   readonly cluster: LocalCluster;
   readonly clients: readonly EvenkeelClient[];
 }
 
 async function measure(
   options: AccessBenchOptions,
-  ...[plain, tls, free, limited]: [Step, Step, Step, Step]
+  ...[plain, tls, free, limited]: [Setup, Setup, Setup, Setup]
 ): Promise<AccessBenchReport> {
   await free.clients[0]!.grant({ name: `cert:${FREE}`, role: 'writer' });
   const codes = [4_000, 2_000, 1].map((first) => ({ first, last: first + 99 }));
@@ -93,7 +95,7 @@ async function measure(
     rights: await warmedUp(options, free),
     codes: await warmedUp(options, limited),
   };
-  const rates = await inTurns({ ...options, alternates: true }, cases);
+  const rates = await inRounds({ ...options, alternates: true }, cases);
   options.progress('revoking');
   return {
     plaintext_per_second: Math.round(mean(rates.plaintext)),
@@ -108,11 +110,11 @@ async function measure(
  * Opens the accounts and warms the cluster up. Returns a function that measures its transfers per
  * second once, and then waits for the books and the audit log to catch up.
  */
-async function warmedUp(options: AccessBenchOptions, step: Step): Promise<() => Promise<number>> {
-  const load = await openLoad(step.clients, options);
+async function warmedUp(options: AccessBenchOptions, setup: Setup): Promise<() => Promise<number>> {
+  const load = await openLoad(setup.clients, options);
   const rate = async (seconds: number): Promise<number> => {
     const { perSecond } = await loadFully(load, seconds);
-    await step.cluster.seal(SETTLE_MS_MAX);
+    await setup.cluster.seal(SETTLE_MS_MAX);
     return perSecond;
   };
   await rate(WARM_UP_SECONDS);
@@ -147,7 +149,7 @@ async function watchUntilRefused(reader: EvenkeelClient): Promise<void> {
   throw new Error('a stream had an event, although nothing is being booked');
 }
 
-function lossOf(before: readonly number[], after: readonly number[]): Loss {
+function lossOf(before: readonly number[], after: readonly number[]): RateLoss {
   const losses = before.map((rate, i) => (100 * (rate - after[i]!)) / mean(before));
   return { mean: round(mean(losses), 1), standard_error: round(standardError(losses), 1) };
 }

@@ -41,7 +41,7 @@ export class RefusedError extends Error {
 }
 
 /** Throws a `RefusedError` for the first result that is not ok. */
-export function refuseNone(results: readonly { ok: boolean; status: string }[]): void {
+export function assertOk(results: readonly { ok: boolean; status: string }[]): void {
   const refused = results.find((result) => !result.ok);
   if (refused !== undefined) throw new RefusedError(refused.status);
 }

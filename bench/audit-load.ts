@@ -29,7 +29,7 @@ const BODY = AuditRecordWord.body;
 const SUM_WORDS = 5;
 
 /** Account numbers and amount of a synthetic transfer. */
-interface Open {
+interface Movement {
   readonly debit: number;
   readonly credit: number;
   readonly amount: number;
@@ -42,8 +42,8 @@ interface Open {
 export class AuditLoad {
   readonly #random = new Xorshift(2_463_534_242);
   readonly #accounts: number;
-  readonly #pending: Open[] = [];
-  readonly #held: Open[] = [];
+  readonly #pending: Movement[] = [];
+  readonly #reserved: Movement[] = [];
   /**
    * Running totals for the next seal: of all ordinary accounts, and of the clearing account. Each
    * is [debits pending, debits posted, credits pending, credits posted].
@@ -83,12 +83,12 @@ export class AuditLoad {
    */
   transfers(count: number): AuditBatch {
     return this.#batch(count, (records, at, i) => {
-      const turn = i % 10;
-      const open = this.#between();
-      if (turn === 0) {
-        this.#pending.push(open);
-        this.#write(records, at, RowKind.both, TransferFlag.pending, open);
-      } else if (turn === 1 && this.#pending.length > 1) {
+      const slot = i % 10;
+      const move = this.#between();
+      if (slot === 0) {
+        this.#pending.push(move);
+        this.#write(records, at, RowKind.both, TransferFlag.pending, move);
+      } else if (slot === 1 && this.#pending.length > 1) {
         this.#write(
           records,
           at,
@@ -96,13 +96,13 @@ export class AuditLoad {
           TransferFlag.postPendingTransfer,
           this.#pending.shift()!,
         );
-      } else if (turn === 2) {
-        this.#held.push(open);
-        this.#write(records, at, RowKind.reservation, 0, open);
-      } else if (turn === 3 && this.#held.length > 1) {
-        this.#write(records, at, RowKind.debitSide, 0, this.#held.shift()!);
+      } else if (slot === 2) {
+        this.#reserved.push(move);
+        this.#write(records, at, RowKind.reservation, 0, move);
+      } else if (slot === 3 && this.#reserved.length > 1) {
+        this.#write(records, at, RowKind.debitSide, 0, this.#reserved.shift()!);
       } else {
-        this.#write(records, at, RowKind.both, 0, open);
+        this.#write(records, at, RowKind.both, 0, move);
       }
     });
   }
@@ -139,23 +139,24 @@ export class AuditLoad {
     return { records, contents: [], cursor: { row: BigInt(this.#made), event: 0 } };
   }
 
-  #between(): Open {
+  #between(): Movement {
     const debit = this.#random.below(this.#accounts);
     const credit = (debit + 1 + this.#random.below(this.#accounts - 1)) % this.#accounts;
     return { debit: debit + 1, credit: credit + 1, amount: 1 + this.#random.below(1_000) };
   }
 
-  #write(records: Uint32Array, at: number, leg: number, flags: number, open: Open): void {
+  #write(records: Uint32Array, at: number, rowKind: number, flags: number, move: Movement): void {
     const transfer = at + BODY;
     records[at] = AUDIT_VERSION | (RECORD_KIND.transfer << 8);
-    records[at + AuditRecordWord.leg] = leg === RowKind.both ? leg : leg | (OTHER_UNIT << 16);
+    records[at + AuditRecordWord.rowKind] =
+      rowKind === RowKind.both ? rowKind : rowKind | (OTHER_UNIT << 16);
     records[transfer + TransferWord.id] = this.#made + at;
-    records[transfer + TransferWord.debitAccountId] = open.debit;
-    records[transfer + TransferWord.creditAccountId] = open.credit;
-    records[transfer + TransferWord.amount] = open.amount;
+    records[transfer + TransferWord.debitAccountId] = move.debit;
+    records[transfer + TransferWord.creditAccountId] = move.credit;
+    records[transfer + TransferWord.amount] = move.amount;
     records[transfer + TransferWord.ledger] = LEDGER;
     records[transfer + TransferWord.codeAndFlags] = (flags << 16) | CODE;
-    this.#addUp(effectOf(records, at), open.amount);
+    this.#addUp(effectOf(records, at), move.amount);
   }
 
   #addUp(effect: number, amount: number): void {

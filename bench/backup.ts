@@ -8,13 +8,13 @@ import { verifyFiles } from '../live/checks/books-files.ts';
 import { checkBooks } from '../live/checks/check-books.ts';
 import type { LocalCluster } from '../live/cluster/local-cluster.ts';
 import { until } from '../live/until.ts';
-import { refuseNone } from './accounts.ts';
+import { assertOk } from './accounts.ts';
 import { startTimed } from './command.ts';
 import { type OnClusterOptions, onCluster, SETTLE_MS_MAX } from './on-cluster.ts';
 import { drawTransfer, loadCount, openLoad } from './runner/load.ts';
 import { afterSeconds, sendDuring } from './runner/loops.ts';
+import { inRounds } from './runner/rounds.ts';
 import { type Latency, latencyOf, round } from './runner/timings.ts';
-import { inTurns } from './runner/turns.ts';
 
 export interface BackupBenchOptions extends OnClusterOptions {
   /** Number of transfers booked before the first backup. */
@@ -34,7 +34,7 @@ export interface BackupBenchOptions extends OnClusterOptions {
   readonly evenkeel: readonly string[];
 }
 
-interface Run {
+interface CommandRun {
   readonly seconds: number;
   readonly records: number;
   readonly bytes: number;
@@ -44,9 +44,9 @@ interface Run {
 export interface BackupBenchReport {
   readonly ok: boolean;
   /** The last full backup, which copied all books into an empty folder. */
-  readonly whole: Run;
+  readonly whole: CommandRun;
   /** The incremental backup that followed the last full one. */
-  readonly added: Run;
+  readonly added: CommandRun;
   readonly alone_ms: Latency;
   readonly beside_backup_ms: Latency;
   /** For each round, the customers' p99 latency during backups divided by their p99 without. */
@@ -73,16 +73,18 @@ const NICENESS = 19;
  */
 export async function benchBackup(options: BackupBenchOptions): Promise<BackupBenchReport> {
   const { dataDir, progress } = options;
-  const [former, restored] = [join(dataDir, 'former'), join(dataDir, 'restored')];
-  mkdirSync(former);
-  const { place, acknowledged, ...measured } = await onCluster(
-    { ...options, dataDir: former },
-    { zones: 3 },
-    (cluster, clients) => backUp(options, cluster, clients),
+  const [original, restored] = [join(dataDir, 'former'), join(dataDir, 'restored')];
+  mkdirSync(original);
+  const {
+    place: backupDir,
+    acknowledged,
+    ...measured
+  } = await onCluster({ ...options, dataDir: original }, { zones: 3 }, (cluster, clients) =>
+    backUp(options, cluster, clients),
   );
-  rmSync(former, { recursive: true });
+  rmSync(original, { recursive: true });
   progress('all servers are deleted; restoring');
-  const { seconds } = await run(options, ['restore', place, '--into', restored]);
+  const { seconds } = await run(options, ['restore', backupDir, '--into', restored]);
   const { cluster, wrong } = await onCluster(
     { ...options, dataDir: restored },
     { zones: 3 },
@@ -95,7 +97,7 @@ export async function benchBackup(options: BackupBenchOptions): Promise<BackupBe
   );
   progress('checking the books');
   const books = checkBooks(cluster, acknowledged);
-  if (!books.copiesEqual) wrong.push("the replicas' books differ");
+  if (!books.replicasEqual) wrong.push("the replicas' books differ");
   if (!books.debitsEqualCredits) wrong.push('debits do not equal credits');
   if (books.duplicates > 0) wrong.push(`${books.duplicates} transfers are there twice`);
   wrong.push(...verifyFiles(cluster));
@@ -123,19 +125,19 @@ async function backUp(
   // Customers use the servers of the two zones in the main city.
   const pay = async (number: number): Promise<void> => {
     const transfer = drawTransfer(load);
-    refuseNone([await clients[number % 2]!.transfer(transfer)]);
+    assertOk([await clients[number % 2]!.transfer(transfer)]);
     booked.push(transfer.id);
   };
   const withCustomers = <T>(work: () => Promise<T>) => sendDuring(options.perSecond, pay, work);
-  const place = join(options.dataDir, 'backup');
+  const backupDir = join(options.dataDir, 'backup');
   // The server in the remote zone leads no unit, so an operator would back up from it.
   const flags = ['--servers', cluster.addresses.at(-1)!];
   if (options.recordsPerSecondMax !== null)
     flags.push('--max-rate', `${options.recordsPerSecondMax}`);
-  const backup = () => run(options, ['backup', place, ...flags]);
-  const wholeBackups = async (): Promise<Run> => {
+  const backup = () => run(options, ['backup', backupDir, ...flags]);
+  const wholeBackups = async (): Promise<CommandRun> => {
     for (const isOver = afterSeconds(seconds); ; ) {
-      await rm(place, { recursive: true, force: true });
+      await rm(backupDir, { recursive: true, force: true });
       const whole = await backup();
       if (isOver()) return whole;
     }
@@ -143,19 +145,19 @@ async function backUp(
   const leaveAlone = () => withCustomers(() => sleep(seconds * 1_000, null, { signal }));
   progress('warming up');
   await leaveAlone();
-  const turns = await inTurns(options, {
+  const rounds = await inRounds(options, {
     alone: leaveAlone,
     beside: () => withCustomers(wholeBackups),
   });
   await leaveAlone();
   const acknowledged = [...booked];
   const [added] = await withCustomers(backup);
-  const alone = turns.alone.map(([, { tookMs }]) => tookMs);
-  const beside = turns.beside.map(([, { tookMs }]) => tookMs);
+  const alone = rounds.alone.map(([, { tookMs }]) => tookMs);
+  const beside = rounds.beside.map(([, { tookMs }]) => tookMs);
   return {
-    place,
+    place: backupDir,
     acknowledged,
-    whole: turns.beside.at(-1)![0],
+    whole: rounds.beside.at(-1)![0],
     added,
     alone_ms: latencyOf(alone.flat()),
     beside_backup_ms: latencyOf(beside.flat()),
@@ -163,10 +165,10 @@ async function backUp(
   };
 }
 
-async function run({ evenkeel, signal }: BackupBenchOptions, args: string[]): Promise<Run> {
+async function run({ evenkeel, signal }: BackupBenchOptions, args: string[]): Promise<CommandRun> {
   const { pid, ended } = startTimed([...evenkeel, ...args, '--json'], signal);
   setPriority(pid, NICENESS);
   const { stdout, seconds } = await ended;
-  const { records, bytes } = JSON.parse(stdout) as Run;
+  const { records, bytes } = JSON.parse(stdout) as CommandRun;
   return { seconds, records, bytes };
 }

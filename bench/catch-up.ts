@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { EvenkeelClient, Topology } from '../client/index.ts';
-import { loneClientsOf } from '../live/cluster/clients.ts';
+import { pinnedClientsOf } from '../live/cluster/clients.ts';
 import type { LocalCluster } from '../live/cluster/local-cluster.ts';
 import { until } from '../live/until.ts';
 import { type OnClusterOptions, onCluster } from './on-cluster.ts';
@@ -76,7 +76,7 @@ async function measure(
   signal.throwIfAborted();
 
   progress(`server ${LATE} comes back, under ${perSecond} transfers a second`);
-  const late = loneClientsOf(cluster, { retryWindowMs: 500 })[LATE - 1]!;
+  const late = pinnedClientsOf(cluster, { retryWindowMs: 500 })[LATE - 1]!;
   let isLoading = true;
   const loading = async (): Promise<number[]> => {
     const all: Timings[] = [];
@@ -90,14 +90,14 @@ async function measure(
     ]).finally(() => {
       isLoading = false;
     });
-  const [tookMs, [ready, level]] = await Promise.all([loading(), comingBack()]);
+  const [tookMs, [ready, synced]] = await Promise.all([loading(), comingBack()]);
   const { p50, p99 } = latencyOf(tookMs);
   return {
     transfers,
     units,
     log_keep_mib: options.logKeepMib,
     copied_units: copiedUnits(cluster.server(LATE).folder),
-    seconds: round((level.toMs - ready.fromMs) / 1_000),
+    seconds: round((synced.toMs - ready.fromMs) / 1_000),
     seconds_until_ready: round(ready.seconds),
     load_per_second: perSecond,
     latency_ms: { p50, p99 },

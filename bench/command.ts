@@ -4,7 +4,7 @@ import { procStat } from '../live/faults/proc-stat.ts';
 import { round, timed } from './runner/timings.ts';
 import { TICKS_PER_SECOND } from './usage.ts';
 
-export interface Started {
+export interface TimedCommand {
   readonly pid: number;
   /**
    * Resolves with the command's output and its wall-clock time. Rejects unless the exit code is 0.
@@ -13,7 +13,7 @@ export interface Started {
 }
 
 /** Starts a child process and times it until it exits. */
-export function startTimed([file, ...args]: readonly string[], signal: AbortSignal): Started {
+export function startTimed([file, ...args]: readonly string[], signal: AbortSignal): TimedCommand {
   let pid = 0;
   const ended = timed(() => {
     const running = promisify(execFile)(file!, args, { signal });
@@ -23,7 +23,7 @@ export function startTimed([file, ...args]: readonly string[], signal: AbortSign
   return { pid, ended };
 }
 
-export interface Cost {
+export interface CommandCost {
   readonly seconds: number;
   readonly cpu_seconds: number;
 }
@@ -32,7 +32,7 @@ export interface Cost {
  * Returns the wall-clock time of `work`, and the CPU time of the child processes that exited during
  * it.
  */
-export async function costOfCommands(work: () => Promise<unknown>): Promise<Cost> {
+export async function costOfCommands(work: () => Promise<unknown>): Promise<CommandCost> {
   // Fields 16 and 17 of /proc/PID/stat are the user and system time of children that have exited.
   const ticks = () => Number(procStat(process.pid)[13]) + Number(procStat(process.pid)[14]);
   const before = ticks();

@@ -7,10 +7,10 @@ import {
   isChainDone,
   type NewTransfer,
 } from '../client/index.ts';
-import { Views } from '../live/checks/views.ts';
+import { ServerViews } from '../live/checks/views.ts';
 import type { LocalCluster } from '../live/cluster/local-cluster.ts';
 import { endProcess } from '../live/faults/processes.ts';
-import { accountsByUnit, LEDGER, refuseNone } from './accounts.ts';
+import { accountsByUnit, assertOk, LEDGER } from './accounts.ts';
 import { type OnClusterOptions, onCluster } from './on-cluster.ts';
 import { sendAtRate } from './runner/loops.ts';
 import { type Latency, latencyOf, type Timings } from './runner/timings.ts';
@@ -89,14 +89,14 @@ async function measure(
 ): Promise<DisbursementReport> {
   const { perSecond, seconds, units, progress } = options;
   progress(`${perSecond} loans a second for ${seconds} s; a zone is lost meanwhile`);
-  const views = new Views(cluster);
+  const views = new ServerViews(cluster);
   const loading = load.run(perSecond, seconds);
   const [{ tookMs }, lostZone] = await Promise.all([
     loading,
     loseZone(cluster, views, seconds * LOST_AFTER * 1_000, options.signal),
   ]);
   progress('looking for loans that are half booked');
-  await views.untilLevel();
+  await views.untilCaughtUp();
   const { wrong } = await client.trialBalance();
   return {
     units,
@@ -116,12 +116,12 @@ async function measure(
  */
 async function loseZone(
   cluster: LocalCluster,
-  views: Views,
+  views: ServerViews,
   afterMs: number,
   signal: AbortSignal,
 ): Promise<string> {
   await sleep(afterMs, null, { signal });
-  await views.look();
+  await views.refresh();
   const victim = views.leading[0]!;
   await endProcess(cluster, victim.id, 'SIGKILL');
   // The signal prevents a restart after the user has interrupted the benchmark.
@@ -174,7 +174,7 @@ async function openAccounts(client: EvenkeelClient): Promise<Accounts> {
   const customers = ids.map((of) => of.slice(ACCOUNTS_PER_UNIT));
   const common = { ledger: LEDGER, code: CODE };
   const flags = AccountFlag.debitsMustNotExceedCredits;
-  refuseNone(
+  assertOk(
     await client.createAccounts([
       ...bank.flat().map((accountId) => ({ id: accountId, ...common })),
       ...customers.flat().map((accountId) => ({ id: accountId, ...common, flags })),
@@ -190,10 +190,10 @@ async function halfBooked(
   let partial = 0;
   let lost = 0;
   for (let at = 0; at < all.length; at += IDS_AT_ONCE / 2) {
-    const piece = all.slice(at, at + IDS_AT_ONCE / 2);
-    const found = await client.lookupTransfers(piece.flatMap(({ ids }) => ids));
+    const chunk = all.slice(at, at + IDS_AT_ONCE / 2);
+    const found = await client.lookupTransfers(chunk.flatMap(({ ids }) => ids));
     const booked = new Set(found.map((transfer) => transfer.id));
-    for (const { ids, done } of piece) {
+    for (const { ids, done } of chunk) {
       const count = ids.filter((transferId) => booked.has(transferId)).length;
       if (count === 1) partial += 1;
       if (done && count < 2) lost += 1;

@@ -41,7 +41,7 @@ interface StepReport {
   readonly mib_max: number;
 }
 
-const LOOK_MS = 50;
+const POLL_MS = 50;
 
 /**
  * Measures the time and memory that it takes to export audit bundles and to verify them offline.
@@ -61,20 +61,20 @@ async function measure(
   await loadCount(load, transfers);
   const [treasuryId] = load.payments.treasuryIds;
   const [server] = cluster.servers;
-  const asking = (...args: string[]) =>
+  const audit = (...args: string[]) =>
     run([...evenkeel, 'audit', ...args, '--servers', server!.address], signal);
   const policy = join(dataDir, 'policy.txt');
   const verifying = (bundle: string) =>
     run([process.execPath, join(bundle, 'verify.mjs'), bundle, '--policy', policy], signal);
 
   progress('waiting until all of them are sealed');
-  await asking('prove', 'trial-balance', join(dataDir, 'first'), '--wait', '600');
+  await audit('prove', 'trial-balance', join(dataDir, 'first'), '--wait', '600');
   const [all, statement] = [join(dataDir, 'all'), join(dataDir, 'statement')];
   progress('exporting all');
   const before = residentMib(server!.pid!);
-  const [exported, most] = await withPeakMib([server!.pid!], LOOK_MS, asking('export', all));
+  const [exported, most] = await withPeakMib([server!.pid!], POLL_MS, audit('export', all));
   progress('exporting a statement');
-  const statementExported = await asking('export', statement, '--account', `${treasuryId}`);
+  const statementExported = await audit('export', statement, '--account', `${treasuryId}`);
   progress('verifying');
   return {
     transfers,
@@ -90,6 +90,6 @@ async function measure(
 
 async function run(words: readonly string[], signal: AbortSignal): Promise<StepReport> {
   const { pid, ended } = startTimed(words, signal);
-  const [{ seconds }, most] = await withPeakMib([pid], LOOK_MS, ended);
+  const [{ seconds }, most] = await withPeakMib([pid], POLL_MS, ended);
   return { seconds, mib_max: Math.round(most) };
 }

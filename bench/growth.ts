@@ -1,14 +1,14 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { EvenkeelClient, NewTransfer } from '../client/index.ts';
-import { Views } from '../live/checks/views.ts';
+import { ServerViews } from '../live/checks/views.ts';
 import type { LocalCluster } from '../live/cluster/local-cluster.ts';
 import { median } from '../sim/report/quantile.ts';
-import { refuseNone } from './accounts.ts';
+import { assertOk } from './accounts.ts';
 import { type OnClusterOptions, onCluster, SETTLE_MS_MAX } from './on-cluster.ts';
 import { drawTransfer, type Load, loadCount, loadFully, openLoad } from './runner/load.ts';
+import { inRounds } from './runner/rounds.ts';
 import { round, timed } from './runner/timings.ts';
-import { inTurns } from './runner/turns.ts';
 import { NO_TIMED_SEALS, settleAndSeal } from './settle.ts';
 import { diskBytes, residentMib, serversCpuSeconds } from './usage.ts';
 
@@ -26,7 +26,7 @@ export interface GrowthOptions extends OnClusterOptions {
   readonly seconds: number;
 }
 
-export interface GrowthFigures {
+export interface GrowthMetrics {
   readonly transfers_per_second: number;
   readonly cpu_us_per_transfer: number;
   /** Time per transfer to answer a batch of resent transfers of all ages with `exists`. */
@@ -56,10 +56,10 @@ export interface GrowthReport {
    */
   readonly books_bytes_per_transfer: number;
   /** Baseline with nearly empty books. Absent if another checkout is the baseline. */
-  readonly empty?: GrowthFigures;
+  readonly empty?: GrowthMetrics;
   /** Baseline from another checkout with equally large books. Absent unless one was given. */
-  readonly other?: GrowthFigures;
-  readonly grown: GrowthFigures;
+  readonly other?: GrowthMetrics;
+  readonly grown: GrowthMetrics;
   /**
    * For each round, the throughput with grown books divided by the baseline's, sorted in ascending
    * order.
@@ -83,7 +83,7 @@ const WARM_UP_SECONDS = 2;
 interface Filled {
   readonly cluster: LocalCluster;
   readonly client: EvenkeelClient;
-  readonly views: Views;
+  readonly views: ServerViews;
   readonly load: Load;
   /** Resident memory of the server before it had any account, in MiB. */
   readonly bareMib: number;
@@ -109,25 +109,25 @@ export function benchGrowth(options: GrowthOptions): Promise<GrowthReport> {
     const grown = () => measure(large, seconds);
     const quiet = { ...options, progress: () => {} };
     const empty = () => onFilled(quiet, EMPTY_TRANSFERS, (small) => measure(small, seconds));
-    const turns = await (otherMain === null
-      ? inTurns(options, { empty, grown })
+    const rounds = await (otherMain === null
+      ? inRounds(options, { empty, grown })
       : onFilled(
           { ...options, command: [process.execPath, otherMain, 'server'] },
           transfers,
           (other) =>
-            inTurns(
+            inRounds(
               { ...options, alternates: true },
               { other: () => measure(other, seconds), grown },
             ),
         ));
-    const against = 'other' in turns ? turns.other : turns.empty;
+    const against = 'other' in rounds ? rounds.other : rounds.empty;
     return {
       transfers,
       fill_seconds: Math.round(fillSeconds),
       books_bytes_per_transfer: Math.round(bytes / transfers),
       [otherMain === null ? 'empty' : 'other']: medians(against),
-      grown: medians(turns.grown),
-      rate_ratios: turns.grown
+      grown: medians(rounds.grown),
+      rate_ratios: rounds.grown
         .map((each, i) => round(each.transfers_per_second / against[i]!.transfers_per_second))
         .sort((a, b) => a - b),
     };
@@ -153,7 +153,7 @@ async function onFilled<T>(
       return work({
         cluster,
         client: clients[0]!,
-        views: new Views(cluster),
+        views: new ServerViews(cluster),
         load,
         bareMib,
         samples,
@@ -173,7 +173,7 @@ async function fill(options: GrowthOptions, load: Load, transfers: number): Prom
     const count = Math.min(FILL_STEP_TRANSFERS, transfers - done);
     const length = Math.ceil((DUPLICATES * count) / transfers);
     const some = Array.from({ length }, () => drawTransfer(load));
-    refuseNone(await load.clients[0]!.createTransfers(some));
+    assertOk(await load.clients[0]!.createTransfers(some));
     samples.push(...some);
     await loadCount(load, count - length);
   }
@@ -184,7 +184,7 @@ async function fill(options: GrowthOptions, load: Load, transfers: number): Prom
  * Takes one round of measurements. Restarts the server first, so that no transfer is cached in
  * memory and reads go to the books.
  */
-async function measure(filled: Filled, seconds: number): Promise<GrowthFigures> {
+async function measure(filled: Filled, seconds: number): Promise<GrowthMetrics> {
   const { cluster, views, load } = filled;
   const startMs = await timedStart(cluster);
   const mib = residentMib(cluster.server(SERVER).pid!) - filled.bareMib;
@@ -250,8 +250,8 @@ async function timedDuplicate({ client, samples }: Filled): Promise<number> {
   return ms / samples.length;
 }
 
-function medians(turns: readonly GrowthFigures[]): GrowthFigures {
-  const of = (figure: keyof GrowthFigures): number => median(turns.map((turn) => turn[figure]));
+function medians(rounds: readonly GrowthMetrics[]): GrowthMetrics {
+  const of = (figure: keyof GrowthMetrics): number => median(rounds.map((one) => one[figure]));
   return {
     transfers_per_second: Math.round(of('transfers_per_second')),
     cpu_us_per_transfer: round(of('cpu_us_per_transfer')),

@@ -97,20 +97,20 @@ export class MachineLoad {
   mixed(count = EVENTS_PER_REQUEST_MAX): Uint32Array {
     return this.#transfers(count, (records, at, i) => {
       this.#between(records, at);
-      const turn = i % 20;
-      if (turn < 3) {
+      const slot = i % 20;
+      if (slot < 3) {
         this.#flag(records, at, TransferFlag.pending);
         records[at + TransferWord.timeout] = TIMEOUT_S;
         this.#pending.push(this.#lastId);
-      } else if (turn < 6 && this.#pending.length > PENDING_MIN) {
-        const post = turn < 5;
+      } else if (slot < 6 && this.#pending.length > PENDING_MIN) {
+        const post = slot < 5;
         this.#resolve(
           records,
           at,
           post,
           this.#pending.splice(this.#random.below(PENDING_CHOICE), 1)[0]!,
         );
-      } else if (turn === 8 && i + 1 < count) {
+      } else if (slot === 8 && i + 1 < count) {
         this.#flag(records, at, TransferFlag.linked);
       }
     });

@@ -55,12 +55,12 @@ const GROWTH_EVENTS = 1_024;
 export function benchMachine(options: MachineBenchOptions): MachineBenchReport {
   const { accounts, batches, growTo, progress } = options;
   progress('plain transfers');
-  const plain = new Run(accounts, false);
+  const plain = new LoadedMachine(accounts, false);
   plain.measure(WARM_UP_BATCHES, (load) => load.plain());
   const plainResult = plain.measure(batches, (load) => load.plain());
   const bytesPerAccount = plain.accountBytes / accounts;
   progress('a mix of two-phase transfers, chains and limits');
-  const mixed = new Run(accounts, true);
+  const mixed = new LoadedMachine(accounts, true);
   mixed.measure(WARM_UP_BATCHES, (load) => load.mixed());
   const mixedResult = mixed.measure(batches, (load) => load.mixed());
   progress('growth');
@@ -81,7 +81,7 @@ interface Measured {
 }
 
 /** A ledger state machine that is loaded with accounts, and its load generator. */
-class Run {
+class LoadedMachine {
   readonly #machine: Machine;
   readonly #load = new MachineLoad();
   readonly accountBytes: number;
@@ -100,7 +100,7 @@ class Run {
     for (let made = 0; made < accounts; made += EVENTS_PER_REQUEST_MAX) {
       const count = Math.min(EVENTS_PER_REQUEST_MAX, accounts - made);
       this.apply(this.#load.accounts(count, limits));
-      this.#fold();
+      this.#writeBack();
     }
     this.accountBytes = this.#machine.residentBytes - bytesBefore;
     if (limits) this.#fund(accounts);
@@ -122,7 +122,7 @@ class Run {
       applyMs += threadCpuMs() - startMs;
       garbageBytes += getHeapStatistics().total_allocated_bytes - allocated;
       const writeBackStartMs = threadCpuMs();
-      this.#fold();
+      this.#writeBack();
       writeBackMs += threadCpuMs() - writeBackStartMs;
     }
     const transfers =
@@ -145,11 +145,11 @@ class Run {
   #fund(accounts: number): void {
     for (let first = 2; first <= accounts; first += EVENTS_PER_REQUEST_MAX) {
       this.apply(this.#load.funds(first, Math.min(EVENTS_PER_REQUEST_MAX, accounts - first + 1)));
-      this.#fold();
+      this.#writeBack();
     }
   }
 
-  #fold(): void {
+  #writeBack(): void {
     const writeBatch = this.#machine.takeWriteBatch();
     if (writeBatch !== null) this.#machine.writtenBack(writeBatch.throughIndex);
   }
@@ -161,7 +161,7 @@ class Run {
  * stands out.
  */
 function longestPauseMs(growTo: number): number {
-  const run = new Run(0, false);
+  const run = new LoadedMachine(0, false);
   const load = new MachineLoad();
   let longestMs = 0;
   const grow = (make: (count: number) => Uint32Array) => {

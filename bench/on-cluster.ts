@@ -63,9 +63,9 @@ export function mustBeOnDisk(dataDir: string): void {
  * ms.
  */
 export function whenAllowed(change: () => Promise<unknown>): Promise<number> {
-  const passes = (error: Error): false => {
+  const retries = (error: Error): false => {
     if (/\b(change_in_flight|server_silent|quorum_at_risk):/.test(error.message)) return false;
     throw error;
   };
-  return until('a change of the cluster', SETTLE_MS_MAX, () => change().then(() => true, passes));
+  return until('a change of the cluster', SETTLE_MS_MAX, () => change().then(() => true, retries));
 }

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Views } from '../live/checks/views.ts';
+import type { ServerViews } from '../live/checks/views.ts';
 import type { LocalCluster } from '../live/cluster/local-cluster.ts';
 import { until } from '../live/until.ts';
 import { SETTLE_MS_MAX } from './on-cluster.ts';
@@ -13,16 +13,16 @@ export const SEAL_EVERY_SECONDS = 600;
  */
 export const NO_TIMED_SEALS = { sealMs: 86_400_000 };
 /** Time to wait until the audit logs have noticed the books' last commit: twice what that takes. */
-const NEWS_MS = 100;
+const NOTICE_MS = 100;
 const UNSIGNED = /^evenkeel_audit_(?:behind_transfers|unsigned_seconds)\b.* (?!0$)\S+$/m;
 
 /**
  * Waits until every server has written its books and has a signed audit checkpoint that covers
  * them. Takes no epoch seal. The servers must serve metrics.
  */
-export async function settle(cluster: LocalCluster, views: Views): Promise<void> {
-  await views.untilLevel(SETTLE_MS_MAX);
-  await sleep(NEWS_MS);
+export async function settle(cluster: LocalCluster, views: ServerViews): Promise<void> {
+  await views.untilCaughtUp(SETTLE_MS_MAX);
+  await sleep(NOTICE_MS);
   for (const { plan } of cluster.servers) {
     await until(`a checkpoint on server ${plan.id}`, SETTLE_MS_MAX, async () => {
       const answer = await fetch(`http://${plan.config.metricsListen}/metrics`);
@@ -40,15 +40,15 @@ export async function settle(cluster: LocalCluster, views: Views): Promise<void>
  */
 export async function settleAndSeal(
   cluster: LocalCluster,
-  views: Views,
+  views: ServerViews,
   seconds: number,
 ): Promise<{ readonly cpuSeconds: number; readonly auditMs: number }> {
-  await views.untilLevel(SETTLE_MS_MAX);
-  const levelMs = performance.now();
+  await views.untilCaughtUp(SETTLE_MS_MAX);
+  const caughtUpMs = performance.now();
   await settle(cluster, views);
   const settled = serversCpuSeconds(cluster);
   await cluster.seal(SETTLE_MS_MAX);
   const seal = serversCpuSeconds(cluster) - settled;
   const cpuSeconds = settled + (seal * seconds) / SEAL_EVERY_SECONDS;
-  return { cpuSeconds, auditMs: performance.now() - levelMs };
+  return { cpuSeconds, auditMs: performance.now() - caughtUpMs };
 }

@@ -5,18 +5,18 @@ import { tlsFilesIn } from '../server/system/tls/names.ts';
 import { certsFolderOf } from '../tools/local/certificates.ts';
 import { type OnClusterOptions, onCluster } from './on-cluster.ts';
 import { loadFully, openLoad } from './runner/load.ts';
+import { inRounds } from './runner/rounds.ts';
 import { withSmallClient } from './runner/small-client.ts';
 import {
   type Latency,
   latencyOf,
   mean,
   round,
-  type Span,
+  type TimeSpan,
   type Timings,
   timed,
   tookWithin,
 } from './runner/timings.ts';
-import { inTurns } from './runner/turns.ts';
 
 export interface SharesOptions extends OnClusterOptions {
   readonly accounts: number;
@@ -33,7 +33,7 @@ export interface SharesOptions extends OnClusterOptions {
  * The small client's latency for one kind of request, alone and beside the greedy client, with the
  * ratios of the two.
  */
-export interface Comparison {
+export interface LatencyComparison {
   readonly alone_ms: Latency;
   readonly beside_ms: Latency;
   readonly p50_times: number;
@@ -45,8 +45,8 @@ export interface Comparison {
 export interface SharesReport {
   readonly batch: number;
   readonly granted_per_second: number | null;
-  readonly lookups: Comparison;
-  readonly transfers: Comparison;
+  readonly lookups: LatencyComparison;
+  readonly transfers: LatencyComparison;
   readonly greedy_alone_per_second: number;
   readonly greedy_beside_per_second: number;
 }
@@ -55,7 +55,7 @@ const GREEDY = 'greedy';
 const GREEDY_GRANT = { name: `cert:${GREEDY}`, role: 'writer' } as const;
 const GREEDY_IN_FLIGHT = 24;
 /** The greedy client's retry window. Under a low rate limit its last request waits for minutes. */
-const GREEDY_PATIENCE_MS = 3_600_000;
+const GREEDY_RETRY_MS = 3_600_000;
 /** Requests per second of the small client: half transfers, half account lookups. */
 const SMALL_PER_SECOND = 40;
 /** Pause after the greedy client's load, in which the servers write the backlog to their books. */
@@ -69,7 +69,7 @@ export function benchShares(options: SharesOptions): Promise<SharesReport> {
   return onCluster(options, { zones: 3, administrators: [GREEDY] }, async (cluster) => {
     const addresses = cluster.addresses.slice(0, 1);
     const tls = tlsFilesIn(certsFolderOf(options.dataDir), GREEDY);
-    const greedy = new EvenkeelClient({ addresses, tls, retryWindowMs: GREEDY_PATIENCE_MS });
+    const greedy = new EvenkeelClient({ addresses, tls, retryWindowMs: GREEDY_RETRY_MS });
     cluster.once('stopping', () => greedy.close());
     await greedy.grant(GREEDY_GRANT);
     await greedy.grant({ name: 'local', role: 'reader' });
@@ -94,7 +94,7 @@ async function measure(
   const before = await greedyRate();
   const task = { addresses, accounts, perSecond: SMALL_PER_SECOND, looksUp: true };
   const [{ alone, beside }, small] = await withSmallClient(cluster, task, () =>
-    inTurns(options, {
+    inRounds(options, {
       alone: () => pause(SETTLE_MS).then(() => timed(() => pause(seconds * 1_000))),
       beside: () => timed(greedyRate),
     }),
@@ -126,7 +126,11 @@ function everySecond({ dueMs, tookMs, failures }: Timings, first: 0 | 1): Timing
   };
 }
 
-function compare(timings: Timings, alone: readonly Span[], beside: readonly Span[]): Comparison {
+function compare(
+  timings: Timings,
+  alone: readonly TimeSpan[],
+  beside: readonly TimeSpan[],
+): LatencyComparison {
   const own = latencyOf(tookWithin(timings, alone));
   const shared = latencyOf(tookWithin(timings, beside));
   return {

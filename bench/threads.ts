@@ -30,7 +30,7 @@ export function threadUsageOf(pids: readonly number[]): ThreadUsage {
   const usage = { ...threadUsageBy(() => 0) };
   for (const pid of pids) {
     for (const task of readdirSync(`/proc/${pid}/task`)) {
-      const read = (file: string): string => readOfLiving(`/proc/${pid}/task/${task}/${file}`);
+      const read = (file: string): string => readIfAlive(`/proc/${pid}/task/${task}/${file}`);
       const part = Number(task) === pid ? 'logicUs' : (WORKERS[read('comm').trim()] ?? 'restUs');
       // The first field of schedstat is the time on a CPU, in ns.
       usage[part] += Number(read('schedstat').split(' ')[0]) / 1_000;
@@ -58,7 +58,7 @@ export function threadUsageBy(of: (field: keyof ThreadUsage) => number): ThreadU
  * Reads a thread's /proc file. Returns '' if the thread has exited, or if the kernel keeps no such
  * counters.
  */
-function readOfLiving(file: string): string {
+function readIfAlive(file: string): string {
   try {
     return readFileSync(file, 'utf8');
   } catch (error) {

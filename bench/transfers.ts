@@ -1,4 +1,4 @@
-import { Views } from '../live/checks/views.ts';
+import { ServerViews } from '../live/checks/views.ts';
 import { clientsOf } from '../live/cluster/clients.ts';
 import type { LocalCluster } from '../live/cluster/local-cluster.ts';
 import { type OnClusterOptions, onCluster, SETTLE_MS_MAX } from './on-cluster.ts';
@@ -55,10 +55,10 @@ export interface BenchReport {
    * A second measurement at maximum load, with a note (remittance data) on each transfer. Present
    * only with `--notes`.
    */
-  readonly noted?: Figures;
+  readonly noted?: Metrics;
 }
 
-type Figures = Pick<
+type Metrics = Pick<
   BenchReport,
   'transfers_per_second' | 'cpu_seconds_per_million' | 'bytes_on_disk_per_transfer'
 >;
@@ -79,8 +79,8 @@ async function measure(options: BenchOptions, cluster: LocalCluster): Promise<Be
   progress(`opening ${accounts} accounts`);
   const { crossings } = layoutOf(units, accounts, options.crossings);
   const load = await openLoad(clientsOf(cluster, { bundles }), { accounts, batch, crossings });
-  const views = new Views(cluster);
-  const { perSecond, auditMs, figures } = await measureMaximum(options, cluster, views, load);
+  const views = new ServerViews(cluster);
+  const { perSecond, auditMs, metrics } = await measureMaximum(options, cluster, views, load);
 
   const latencyPerSecond = options.latencyPerSecond ?? Math.round(perSecond * LATENCY_LOAD);
   // Above the maximum rate, unanswered requests would pile up until memory runs out.
@@ -91,7 +91,7 @@ async function measure(options: BenchOptions, cluster: LocalCluster): Promise<Be
   }
   progress(`latency at ${latencyPerSecond} a second, for ${seconds} s`);
   const { tookMs } = await loadAtRate(load, latencyPerSecond, seconds);
-  await views.untilLevel(SETTLE_MS_MAX);
+  await views.untilCaughtUp(SETTLE_MS_MAX);
   const noted = options.notes
     ? await measureMaximum(options, cluster, views, { ...load, notes: true })
     : null;
@@ -103,37 +103,37 @@ async function measure(options: BenchOptions, cluster: LocalCluster): Promise<Be
     crossings,
     audit: options.audit ? 'on' : 'off',
     bundles,
-    transfers_per_second: figures.transfers_per_second,
+    transfers_per_second: metrics.transfers_per_second,
     latency_at_per_second: latencyPerSecond,
     latency_ms: latencyOf(tookMs),
-    cpu_seconds_per_million: figures.cpu_seconds_per_million,
-    bytes_on_disk_per_transfer: figures.bytes_on_disk_per_transfer,
+    cpu_seconds_per_million: metrics.cpu_seconds_per_million,
+    bytes_on_disk_per_transfer: metrics.bytes_on_disk_per_transfer,
     audit_behind_ms: options.audit ? Math.round(auditMs) : 0,
-    ...(noted && { noted: noted.figures }),
+    ...(noted && { noted: noted.metrics }),
   };
 }
 
 async function measureMaximum(
   { zones, seconds, progress }: BenchOptions,
   cluster: LocalCluster,
-  views: Views,
+  views: ServerViews,
   load: Load,
-): Promise<{ perSecond: number; auditMs: number; figures: Figures }> {
+): Promise<{ perSecond: number; auditMs: number; metrics: Metrics }> {
   progress(`warming up for ${WARM_UP_SECONDS} s`);
   await loadFully(load, WARM_UP_SECONDS);
-  await views.untilLevel(SETTLE_MS_MAX);
+  await views.untilCaughtUp(SETTLE_MS_MAX);
   await cluster.seal(SETTLE_MS_MAX);
 
   progress(`maximum load${load.notes === true ? ' with notes' : ''}, for ${seconds} s`);
   const before = usage(cluster);
   const { answered, perSecond } = await loadFully(load, seconds);
   const { cpuSeconds, auditMs } = await settleAndSeal(cluster, views, seconds);
-  const figures = {
+  const metrics = {
     transfers_per_second: Math.round(perSecond),
     cpu_seconds_per_million: round(((cpuSeconds - before.cpu) / answered) * 1e6),
     bytes_on_disk_per_transfer: Math.round((usage(cluster).disk - before.disk) / zones / answered),
   };
-  return { perSecond, auditMs, figures };
+  return { perSecond, auditMs, metrics };
 }
 
 function usage(cluster: LocalCluster): { cpu: number; disk: number } {

@@ -1,6 +1,6 @@
 import { mustBeOnDisk, type OnClusterOptions } from './on-cluster.ts';
-import type { Plan, Run } from './peers/report.ts';
-import { measureInTurns } from './peers/run.ts';
+import type { PeerRun, PeersPlan } from './peers/report.ts';
+import { measureSystems } from './peers/run.ts';
 import { layoutOf } from './peers/workload.ts';
 import { IN_FLIGHT_BATCHES, IN_FLIGHT_SINGLE } from './runner/load.ts';
 import { mean, round, standardError } from './runner/timings.ts';
@@ -22,7 +22,7 @@ export interface VersusOptions extends OnClusterOptions {
  * This checkout's measurement divided by the other checkout's: the mean over the rounds, and its
  * standard error.
  */
-export interface Ratio {
+export interface VersusRatio {
   readonly mean: number;
   readonly standard_error: number;
 }
@@ -34,18 +34,18 @@ export interface Ratio {
 export interface VersusReport {
   readonly this_us_per_transfer: number;
   readonly other_us_per_transfer: number;
-  readonly ratio: Ratio;
+  readonly ratio: VersusRatio;
   /** This checkout's transfers per second, timed until the last response. */
   readonly this_per_second: number;
   readonly other_per_second: number;
-  readonly rate_ratio: Ratio;
+  readonly rate_ratio: VersusRatio;
   /**
    * This checkout's transfers per second, timed until the books and the audit log are written, plus
    * a prorated share of one epoch seal.
    */
   readonly this_settled_per_second: number;
   readonly other_settled_per_second: number;
-  readonly settled_ratio: Ratio;
+  readonly settled_ratio: VersusRatio;
 }
 
 /**
@@ -56,7 +56,7 @@ export async function benchVersus(options: VersusOptions): Promise<VersusReport>
   mustBeOnDisk(options.dataDir);
   const { batch, bundles, seconds, command, otherMain } = options;
   const layout = layoutOf(options.units, options.accounts, options.crossings);
-  const plan: Plan = {
+  const plan: PeersPlan = {
     ...layout,
     otherLayouts: [],
     workloads: [batch === 1 ? 'callers' : 'batches'],
@@ -73,8 +73,8 @@ export async function benchVersus(options: VersusOptions): Promise<VersusReport>
     { ...layout, bundles, name: 'this checkout', command },
     { ...layout, bundles, name: 'the other', command: [process.execPath, otherMain, 'server'] },
   ];
-  const [ours, other] = await measureInTurns({ ...options, plan }, 3, clusters, []);
-  const compare = (digits: number, of: (run: Run) => number) =>
+  const [ours, other] = await measureSystems({ ...options, plan }, 3, clusters, []);
+  const compare = (digits: number, of: (run: PeerRun) => number) =>
     compared(ours!.runs.map(of), other!.runs.map(of), digits);
   const cpu = compare(1, (run) => run.serverCpuUs / run.transfers);
   const answered = compare(0, (run) => run.transfers / run.seconds);
@@ -96,7 +96,7 @@ function compared(
   ours: readonly number[],
   other: readonly number[],
   digits: number,
-): { readonly ours: number; readonly other: number; readonly ratio: Ratio } {
+): { readonly ours: number; readonly other: number; readonly ratio: VersusRatio } {
   const ratios = ours.map((value, i) => value / other[i]!);
   return {
     ours: round(mean(ours), digits),

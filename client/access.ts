@@ -11,7 +11,7 @@ import {
 } from '../proto/evenkeel/v1/access_pb.ts';
 import type { Grant, Grants, Identity } from './access-types.ts';
 import { ClientError } from './error.ts';
-import { encodeRequest, type Plain, plain } from './messages.ts';
+import { type ApiValue, encodeRequest, toApi } from './messages.ts';
 import { checkedObject } from './options.ts';
 
 const ROLES = [
@@ -32,7 +32,7 @@ export interface RightsChange<Output extends DescMessage>
   readonly output: Output;
 }
 
-export type Outcome<Output extends DescMessage> = Plain<MessageShape<Output>>;
+export type RightsResult<Output extends DescMessage> = ApiValue<MessageShape<Output>>;
 
 /**
  * Encodes a request that changes rights. Refuses unknown fields and empty lists, because an omitted
@@ -59,12 +59,12 @@ export function decodeIdentity(bytes: Uint8Array): Identity {
 export function decodeGrants(bytes: Uint8Array): Grants {
   const response = fromBinary(ListGrantsResponseSchema, bytes);
   const waiting = response.waiting.map((request) => ({
-    ...plain(request),
+    ...toApi(request),
     expiresTimestamp: request.expiresTimestamp,
   }));
-  return { ...plain(response), grants: response.grants.map(grantOf), waiting };
+  return { ...toApi(response), grants: response.grants.map(grantOf), waiting };
 }
 
 function grantOf(grant: GrantMessage): Grant {
-  return { ...plain(grant), role: ROLES[grant.role] ?? 'unspecified' };
+  return { ...toApi(grant), role: ROLES[grant.role] ?? 'unspecified' };
 }

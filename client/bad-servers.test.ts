@@ -12,7 +12,7 @@ import {
 } from './testing/bad-servers.ts';
 import { FakeServer } from './testing/fake-server.ts';
 import { encode } from './testing/schema.ts';
-import { collectStrays } from './testing/strays.ts';
+import { collectUncaught } from './testing/uncaught.ts';
 import type { NewTransfer } from './types.ts';
 
 beforeAll(() => useTurnClock(5));
@@ -180,7 +180,7 @@ async function codesOf(client: EvenkeelClient, calls: typeof READS) {
 describe('every call reports its outcome only through its promise, when it meets', () => {
   let strays: () => Promise<string[]>;
   beforeAll(() => {
-    strays = collectStrays();
+    strays = collectUncaught();
   });
   afterAll(async () => {
     expect(await strays()).toEqual([]);
@@ -244,7 +244,7 @@ describe('nothing is thrown outside a promise', () => {
   it('when the client is closed, at any moment, and nobody awaits the calls in flight', async () => {
     const server = await serve();
     const addresses = [server.address, '127.0.0.1:1', await rawServer(onTestFinished)];
-    const strays = collectStrays();
+    const strays = collectUncaught();
     for (const address of addresses) {
       for (const turns of [0, 1, 2, 4, 8, 16, 32]) {
         const client = new EvenkeelClient({ addresses: [address] });
@@ -262,7 +262,7 @@ describe('nothing is thrown outside a promise', () => {
 
   it('when a connection opens only after its timeout', async () => {
     const { address } = await serve();
-    const strays = collectStrays();
+    const strays = collectUncaught();
     const options = { silenceTimeoutMs: 2, retryWindowMs: 100 };
     const clients = Array.from(
       { length: 20 },
@@ -275,7 +275,7 @@ describe('nothing is thrown outside a promise', () => {
 
   it("when a caller's own function throws, or closes the client", async () => {
     const { address } = await serve();
-    const strays = collectStrays();
+    const strays = collectUncaught();
     const client = new EvenkeelClient({ addresses: [address] });
     const onSent = () => {
       throw new Error('of the caller');

@@ -17,14 +17,14 @@ export type BankCalls = {
  * The request of a Bank method: the fields of bank.proto in camel case. Ids and amounts are bigints
  * or decimal strings, and a `kind` is a name such as `draw` or `balance_sheet`.
  */
-export type BankRequest<Name extends keyof Methods> = Given<MessageShape<Methods[Name]['input']>>;
+export type BankRequest<Name extends keyof Methods> = Input<MessageShape<Methods[Name]['input']>>;
 
 /**
  * The response of a Bank method: the fields of bank.proto in camel case. Ids and amounts are
  * decimal strings. `status` is `ok`, `created`, `exists`, or a refusal such as `over_limit`. A
  * status that only a later release knows is reported as `refused`.
  */
-export type BankResponse<Name extends keyof Methods> = Told<
+export type BankResponse<Name extends keyof Methods> = Output<
   MessageShape<Methods[Name]['output']>
 > & {
   /**
@@ -36,45 +36,45 @@ export type BankResponse<Name extends keyof Methods> = Told<
 
 type Methods = typeof Bank.method;
 type Word<Enum> = Exclude<Lowercase<keyof Enum & string>, 'unspecified'>;
-type OfCodec = '$typeName' | '$unknown';
+type CodecKey = '$typeName' | '$unknown';
 /** The field names that are mandatory in a request message that has them. */
 type Needed<Message> =
   Message extends MessageShape<Methods['setOverdraft']['input']>
     ? 'ledger' | 'customer' | 'limit'
     : 'ledger' | 'id' | 'borrower' | 'customer';
 
-type Given<Message> = {
-  readonly [Name in keyof Message as Name & Needed<Message>]: GivenValue<Message[Name]>;
+type Input<Message> = {
+  readonly [Name in keyof Message as Name & Needed<Message>]: InputValue<Message[Name]>;
 } & {
-  readonly [Name in keyof Message as Exclude<Name, OfCodec | Needed<Message>>]?:
-    | (Name extends 'note' ? Note : GivenValue<NonNullable<Message[Name]>>)
+  readonly [Name in keyof Message as Exclude<Name, CodecKey | Needed<Message>>]?:
+    | (Name extends 'note' ? Note : InputValue<NonNullable<Message[Name]>>)
     | undefined;
 };
 
-type GivenValue<Value> = [Value] extends [number]
-  ? GivenNumber<Value>
+type InputValue<Value> = [Value] extends [number]
+  ? InputNumber<Value>
   : Value extends string
     ? string | bigint
     : Value extends readonly (infer Item)[]
-      ? readonly GivenValue<Item>[]
+      ? readonly InputValue<Item>[]
       : Value extends object
-        ? Given<Value>
+        ? Input<Value>
         : Value;
 
 /**
  * The input type of a numeric field: `number`, or an enum's lower-case names. The generated enum
  * types differ only in their numbers, so the enum is identified by those.
  */
-type GivenNumber<Value> = number extends Value
+type InputNumber<Value> = number extends Value
   ? number
   : Word<ReportKind extends Value ? typeof ReportKind : typeof CorrectionKind>;
 
-type Told<Value> = Value extends readonly (infer Item)[]
-  ? readonly Told<Item>[]
+type Output<Value> = Value extends readonly (infer Item)[]
+  ? readonly Output<Item>[]
   : Value extends object
     ? {
-        readonly [Name in keyof Value as Exclude<Name, OfCodec>]: Name extends 'status'
+        readonly [Name in keyof Value as Exclude<Name, CodecKey>]: Name extends 'status'
           ? Word<typeof BankStatus>
-          : Told<Value[Name]>;
+          : Output<Value[Name]>;
       }
     : Value;

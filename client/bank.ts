@@ -10,10 +10,10 @@ import {
 import { Bank, type BankStatus, BankStatusSchema } from '../proto/evenkeel/v1/bank_pb.ts';
 import { NoteSchema } from '../proto/evenkeel/v1/ledger_pb.ts';
 import type { BankCalls } from './bank-types.ts';
-import type { Calls } from './calls.ts';
-import { refuse } from './encode.ts';
+import type { ClientCalls } from './calls.ts';
+import { failArg } from './encode.ts';
 import { ClientError } from './error.ts';
-import { checked } from './messages.ts';
+import { checkedField } from './messages.ts';
 import { type Note, noteProblem } from './note.ts';
 import { type CallOptions, checkedObject } from './options.ts';
 
@@ -27,17 +27,17 @@ const LONG =
 const LONG_MS_MAX = 3_600_000;
 
 /** Builds `client.bank`, with one function for each method of the Bank service. */
-export function bankCalls(calls: Calls): BankCalls {
+export function bankCalls(calls: ClientCalls): BankCalls {
   const callOf =
     ({ name, input, output }: DescMethod) =>
     (request: object, options: CallOptions = {}) => {
       const encode = () => Buffer.from(toBinary(input, create(input, fieldsOf(input, request))));
-      const decode = (response: Buffer) => told(fromBinary(output, response));
+      const decode = (response: Buffer) => toResponse(fromBinary(output, response));
       const isPatient = options?.timeoutMs === undefined;
-      const time = LONG.test(name) && { workMs: LONG_MS_MAX, isPatient };
+      const time = LONG.test(name) && { workMs: LONG_MS_MAX, mayOverrun: isPatient };
       const writes = !READ.test(name) && !isDryRun(request);
       const call = { method: `Bank/${name}`, encode, decode, writes, ...time };
-      return calls.ask(call, options);
+      return calls.send(call, options);
     };
   return Object.fromEntries(Bank.methods.map((one) => [one.localName, callOf(one)])) as never;
 }
@@ -63,7 +63,7 @@ function fieldsOf(schema: DescMessage, given: unknown, path = ''): Record<string
       throw new ClientError('invalid_argument', `${named}: not a field of ${schema.name}`);
     if (value === undefined) return [name, value];
     if (field.fieldKind !== 'list') return [name, fieldOf(field, value, named)];
-    if (!Array.isArray(value)) refuse(named, undefined, value, 'a list');
+    if (!Array.isArray(value)) failArg(named, undefined, value, 'a list');
     return [name, value.map((item, i) => fieldOf(field, item, `${named}[${i}]`))];
   });
   return Object.fromEntries(fields);
@@ -78,20 +78,20 @@ function fieldOf(field: DescField, value: unknown, name: string): unknown {
   }
   if (field.message !== undefined) return fieldsOf(field.message, value, name);
   if (field.scalar === ScalarType.BOOL && typeof value !== 'boolean')
-    refuse(name, undefined, value, 'true or false');
+    failArg(name, undefined, value, 'true or false');
   const isDigits = field.scalar === ScalarType.STRING && typeof value === 'bigint';
-  return checked(field, isDigits ? `${value}` : value, name);
+  return checkedField(field, isDigits ? `${value}` : value, name);
 }
 
 /**
  * Converts a decoded response for the caller: each status becomes its name and an `ok` flag, and
  * the codec's `$` properties are removed.
  */
-function told(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(told);
+function toResponse(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(toResponse);
   if (typeof value !== 'object' || value === null) return value;
-  const own = Object.entries(value).filter(([name]) => !name.startsWith('$'));
-  const fields = Object.fromEntries(own.map(([name, field]) => [name, told(field)]));
+  const data = Object.entries(value).filter(([name]) => !name.startsWith('$'));
+  const fields = Object.fromEntries(data.map(([name, field]) => [name, toResponse(field)]));
   if (typeof fields.status !== 'number') return fields;
   const status =
     BankStatusSchema.value[fields.status as BankStatus]?.localName.toLowerCase() ?? 'refused';

@@ -1,16 +1,16 @@
 import { onAbort } from './abort.ts';
 import { ConcurrencyLimiter } from './concurrency-limiter.ts';
-import { ignoreIfUnseen } from './error.ts';
+import { markHandled } from './error.ts';
 import { type CallOptions, checkCallOptions } from './options.ts';
-import type { Servers } from './servers.ts';
+import type { ServerPool } from './server-pool.ts';
 import { traceOf } from './trace.ts';
-import { type UnaryCall, type UnaryOptions, unary } from './unary.ts';
+import { callUnary, type UnaryCall, type UnaryOptions } from './unary.ts';
 
 /**
  * Runs an encoded request in-process and returns the encoded response. `method` is a name such as
  * `Ledger/LookupAccounts`.
  */
-export type Relay = (method: string, request: Buffer) => Promise<Buffer>;
+export type RelayCall = (method: string, request: Buffer) => Promise<Buffer>;
 /**
  * The private option key under which `RelayedClient` passes the function that replaces the network.
  */
@@ -24,8 +24,8 @@ const SLOW = ['Cluster/Archive', 'Access/Approve', 'Ledger/EraseNotes'];
 const SLOW_WORK_MS = 300_000;
 
 interface CallsOptions {
-  readonly relay?: Relay | undefined;
-  readonly servers: Servers;
+  readonly relay?: RelayCall | undefined;
+  readonly servers: ServerPool;
   readonly retryWindowMs: number;
   readonly stallTimeoutMs: number;
   readonly traceparent?: (() => string | undefined) | undefined;
@@ -39,7 +39,7 @@ interface CallUnderWay {
   readonly ending: AbortController;
 }
 
-interface Ask<T> extends Omit<UnaryCall<T>, 'path' | 'message' | 'onSent'> {
+interface CallSpec<T> extends Omit<UnaryCall<T>, 'path' | 'message' | 'onSent'> {
   readonly method: string;
   readonly encode: () => Buffer;
 }
@@ -49,7 +49,7 @@ interface Ask<T> extends Omit<UnaryCall<T>, 'path' | 'message' | 'onSent'> {
  * abort them. Reads and writes each have a concurrency limiter. Single transfers are streamed by
  * `TransferSubmitter` instead.
  */
-export class Calls {
+export class ClientCalls {
   readonly #options: CallsOptions;
   readonly #writes = new ConcurrencyLimiter();
   readonly #reads = new ConcurrencyLimiter();
@@ -70,16 +70,16 @@ export class Calls {
   /** Rejects all calls in flight with the reason of the `closing` signal. */
   close(): void {
     for (const { promise, ending } of this.#underWay) {
-      ignoreIfUnseen(promise!);
+      markHandled(promise!);
       ending.abort(this.#options.closing.reason);
     }
   }
 
   /** Sends one request, with retries and failover, and returns its decoded response. */
-  ask<T>({ method, encode, ...call }: Ask<T>, options: CallOptions): Promise<T> {
+  send<T>({ method, encode, ...call }: CallSpec<T>, options: CallOptions): Promise<T> {
     const underWay: CallUnderWay = { ending: new AbortController() };
     const { ending } = underWay;
-    const answer = async () => {
+    const run = async () => {
       let forgetSignal = () => {};
       try {
         checkCallOptions(options);
@@ -91,17 +91,17 @@ export class Calls {
         const trace = traceOf(this.#options.traceparent);
         const workMs = SLOW.includes(method) ? SLOW_WORK_MS : 0;
         const request = { workMs, ...call, path, message: encode(), onSent, trace };
-        return await unary(this.unaryOptions(call.writes, ending.signal, timeoutMs), request);
+        return await callUnary(this.unaryOptions(call.writes, ending.signal, timeoutMs), request);
       } finally {
         forgetSignal();
         this.#underWay.delete(underWay);
       }
     };
     this.#underWay.add(underWay);
-    const promise = answer();
+    const promise = run();
     underWay.promise = promise;
     if (this.#options.closing.aborted) {
-      ignoreIfUnseen(promise);
+      markHandled(promise);
       ending.abort(this.#options.closing.reason);
     }
     return promise;
@@ -112,7 +112,7 @@ export class Calls {
       servers: this.#options.servers,
       retryWindowMs: Math.min(this.#options.retryWindowMs, timeoutMs),
       stallTimeoutMs: this.#options.stallTimeoutMs,
-      turns: writes ? this.#writes : this.#reads,
+      limiter: writes ? this.#writes : this.#reads,
       signal,
     };
   }

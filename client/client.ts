@@ -27,13 +27,13 @@ import {
   decodeGrants,
   decodeIdentity,
   encodeRightsChange,
-  type Outcome,
   type RightsChange,
+  type RightsResult,
 } from './access.ts';
 import type { Approved, Grants, Identity, NewGrant } from './access-types.ts';
 import { bankCalls } from './bank.ts';
 import type { BankCalls } from './bank-types.ts';
-import { Calls, RELAY, type Relay } from './calls.ts';
+import { ClientCalls, RELAY, type RelayCall } from './calls.ts';
 import {
   encodeAddServer,
   encodeLedger,
@@ -56,7 +56,7 @@ import {
   decodeTransferPage,
 } from './decode-reads.ts';
 import { encodeAccounts, encodeIds, encodeTransfers } from './encode.ts';
-import { ClientError, ignoreIfUnseen } from './error.ts';
+import { ClientError, markHandled } from './error.ts';
 import {
   decodePlan,
   encodeAddZone,
@@ -67,7 +67,7 @@ import {
   encodeSetZone,
 } from './layout.ts';
 import type { LayoutPlan, NewZone, Survives, ZoneSettings } from './layout-types.ts';
-import { encodeRequest, plain } from './messages.ts';
+import { encodeRequest, toApi } from './messages.ts';
 import { type EraseNoteResult, erasuresOf } from './note.ts';
 import {
   type CallOptions,
@@ -99,8 +99,8 @@ import type {
   TransferQuery,
   WatchOptions,
 } from './read-types.ts';
-import { Servers } from './servers.ts';
-import { Submitter } from './submitter.ts';
+import { ServerPool } from './server-pool.ts';
+import { TransferSubmitter } from './submitter.ts';
 import { decodeTopology, ledgerOf } from './topology.ts';
 import { decodeTrialBalance, type TrialBalance } from './trial-balance.ts';
 import type {
@@ -163,9 +163,9 @@ export class EvenkeelClient {
    * ```
    */
   readonly bank: BankCalls;
-  readonly #servers: Servers;
-  readonly #submitter: Submitter;
-  readonly #calls: Calls;
+  readonly #servers: ServerPool;
+  readonly #submitter: TransferSubmitter;
+  readonly #calls: ClientCalls;
   readonly #closing = new AbortController();
   /**
    * The hash slots of each unit, cached by `partyIn` because they never change. Null until fetched.
@@ -175,15 +175,15 @@ export class EvenkeelClient {
   /** Throws `invalid_argument` for an address or an option that is not valid. */
   constructor(options: ClientOptions<string | readonly string[]>) {
     const checked = checkedOptions(options);
-    this.#servers = new Servers(checked);
-    const relay = (options as { [RELAY]?: Relay })[RELAY];
-    this.#calls = new Calls({
+    this.#servers = new ServerPool(checked);
+    const relay = (options as { [RELAY]?: RelayCall })[RELAY];
+    this.#calls = new ClientCalls({
       ...checked,
       relay,
       servers: this.#servers,
       closing: this.#closing.signal,
     });
-    this.#submitter = new Submitter({ ...checked, servers: this.#servers });
+    this.#submitter = new TransferSubmitter({ ...checked, servers: this.#servers });
     this.bank = bankCalls(this.#calls);
   }
 
@@ -195,9 +195,9 @@ export class EvenkeelClient {
    */
   async connect(options: CallOptions = {}): Promise<void> {
     const triesMax = this.#servers.count;
-    const ask = { method: 'Cluster/GetTopology', encode: nothing, decode: () => {} };
+    const spec = { method: 'Cluster/GetTopology', encode: nothing, decode: () => {} };
     try {
-      await this.#calls.ask({ ...ask, writes: false, triesMax }, options);
+      await this.#calls.send({ ...spec, writes: false, triesMax }, options);
     } catch (error) {
       if (!(error instanceof ClientError) || error.code !== 'unavailable') throw error;
       const text = `no server answers (${this.#servers.failures.join('; ')})`;
@@ -258,7 +258,7 @@ export class EvenkeelClient {
       return this.#submitter.submit(transfer, options?.balances === true, options);
     }
     const promise = Promise.reject<TransferResult>(this.#closing.signal.reason);
-    ignoreIfUnseen(promise);
+    markHandled(promise);
     return promise;
   }
 
@@ -478,7 +478,7 @@ export class EvenkeelClient {
   /** Returns all ledgers as of now, in the order of their numbers. */
   ledgers(options: CallOptions = {}): Promise<Ledger[]> {
     const decode = (response: Buffer) => [
-      ...plain(fromBinary(ListLedgersResponseSchema, response)).ledgers.map(ledgerOf),
+      ...toApi(fromBinary(ListLedgersResponseSchema, response)).ledgers.map(ledgerOf),
     ];
     return this.#read('Cluster/ListLedgers', nothing, decode, options);
   }
@@ -607,7 +607,7 @@ export class EvenkeelClient {
     const encode = () => encodeRequest(SurviveRequestSchema, { survives, arbiter }, ['survives']);
     const workMs = arbiter === undefined ? 0 : PROBE_MS_MAX;
     const call = { method: 'Cluster/Survive', encode, decode: () => {}, writes: true, workMs };
-    return this.#calls.ask(call, options);
+    return this.#calls.send(call, options);
   }
 
   /**
@@ -820,7 +820,7 @@ export class EvenkeelClient {
     decode: (response: Buffer) => T,
     options: CallOptions,
   ): Promise<T> {
-    return this.#calls.ask({ method, encode, decode, writes: false }, options);
+    return this.#calls.send({ method, encode, decode, writes: false }, options);
   }
 
   #change(method: string, encode: () => Buffer, options: CallOptions): Promise<void> {
@@ -831,8 +831,8 @@ export class EvenkeelClient {
     { name, input, output }: RightsChange<Output>,
     change: object,
     options: CallOptions,
-  ): Promise<Outcome<Output>> {
-    const decode = (response: Buffer) => plain(fromBinary(output, response));
+  ): Promise<RightsResult<Output>> {
+    const decode = (response: Buffer) => toApi(fromBinary(output, response));
     return this.#write(`Access/${name}`, () => encodeRightsChange(input, change), decode, options);
   }
 
@@ -842,7 +842,7 @@ export class EvenkeelClient {
     decode: (response: Buffer) => T,
     options: CallOptions,
   ): Promise<T> {
-    return this.#calls.ask({ method, encode, decode, writes: true }, options);
+    return this.#calls.send({ method, encode, decode, writes: true }, options);
   }
 }
 

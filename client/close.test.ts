@@ -2,7 +2,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { until } from '../proto/testing/clock.ts';
 import { EvenkeelClient } from './client.ts';
 import { FakeServer } from './testing/fake-server.ts';
-import { collectStrays } from './testing/strays.ts';
+import { collectUncaught } from './testing/uncaught.ts';
 import type { NewTransfer } from './types.ts';
 
 const transfer = (id: number): NewTransfer => ({
@@ -46,7 +46,7 @@ it.each([
 });
 
 it('waits no longer than it is told, and leaves no rejection that nobody sees', async () => {
-  const strays = collectStrays();
+  const strays = collectUncaught();
   const { client, calls } = await underWay();
   void client.transfer(transfer(3));
   await client.close({ waitMs: 20 });

@@ -20,7 +20,7 @@ export function encodeLedger(ledger: Ledger): Buffer {
 }
 
 export function encodeAddServer(server: ClusterServer): Buffer {
-  checkId(checkedObject('server', server).id);
+  checkServerId(checkedObject('server', server).id);
   return encodeRequest(AddServerRequestSchema, { server, certName: server.certName }, [
     'zone',
     'address',
@@ -31,7 +31,7 @@ export function encodeAddServer(server: ClusterServer): Buffer {
 export function encodeRemoveServers(ids: readonly number[], acceptRisk: boolean): Buffer {
   if (!Array.isArray(ids)) throw new ClientError('invalid_argument', 'ids: must be a list');
   if (ids.length === 0) throw new ClientError('invalid_argument', 'ids: none given');
-  for (const id of ids) checkId(id);
+  for (const id of ids) checkServerId(id);
   return encodeRequest(RemoveServersRequestSchema, { ids, acceptRisk });
 }
 
@@ -42,7 +42,7 @@ export function encodeZone(schema: DescMessage, zone: string): Buffer {
 }
 
 /** Throws `invalid_argument` unless `id` is a valid server id. */
-export function checkId(id: number, name = 'id'): void {
+export function checkServerId(id: number, name = 'id'): void {
   if (Number.isInteger(id) && id >= 1 && id <= SERVER_ID_MAX) return;
   throw new ClientError('invalid_argument', `${name}: ${id}, must be 1 .. ${SERVER_ID_MAX}`);
 }

@@ -1,6 +1,6 @@
 import { fromBinary } from '@bufbuild/protobuf';
 import { ListOpenCrossingsResponseSchema } from '../proto/evenkeel/v1/cluster_pb.ts';
-import { plain } from './messages.ts';
+import { toApi } from './messages.ts';
 
 /** An unfinished transfer between accounts in different units (a crossing). */
 export interface OpenCrossing {
@@ -44,7 +44,7 @@ const STEPS = ['unspecified', 'reserved', 'decided'] as const;
 export function decodeOpenCrossings(bytes: Uint8Array): OpenCrossings {
   const { crossings, more } = fromBinary(ListOpenCrossingsResponseSchema, bytes);
   const shown = crossings.map(({ hidden, ...crossing }) => ({
-    ...plain(crossing),
+    ...toApi(crossing),
     step: STEPS[crossing.step] ?? 'unspecified',
     ageNs: crossing.ageNs,
     ...(hidden && { hidden }),

@@ -1,5 +1,5 @@
 import { BinaryReader } from '@bufbuild/protobuf/wire';
-import { account, balances, endOf, transfer, u64, u128 } from './decode.ts';
+import { endOf, readAccount, readBalances, readTransfer, readU64, readU128 } from './decode.ts';
 import type { EventAccount, EventBatch, LedgerEvent, NoteErasedEvent } from './read-types.ts';
 import type { Account, Balances, Transfer } from './types.ts';
 
@@ -36,7 +36,7 @@ export function decodeEvents(bytes: Uint8Array): Omit<EventBatch<WatchedEvent>, 
   return { events, isCaughtUp, ...(cursor && { cursor }) };
 }
 
-interface Fields {
+interface EventFields {
   kind: number;
   timestamp: bigint;
   cursor: Uint8Array;
@@ -54,8 +54,8 @@ interface Fields {
   ledger: number;
 }
 
-function readFields(reader: BinaryReader, end: number): Fields {
-  const fields: Fields = {
+function readFields(reader: BinaryReader, end: number): EventFields {
+  const fields: EventFields = {
     kind: 0,
     timestamp: 0n,
     cursor: NO_CURSOR,
@@ -75,31 +75,31 @@ function readFields(reader: BinaryReader, end: number): Fields {
   while (reader.pos < end) {
     const tag = reader.uint32();
     if (tag === 0x08) fields.kind = reader.uint32();
-    else if (tag === 0x11) fields.timestamp = u64(reader);
+    else if (tag === 0x11) fields.timestamp = readU64(reader);
     else if (tag === 0x1a) fields.cursor = new Uint8Array(reader.bytes());
-    else if (tag === 0x22) fields.account = account(reader, endOf(reader));
-    else if (tag === 0x2a) fields.transfer = transfer(reader, endOf(reader));
-    else if (tag === 0x32) fields.requestedAmount = u128(reader);
-    else if (tag === 0x3a) fields.pendingTransfer = transfer(reader, endOf(reader));
+    else if (tag === 0x22) fields.account = readAccount(reader, endOf(reader));
+    else if (tag === 0x2a) fields.transfer = readTransfer(reader, endOf(reader));
+    else if (tag === 0x32) fields.requestedAmount = readU128(reader);
+    else if (tag === 0x3a) fields.pendingTransfer = readTransfer(reader, endOf(reader));
     else if (tag === 0x40) fields.side = reader.uint32();
-    else if (tag === 0x4a) fields.debitAccount = balances(reader);
-    else if (tag === 0x52) fields.creditAccount = balances(reader);
-    else if (tag === 0x5a) fields.debitRecord = account(reader, endOf(reader));
-    else if (tag === 0x62) fields.creditRecord = account(reader, endOf(reader));
-    else if (tag === 0x6a) fields.transferId = u128(reader);
-    else if (tag === 0x71) fields.transferTimestamp = u64(reader);
+    else if (tag === 0x4a) fields.debitAccount = readBalances(reader);
+    else if (tag === 0x52) fields.creditAccount = readBalances(reader);
+    else if (tag === 0x5a) fields.debitRecord = readAccount(reader, endOf(reader));
+    else if (tag === 0x62) fields.creditRecord = readAccount(reader, endOf(reader));
+    else if (tag === 0x6a) fields.transferId = readU128(reader);
+    else if (tag === 0x71) fields.transferTimestamp = readU64(reader);
     else if (tag === 0x78) fields.ledger = reader.uint32();
     else reader.skip(tag & 7);
   }
   return fields;
 }
 
-function eventOf(fields: Fields): WatchedEvent | null {
+function eventOf(fields: EventFields): WatchedEvent | null {
   const { timestamp, cursor, pendingTransfer } = fields;
   const kind = KINDS[fields.kind] ?? null;
   if (kind === null) return null;
   if (kind === 'account_created') {
-    return { kind, timestamp, cursor, account: present(fields.account, 'account') };
+    return { kind, timestamp, cursor, account: required(fields.account, 'account') };
   }
   if (kind === 'note_erased') {
     const { transferId, transferTimestamp, ledger } = fields;
@@ -110,9 +110,9 @@ function eventOf(fields: Fields): WatchedEvent | null {
   const creditAccount = withBalances(fields.creditRecord, fields.creditAccount);
   if (kind === 'expired') {
     const shared = { timestamp, cursor, side, debitAccount, creditAccount };
-    return { ...shared, kind, pendingTransfer: present(pendingTransfer, 'pending transfer') };
+    return { ...shared, kind, pendingTransfer: required(pendingTransfer, 'pending transfer') };
   }
-  const booked = present(fields.transfer, 'transfer');
+  const booked = required(fields.transfer, 'transfer');
   const requestedAmount = fields.requestedAmount ?? booked.amount;
   // Hot path: an object spread here would take longer than decoding the whole event.
   return {
@@ -136,7 +136,7 @@ function withBalances(record: Account | null, after: Balances | null): EventAcco
   return record === null || after === null ? after : Object.assign(record, after);
 }
 
-function present<T>(value: T | null, what: string): T {
+function required<T>(value: T | null, what: string): T {
   if (value === null) throw new Error(`event without its ${what}`);
   return value;
 }

@@ -1,5 +1,5 @@
 import { BinaryReader } from '@bufbuild/protobuf/wire';
-import { account, balances, endOf, transfer, u64 } from './decode.ts';
+import { endOf, readAccount, readBalances, readTransfer, readU64 } from './decode.ts';
 import type {
   AccountBalance,
   AccountTransfer,
@@ -16,9 +16,9 @@ export function decodeAccountTransfers(bytes: Uint8Array): AccountTransfers {
   const transfers: AccountTransfer[] = [];
   while (reader.pos < reader.len) {
     const tag = reader.uint32();
-    if (tag === 0x0a) owner = account(reader, endOf(reader));
-    else if (tag === 0x12) transfers.push(booked(reader, endOf(reader)));
-    else if (tag === 0x1a) nextPageToken = token(reader);
+    if (tag === 0x0a) owner = readAccount(reader, endOf(reader));
+    else if (tag === 0x12) transfers.push(readBooked(reader, endOf(reader)));
+    else if (tag === 0x1a) nextPageToken = readToken(reader);
     else reader.skip(tag & 7);
   }
   if (owner === null) throw new Error('response without an account');
@@ -37,11 +37,11 @@ export function decodeStatements(bytes: Uint8Array): AccountTransfers[] {
 }
 
 export function decodeAccountPage(bytes: Uint8Array): Page<Account> {
-  return page(bytes, account);
+  return readPage(bytes, readAccount);
 }
 
 export function decodeTransferPage(bytes: Uint8Array): Page<BookedTransfer> {
-  return page(bytes, booked);
+  return readPage(bytes, readBooked);
 }
 
 export function decodeAccountBalance(bytes: Uint8Array): AccountBalance {
@@ -52,7 +52,7 @@ export function decodeAccountBalance(bytes: Uint8Array): AccountBalance {
   let flags = 0;
   while (reader.pos < reader.len) {
     const tag = reader.uint32();
-    if (tag === 0x0a) found = balances(reader);
+    if (tag === 0x0a) found = readBalances(reader);
     else if (tag === 0x10) ledger = reader.uint32();
     else if (tag === 0x18) final = reader.bool();
     else if (tag === 0x28) flags = reader.uint32();
@@ -63,14 +63,14 @@ export function decodeAccountBalance(bytes: Uint8Array): AccountBalance {
 }
 
 /** Decodes any paged response: the rows are field 1, and the next page's token is field 2. */
-function page<T>(bytes: Uint8Array, read: (reader: BinaryReader, end: number) => T): Page<T> {
+function readPage<T>(bytes: Uint8Array, read: (reader: BinaryReader, end: number) => T): Page<T> {
   const reader = new BinaryReader(bytes);
   const rows: T[] = [];
   let nextPageToken: Uint8Array | null = null;
   while (reader.pos < reader.len) {
     const tag = reader.uint32();
     if (tag === 0x0a) rows.push(read(reader, endOf(reader)));
-    else if (tag === 0x12) nextPageToken = token(reader);
+    else if (tag === 0x12) nextPageToken = readToken(reader);
     else reader.skip(tag & 7);
   }
   return { rows, nextPageToken };
@@ -80,20 +80,20 @@ function page<T>(bytes: Uint8Array, read: (reader: BinaryReader, end: number) =>
  * Reads a page token, or null if it is empty. It is copied, because a view would keep the whole
  * response in memory.
  */
-function token(reader: BinaryReader): Uint8Array | null {
+function readToken(reader: BinaryReader): Uint8Array | null {
   const bytes = Uint8Array.from(reader.bytes());
   return bytes.length === 0 ? null : bytes;
 }
 
-function booked(reader: BinaryReader, end: number): AccountTransfer {
+function readBooked(reader: BinaryReader, end: number): AccountTransfer {
   let row: Transfer | null = null;
   let bookedTimestamp = 0n;
   let after: Balances | null = null;
   while (reader.pos < end) {
     const tag = reader.uint32();
-    if (tag === 0x0a) row = transfer(reader, endOf(reader));
-    else if (tag === 0x11) bookedTimestamp = u64(reader);
-    else if (tag === 0x1a) after = balances(reader);
+    if (tag === 0x0a) row = readTransfer(reader, endOf(reader));
+    else if (tag === 0x11) bookedTimestamp = readU64(reader);
+    else if (tag === 0x1a) after = readBalances(reader);
     else reader.skip(tag & 7);
   }
   if (row === null) throw new Error('row without a transfer');

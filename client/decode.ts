@@ -8,19 +8,19 @@ import type { Account, AccountResult, Balances, Transfer, TransferResult } from 
 
 const PENDING_STATES = ['none', 'pending', 'posted', 'voided', 'expired'] as const;
 const CREATED = 0xffff_ffff;
-const PLAIN_CREATED_BYTES = 22;
+const BARE_CREATED_BYTES = 22;
 const ACCOUNT_EXISTS = 21;
 const TRANSFER_EXISTS = 46;
 
 export function decodeAccountResults(bytes: Uint8Array): AccountResult[] {
-  return list(bytes, (reader, end) => {
+  return readList(bytes, (reader, end) => {
     let status = 0;
     let timestamp = 0n;
     let chainExists = false;
     while (reader.pos < end) {
       const tag = reader.uint32();
       if (tag === 0x08) status = reader.uint32();
-      else if (tag === 0x11) timestamp = u64(reader);
+      else if (tag === 0x11) timestamp = readU64(reader);
       else if (tag === 0x28) chainExists = reader.bool();
       else reader.skip(tag & 7);
     }
@@ -46,8 +46,8 @@ export function decodeStreamAnswer(bytes: Uint8Array): {
   const results: TransferResult[] = [];
   const messages: number[] = [];
   while (reader.pos < reader.len) {
-    if (isPlainCreated(view, reader.pos)) {
-      reader.pos += PLAIN_CREATED_BYTES;
+    if (isBareCreated(view, reader.pos)) {
+      reader.pos += BARE_CREATED_BYTES;
       results.push({
         status: 'created',
         ok: true,
@@ -68,9 +68,9 @@ export function decodeStreamAnswer(bytes: Uint8Array): {
  * Whether the result at `at` fits the fast path: the 14 fixed bytes that encode the status
  * `created`, followed only by the timestamp. Nearly every result does.
  */
-function isPlainCreated(view: DataView, at: number): boolean {
+function isBareCreated(view: DataView, at: number): boolean {
   return (
-    at + PLAIN_CREATED_BYTES <= view.byteLength &&
+    at + BARE_CREATED_BYTES <= view.byteLength &&
     view.getInt32(at) === 0x0a14_08ff &&
     view.getInt32(at + 4) === -1 &&
     view.getInt32(at + 8) === -1 &&
@@ -87,9 +87,9 @@ function transferResult(reader: BinaryReader, end: number): TransferResult {
   while (reader.pos < end) {
     const tag = reader.uint32();
     if (tag === 0x08) status = reader.uint32();
-    else if (tag === 0x11) timestamp = u64(reader);
-    else if (tag === 0x1a) debitAccount = balances(reader);
-    else if (tag === 0x22) creditAccount = balances(reader);
+    else if (tag === 0x11) timestamp = readU64(reader);
+    else if (tag === 0x1a) debitAccount = readBalances(reader);
+    else if (tag === 0x22) creditAccount = readBalances(reader);
     else if (tag === 0x28) chainExists = reader.bool();
     else reader.skip(tag & 7);
   }
@@ -104,18 +104,18 @@ function transferResult(reader: BinaryReader, end: number): TransferResult {
 }
 
 export function decodeAccounts(bytes: Uint8Array): Account[] {
-  return list(bytes, account);
+  return readList(bytes, readAccount);
 }
 
 export function decodeTransfers(bytes: Uint8Array): Transfer[] {
-  return list(bytes, transfer);
+  return readList(bytes, readTransfer);
 }
 
 /**
  * Decodes the repeated field 1 of a message. Other fields, which a newer server may send, are
  * skipped.
  */
-function list<T>(bytes: Uint8Array, read: (reader: BinaryReader, end: number) => T): T[] {
+function readList<T>(bytes: Uint8Array, read: (reader: BinaryReader, end: number) => T): T[] {
   const reader = new BinaryReader(bytes);
   const items: T[] = [];
   while (reader.pos < reader.len) {
@@ -126,7 +126,7 @@ function list<T>(bytes: Uint8Array, read: (reader: BinaryReader, end: number) =>
   return items;
 }
 
-export function account(reader: BinaryReader, end: number): Account {
+export function readAccount(reader: BinaryReader, end: number): Account {
   const wide = [0n, 0n, 0n, 0n, 0n, 0n];
   let userData64 = 0n;
   let timestamp = 0n;
@@ -134,10 +134,10 @@ export function account(reader: BinaryReader, end: number): Account {
   while (reader.pos < end) {
     const tag = reader.uint32();
     const field = tag >>> 3;
-    if (field >= 1 && field <= 6) wide[field - 1] = u128(reader);
-    else if (tag === 0x39) userData64 = u64(reader);
+    if (field >= 1 && field <= 6) wide[field - 1] = readU128(reader);
+    else if (tag === 0x39) userData64 = readU64(reader);
     else if (field >= 8 && field <= 11) narrow[field - 8] = reader.uint32();
-    else if (tag === 0x61) timestamp = u64(reader);
+    else if (tag === 0x61) timestamp = readU64(reader);
     else reader.skip(tag & 7);
   }
   return {
@@ -156,7 +156,7 @@ export function account(reader: BinaryReader, end: number): Account {
   };
 }
 
-export function transfer(reader: BinaryReader, end: number): Transfer {
+export function readTransfer(reader: BinaryReader, end: number): Transfer {
   const wide = [0n, 0n, 0n, 0n, 0n, 0n];
   let userData64 = 0n;
   let timestamp = 0n;
@@ -167,12 +167,12 @@ export function transfer(reader: BinaryReader, end: number): Transfer {
   while (reader.pos < end) {
     const tag = reader.uint32();
     const field = tag >>> 3;
-    if (field >= 1 && field <= 6) wide[field - 1] = u128(reader);
-    else if (tag === 0x39) userData64 = u64(reader);
+    if (field >= 1 && field <= 6) wide[field - 1] = readU128(reader);
+    else if (tag === 0x39) userData64 = readU64(reader);
     else if (field >= 8 && field <= 12) narrow[field - 8] = reader.uint32();
-    else if (tag === 0x69) timestamp = u64(reader);
+    else if (tag === 0x69) timestamp = readU64(reader);
     else if (tag === 0x70) state = reader.uint32();
-    else if (tag === 0x79) expiresTimestamp = u64(reader);
+    else if (tag === 0x79) expiresTimestamp = readU64(reader);
     else if (tag === 0x82) note = decodeNote(reader, endOf(reader));
     else reader.skip(tag & 7);
   }
@@ -196,13 +196,13 @@ export function transfer(reader: BinaryReader, end: number): Transfer {
   return note === null ? row : Object.assign(row, { note });
 }
 
-export function balances(reader: BinaryReader): Balances {
+export function readBalances(reader: BinaryReader): Balances {
   const wide = [0n, 0n, 0n, 0n];
   const end = endOf(reader);
   while (reader.pos < end) {
     const tag = reader.uint32();
     const field = tag >>> 3;
-    if (field >= 1 && field <= 4) wide[field - 1] = u128(reader);
+    if (field >= 1 && field <= 4) wide[field - 1] = readU128(reader);
     else reader.skip(tag & 7);
   }
   return {
@@ -226,13 +226,13 @@ export function endOf(reader: BinaryReader): number {
 const WIDE_BYTES = 16;
 const WIDE = new DataView(new ArrayBuffer(WIDE_BYTES));
 
-export function u64(reader: BinaryReader): bigint {
+export function readU64(reader: BinaryReader): bigint {
   WIDE.setUint32(4, reader.fixed32());
   WIDE.setUint32(0, reader.fixed32());
   return WIDE.getBigUint64(0);
 }
 
-export function u128(reader: BinaryReader): bigint {
+export function readU128(reader: BinaryReader): bigint {
   const bytes = reader.bytes();
   const zeros = WIDE_BYTES - bytes.length;
   if (zeros < 0) throw new Error(`a number of ${bytes.length} bytes`);

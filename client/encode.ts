@@ -128,7 +128,7 @@ function needsOf(flags: unknown): readonly (keyof NewTransfer)[] {
 }
 
 function checkGiven<Event>(event: Event, needs: readonly (keyof Event & string)[], path: string) {
-  for (const name of needs) if (event[name] === undefined) refuse(path, name, undefined, 'given');
+  for (const name of needs) if (event[name] === undefined) failArg(path, name, undefined, 'given');
 }
 
 class Encoder {
@@ -327,26 +327,26 @@ function isU64(value: unknown): boolean {
 }
 
 function checkObject(value: unknown, path: string): void {
-  if (typeof value !== 'object' || value === null) refuse(path, undefined, value, 'an object');
+  if (typeof value !== 'object' || value === null) failArg(path, undefined, value, 'an object');
 }
 
-export function text(value: unknown, path: string): string {
-  return typeof value === 'string' ? value : refuse(path, undefined, value, 'a text');
+export function checkedText(value: unknown, path: string): string {
+  return typeof value === 'string' ? value : failArg(path, undefined, value, 'a text');
 }
 
 export function u32Of(value: unknown, path: string, name?: string, max = 0xffff_ffff): number {
   const isWhole = Number.isInteger(value) && (value as number) >= 0 && (value as number) <= max;
-  return isWhole ? (value as number) : refuse(path, name, value, `an integer, 0 .. ${max}`);
+  return isWhole ? (value as number) : failArg(path, name, value, `an integer, 0 .. ${max}`);
 }
 
 export function bigintOf(value: unknown, bits: 64 | 128, path: string, name?: string): bigint {
   const max = bits === 64 ? U64_MAX : U128_MAX;
   const isInRange = typeof value === 'bigint' && value >= 0n && value <= max;
-  return isInRange ? value : refuse(path, name, value, `a bigint, 0 .. 2^${bits}-1`);
+  return isInRange ? value : failArg(path, name, value, `a bigint, 0 .. 2^${bits}-1`);
 }
 
 /** Throws `invalid_argument` for the field `path.name`, saying what was expected. */
-export function refuse(
+export function failArg(
   path: string,
   name: string | undefined,
   value: unknown,

@@ -91,7 +91,7 @@ export class ArchivedError extends ClientError {
  * Whether the call was refused regardless of its content: unauthenticated, not permitted or not
  * implemented. Such a refusal may come from a proxy that knows nothing of the ledger.
  */
-export function isTurnedAway({ code }: CallEnd): boolean {
+export function isCallerRefused({ code }: CallEnd): boolean {
   return (
     code === GrpcStatus.unauthenticated ||
     code === GrpcStatus.permissionDenied ||
@@ -115,8 +115,8 @@ export function finalError(end: CallEnd, address: string, mayBeDone = false): Cl
       `${end.details}; a part may be booked: remove the cause, and send the same request again`,
       { cause: error },
     );
-  const cannotTell = isTurnedAway(end) || end.details.includes('older than your client');
-  return mayBeDone && cannotTell ? gaveUp(true, { text: error.message }) : error;
+  const isUnknown = isCallerRefused(end) || end.details.includes('older than your client');
+  return mayBeDone && isUnknown ? gaveUp(true, { text: error.message }) : error;
 }
 
 function refusalOf({ code, details, horizon }: CallEnd, address: string): ClientError | null {
@@ -151,12 +151,12 @@ function refusalOf({ code, details, horizon }: CallEnd, address: string): Client
  * Why an attempt failed. `nothingDone` is set if it certainly had no effect, and is the error code
  * to report.
  */
-export interface Reason {
+export interface FailReason {
   readonly text: string;
   readonly nothingDone?: NothingDone | 'untrusted_server' | undefined;
 }
 
-export function reasonOf(address: string, { details, nothingDone }: CallEnd): Reason {
+export function reasonOf(address: string, { details, nothingDone }: CallEnd): FailReason {
   return { text: `${address}: ${details}`, nothingDone };
 }
 
@@ -164,13 +164,13 @@ export function reasonOf(address: string, { details, nothingDone }: CallEnd): Re
  * The failure reason of a request that waited for the client's concurrency limit and was never
  * sent.
  */
-export const NO_TURN: Reason = {
+export const NOT_SENT: FailReason = {
   text: 'overloaded: the cluster answers more slowly than this client asks; nothing of this request was begun',
   nothingDone: 'overloaded',
 };
 
 /** Whether the failed attempt certainly had no effect. */
-export function isUnbegun({ unprocessed, nothingDone }: CallEnd): boolean {
+export function hadNoEffect({ unprocessed, nothingDone }: CallEnd): boolean {
   return unprocessed === true || nothingDone !== undefined;
 }
 
@@ -199,7 +199,7 @@ export function isLastRefusal(
  * Returns the error for a request that is not retried any more. `mayBeDone` means that it may be
  * booked.
  */
-export function gaveUp(mayBeDone: boolean, { text, nothingDone }: Reason): ClientError {
+export function gaveUp(mayBeDone: boolean, { text, nothingDone }: FailReason): ClientError {
   if (mayBeDone) {
     return new ClientError(
       'outcome_unknown',
@@ -214,7 +214,7 @@ export function gaveUp(mayBeDone: boolean, { text, nothingDone }: Reason): Clien
 /**
  * Returns the error for a call that was aborted by its caller's signal, or by closing the client.
  */
-export function abortedBy(reason: unknown, mayBeDone: boolean): ClientError {
+export function abortError(reason: unknown, mayBeDone: boolean): ClientError {
   if (reason instanceof ClientError && reason.code === 'closed') return reason;
   return mayBeDone
     ? new ClientError(
@@ -229,6 +229,6 @@ export function abortedBy(reason: unknown, mayBeDone: boolean): ClientError {
  * Suppresses the unhandled-rejection error of a promise. Closing a client rejects its calls in
  * flight, and Node would end the process if nobody awaits them.
  */
-export function ignoreIfUnseen(promise: Promise<unknown>): void {
+export function markHandled(promise: Promise<unknown>): void {
   promise.catch(() => {});
 }

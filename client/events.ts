@@ -34,7 +34,7 @@ export type ClientEvent =
  * Calls the listener asynchronously, because it may do anything, such as close the client. An error
  * of the listener becomes a process warning.
  */
-export function tell(listener: (event: ClientEvent) => unknown, event: ClientEvent): void {
+export function notify(listener: (event: ClientEvent) => unknown, event: ClientEvent): void {
   Promise.resolve(event)
     .then(listener)
     .catch((error: unknown) => process.emitWarning(error instanceof Error ? error : String(error)));

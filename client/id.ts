@@ -25,7 +25,7 @@ export class IdSource {
   /**
    * Increments left until the random bits overflow. As a float it is rounded only when far from 0.
    */
-  #room = 0;
+  #headroom = 0;
 
   constructor(nowMs: () => number = Date.now) {
     this.#nowMs = nowMs;
@@ -37,12 +37,12 @@ export class IdSource {
       this.#lastMs = nowMs;
       const random = this.#random();
       this.#last = (BigInt(nowMs) << RANDOM_BITS) | random;
-      this.#room = Number(RANDOM_MAX - random) + 1;
+      this.#headroom = Number(RANDOM_MAX - random) + 1;
     } else {
       // If the random bits overflow, they carry into the milliseconds, so the ids still ascend.
       this.#last += 1n;
-      this.#room -= 1;
-      if (this.#room === 0) this.#lastMs += 1;
+      this.#headroom -= 1;
+      if (this.#headroom === 0) this.#lastMs += 1;
     }
     return this.#last;
   }

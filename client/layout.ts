@@ -8,10 +8,10 @@ import {
   SetKeepersRequestSchema,
   SetZoneRequestSchema,
 } from '../proto/evenkeel/v1/cluster_pb.ts';
-import { checkId } from './cluster-changes.ts';
+import { checkServerId } from './cluster-changes.ts';
 import { ClientError } from './error.ts';
 import type { LayoutPlan, NewZone, ZoneSettings } from './layout-types.ts';
-import { encodeRequest, plain } from './messages.ts';
+import { encodeRequest, toApi } from './messages.ts';
 import { checkedObject } from './options.ts';
 
 export function encodeAddZone(zone: NewZone): Buffer {
@@ -27,8 +27,8 @@ export function encodeSetZone(zone: string, settings: ZoneSettings): Buffer {
 
 export function encodeMoveUnit(unit: number, move: { from: number; to: number }): Buffer {
   const { from, to } = checkedObject('move', move);
-  checkId(from, 'from');
-  checkId(to, 'to');
+  checkServerId(from, 'from');
+  checkServerId(to, 'to');
   const values = { unit, fromServerId: from, toServerId: to };
   return encodeRequest(MoveUnitRequestSchema, values, ['unit']);
 }
@@ -46,13 +46,13 @@ export function encodeBalance(apply: boolean | undefined, copies: number | undef
 
 export function encodeKeepers(ids: readonly number[]): Buffer {
   checkList('ids', ids);
-  for (const id of ids) checkId(id);
+  for (const id of ids) checkServerId(id);
   return encodeRequest(SetKeepersRequestSchema, { ids, none: ids.length === 0 });
 }
 
 /** Decodes the response of MoveUnit, PlaceUnit or BalanceUnits, which are alike on the wire. */
 export function decodePlan(response: Buffer): LayoutPlan {
-  return plain(fromBinary(BalanceUnitsResponseSchema, response)).plan ?? { moves: [], keepers: [] };
+  return toApi(fromBinary(BalanceUnitsResponseSchema, response)).plan ?? { moves: [], keepers: [] };
 }
 
 function checkList(name: string, list: unknown): void {

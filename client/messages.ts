@@ -8,7 +8,7 @@ import {
   ScalarType,
   toBinary,
 } from '@bufbuild/protobuf';
-import { bigintOf, refuse, text, u32Of } from './encode.ts';
+import { bigintOf, checkedText, failArg, u32Of } from './encode.ts';
 import { ClientError } from './error.ts';
 import { checkedObject } from './options.ts';
 
@@ -54,7 +54,7 @@ function fieldsOf(
     if (given === undefined && !needed.includes(name)) continue;
     const one = (value: unknown) =>
       field.message === undefined
-        ? checked(field, value, name)
+        ? checkedField(field, value, name)
         : fieldsOf(field.message, checkedObject(name, value as object), needed);
     const value = field.fieldKind === 'list' ? (given as unknown[]).map(one) : one(given);
     if (field.oneof === undefined) fields[field.localName] = value;
@@ -64,18 +64,18 @@ function fieldsOf(
 }
 
 /** Validates a scalar or enum value, and converts it to the form that the codec takes. */
-export function checked(field: DescField, value: unknown, name: string): unknown {
+export function checkedField(field: DescField, value: unknown, name: string): unknown {
   if (field.enum !== undefined) return numberOf(field.enum, value, name);
   switch (field.scalar) {
     case ScalarType.BOOL:
       return value === true;
     case ScalarType.STRING:
-      return text(value, name);
+      return checkedText(value, name);
     case ScalarType.FIXED64:
       return bigintOf(value, 64, name);
     case ScalarType.BYTES:
       if (!OPAQUE.includes(name)) return bytesOf(bigintOf(value, 128, name));
-      return value instanceof Uint8Array ? value : refuse(name, undefined, value, 'a Uint8Array');
+      return value instanceof Uint8Array ? value : failArg(name, undefined, value, 'a Uint8Array');
     default:
       return u32Of(value, name);
   }
@@ -103,25 +103,25 @@ function bytesOf(value: bigint): Uint8Array {
  * The result type of `toApi`: 64-bit integers become numbers, big-endian `bytes` become bigints,
  * and the codec's `$` properties are removed.
  */
-export type Plain<T> = T extends number
+export type ApiValue<T> = T extends number
   ? T
   : T extends bigint
     ? number
     : T extends Uint8Array
       ? bigint
       : T extends readonly (infer Item)[]
-        ? readonly Plain<Item>[]
+        ? readonly ApiValue<Item>[]
         : T extends object
-          ? { readonly [Name in Exclude<keyof T, '$typeName' | '$unknown'>]: Plain<T[Name]> }
+          ? { readonly [Name in Exclude<keyof T, '$typeName' | '$unknown'>]: ApiValue<T[Name]> }
           : T;
 
-export function plain<T>(value: T): Plain<T>;
-export function plain(value: unknown): unknown {
+export function toApi<T>(value: T): ApiValue<T>;
+export function toApi(value: unknown): unknown {
   if (typeof value === 'bigint') return Number(value);
   if (value instanceof Uint8Array)
     return value.reduce((sum, byte) => (sum << 8n) | BigInt(byte), 0n);
-  if (Array.isArray(value)) return value.map((item) => plain(item));
+  if (Array.isArray(value)) return value.map((item) => toApi(item));
   if (typeof value !== 'object' || value === null) return value;
   const fields = Object.entries(value).filter(([name]) => !name.startsWith('$'));
-  return Object.fromEntries(fields.map(([name, field]) => [name, plain(field)]));
+  return Object.fromEntries(fields.map(([name, field]) => [name, toApi(field)]));
 }

@@ -11,7 +11,7 @@ const PAGE_ROWS = 1_000;
 /** Yields all rows of a paged read, or the query's first `limit`. Pages are fetched lazily. */
 export async function* allRows<Row>(
   query: { readonly limit?: number },
-  ask: (options: PageOptions) => Promise<Page<Row>>,
+  read: (options: PageOptions) => Promise<Page<Row>>,
 ): AsyncGenerator<Row, void, undefined> {
   const { limit } = checkedObject('query', query);
   if (limit !== undefined && (!Number.isSafeInteger(limit) || limit < 1)) {
@@ -21,7 +21,7 @@ export async function* allRows<Row>(
   let pageToken: Uint8Array | null = null;
   do {
     const options: PageOptions = { limit: Math.min(left, PAGE_ROWS) };
-    const page: Page<Row> = await ask(pageToken === null ? options : { ...options, pageToken });
+    const page: Page<Row> = await read(pageToken === null ? options : { ...options, pageToken });
     yield* page.rows;
     left -= page.rows.length;
     pageToken = page.nextPageToken;

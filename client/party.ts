@@ -2,7 +2,7 @@
 // hash to one of 1,024 slots, and each slot belongs to a unit.
 
 import { inspect } from 'node:util';
-import { bigintOf, refuse } from './encode.ts';
+import { bigintOf, failArg } from './encode.ts';
 import { ClientError } from './error.ts';
 import { newParty } from './id.ts';
 import type { Topology, TopologyUnit } from './types.ts';
@@ -34,7 +34,7 @@ export function drawParty(units: readonly UnitSlots[], unit: number): bigint {
  */
 export function partyFor(units: Topology['units'], unit: number, number: bigint): bigint {
   if (typeof number !== 'bigint' || number < 1n || number > NUMBER_MAX)
-    refuse('number', undefined, number, 'a bigint, 1 .. 2^48-1');
+    failArg('number', undefined, number, 'a bigint, 1 .. 2^48-1');
   return findParty(units, unit, number, 0);
 }
 

@@ -1,4 +1,4 @@
-import { RELAY, type Relay } from './calls.ts';
+import { RELAY, type RelayCall } from './calls.ts';
 import { EvenkeelClient } from './client.ts';
 import { decodeEvents } from './decode-events.ts';
 import type { ClientOptions } from './options.ts';
@@ -14,12 +14,12 @@ const NO_SERVER = ['relay.invalid:1'];
  * the network. Retries, timeouts and flow control are left to the server's own caller.
  */
 export class RelayedClient extends EvenkeelClient {
-  readonly #relay: Relay;
+  readonly #relay: RelayCall;
 
   /**
    * `relay` runs each request. For `Ledger/WatchEvents` it must return the stream's first message.
    */
-  constructor(relay: Relay) {
+  constructor(relay: RelayCall) {
     super({ addresses: NO_SERVER, [RELAY]: relay } as ClientOptions);
     this.#relay = relay;
   }

@@ -1,2 +1,2 @@
 // Re-exports the rules for account statements, because bank/ may import only from client/.
-export { isBanksOwn, isCustomers, isLimitId, roleOfParty } from '../proto/statement.ts';
+export { isBankOwned, isCustomers, isLimitId, roleOfParty } from '../proto/statement.ts';

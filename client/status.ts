@@ -4,8 +4,8 @@ import {
 } from '../proto/evenkeel/v1/ledger_pb.ts';
 
 /** A status that only a newer release knows, by its number. Treat it as a refusal. */
-type Unknown = `status_${number}`;
-type NameOf<Statuses> = Exclude<Lowercase<keyof Statuses & string>, 'unspecified'> | Unknown;
+type UnknownStatus = `status_${number}`;
+type NameOf<Statuses> = Exclude<Lowercase<keyof Statuses & string>, 'unspecified'> | UnknownStatus;
 
 /**
  * The outcome of creating an account, such as `created` or `exists`. The manual's API reference

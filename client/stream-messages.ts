@@ -10,7 +10,7 @@ const FLAGS_BYTES_MAX = 2 * 2;
  * The size at which a coalesced message takes no further transfer. Servers accept 1.25 MiB. Only
  * transfers with notes can reach it.
  */
-const BUNDLE_BYTES_MAX = 768 << 10;
+const COALESCED_BYTES_MAX = 768 << 10;
 
 export interface StreamTransfer {
   /** The transfer as encoded by `encodeTransfer`. Every attempt sends the same bytes. */
@@ -26,10 +26,10 @@ export interface StreamTransfer {
  */
 export function streamMessages(
   transfers: readonly StreamTransfer[],
-  bundles: boolean,
-  bundlesNotes = false,
+  coalesce: boolean,
+  coalesceNotes = false,
 ): Buffer {
-  const mayShare = (i: number) => bundles && (bundlesNotes || transfers[i]!.hasNote !== true);
+  const mayShare = (i: number) => coalesce && (coalesceNotes || transfers[i]!.hasNote !== true);
   let bytesMax = transfers.length * (HEADER_BYTES + FLAGS_BYTES_MAX);
   for (const { encoded } of transfers) bytesMax += encoded.length;
   const bytes = Buffer.allocUnsafe(bytesMax);
@@ -44,7 +44,7 @@ export function streamMessages(
       at += encoded.length;
       next += 1;
     } while (
-      at - start < BUNDLE_BYTES_MAX &&
+      at - start < COALESCED_BYTES_MAX &&
       next < transfers.length &&
       mayShare(first) &&
       mayShare(next) &&

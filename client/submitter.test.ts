@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { CallEvents } from './connection/call.ts';
-import { Route } from './route.ts';
-import type { Servers } from './servers.ts';
-import { Submitter } from './submitter.ts';
+import { ServerPicker } from './server-picker.ts';
+import type { ServerPool } from './server-pool.ts';
+import { TransferSubmitter } from './submitter.ts';
 import { encode } from './testing/schema.ts';
 
 const TRANSFER = {
@@ -30,21 +30,21 @@ async function busy(unanswered: number, answerMs: number) {
     address: '',
     opened: true,
     open: () => Promise.resolve(),
-    onLeaving: nothing,
-    forgetLeaving: nothing,
+    onGoAway: nothing,
+    offGoAway: nothing,
     call(_: string, given: CallEvents) {
       events = given;
       return { headers: {}, write: nothing, cancel: nothing };
     },
   };
   const servers = {
-    route: new Route([''], () => Promise.resolve(true)),
+    picker: new ServerPicker([''], () => Promise.resolve(true)),
     connection: () => connection,
     succeeded: nothing,
     timeoutMs: (ms: number) => ms,
-  } as unknown as Servers;
+  } as unknown as ServerPool;
   const limits = { retryWindowMs: 60_000, stallTimeoutMs: 60_000, maxInFlight: 8_192 };
-  const submitter = new Submitter({ servers, ...limits, bundles: true });
+  const submitter = new TransferSubmitter({ servers, ...limits, bundles: true });
   const onSent = () => {
     sent += 1;
   };

@@ -1,25 +1,25 @@
-import { Pace, STREAM_PACE } from '../proto/flow/pace.ts';
+import { AdaptiveLimit, STREAM_LIMIT } from '../proto/flow/adaptive-limit.ts';
 import { BUNDLES_HEADER, BUNDLES_WITH_NOTES } from '../proto/trailers.ts';
 import { onAbort } from './abort.ts';
-import type { Call } from './connection/call.ts';
-import { type CallEnd, GrpcStatus, isOwnRefusal } from './connection/call-end.ts';
+import type { RpcCall } from './connection/call.ts';
+import { type CallEnd, GrpcStatus, isServerRefusal } from './connection/call-end.ts';
 import type { Connection } from './connection/connection.ts';
 import { decodeStreamAnswer } from './decode.ts';
 import { encodeTransfer } from './encode.ts';
 import {
-  abortedBy,
+  abortError,
   ClientError,
+  type FailReason,
   finalError,
   gaveUp,
-  ignoreIfUnseen,
+  isCallerRefused,
   isLastRefusal,
-  isTurnedAway,
-  NO_TURN,
-  type Reason,
+  markHandled,
+  NOT_SENT,
   reasonOf,
 } from './error.ts';
 import { type CallOptions, checkCallOptions } from './options.ts';
-import type { Servers } from './servers.ts';
+import type { ServerPool } from './server-pool.ts';
 import { type StreamTransfer, streamMessages } from './stream-messages.ts';
 import { traceOf, withTrace } from './trace.ts';
 import type { NewTransfer, TransferResult } from './types.ts';
@@ -47,14 +47,14 @@ const CAUTIOUS_WINDOW = 16;
  * The number of unanswered transfers from which new ones linger in the queue, until they are half
  * as many. Each write costs the servers log entries, flushes and messages, however small it is.
  */
-const GATHER_UNANSWERED_MIN = 1_024;
+const LINGER_UNANSWERED_MIN = 1_024;
 /** The time between writes while transfers linger, as a fraction of the average response time. */
-const GATHER_ANSWER_SHARE = 1 / 4;
+const LINGER_RATIO = 1 / 4;
 /** The longest time that transfers linger to form a larger write. */
-const GATHER_MS_MAX = 50;
+const LINGER_MS_MAX = 50;
 
 export interface SubmitterOptions {
-  readonly servers: Servers;
+  readonly servers: ServerPool;
   readonly retryWindowMs: number;
   readonly stallTimeoutMs: number;
   readonly maxInFlight: number;
@@ -63,7 +63,7 @@ export interface SubmitterOptions {
 }
 
 /** One `transfer` call, from its submission until its promise settles. */
-interface Entry extends StreamTransfer {
+interface Submission extends StreamTransfer {
   /** The sequence number in order of submission, from 0. */
   readonly serial: number;
   readonly promise: Promise<TransferResult>;
@@ -95,9 +95,9 @@ interface Entry extends StreamTransfer {
 }
 
 interface Stream {
-  readonly call: Call;
+  readonly call: RpcCall;
   /** The transfers in flight by message number, in the order of sending. */
-  unanswered: Map<number, Entry>;
+  unanswered: Map<number, Submission>;
   /** The number of the next message, modulo 2^32. */
   sent: number;
   readonly connection: Connection;
@@ -126,10 +126,10 @@ interface Stream {
  * the queue and the window, so a write is as large as with one server. Only the current stream
  * counts failures and backs off. Any other that ends just returns its transfers to the queue.
  */
-export class Submitter {
+export class TransferSubmitter {
   readonly #options: SubmitterOptions;
   /** The send queue, in order of submission. Elements before `#head` are already consumed. */
-  #queue: Entry[] = [];
+  #queue: Submission[] = [];
   #head = 0;
   #submitted = 0;
   readonly #streams = new Map<string, Stream>();
@@ -137,7 +137,7 @@ export class Submitter {
    * Whether the next write may go to another server of the group. A retry stays with its server
    * until that has responded.
    */
-  #isTurnOver = true;
+  #mayRotate = true;
   /** Whether a connection is being opened, or will be after a backoff. */
   #connecting = false;
   #retryTimer: NodeJS.Timeout | null = null;
@@ -152,22 +152,22 @@ export class Submitter {
    * getting their one retry.
    */
   #isRenewed = false;
-  #lastReason: Reason = { text: 'not connected yet' };
+  #lastReason: FailReason = { text: 'not connected yet' };
   /** The adaptive limit on transfers in flight. */
-  readonly #window: Pace;
+  readonly #window: AdaptiveLimit;
   #flushScheduled = false;
   #writtenMs = 0;
-  #gatherTimer: NodeJS.Timeout | null = null;
+  #lingerTimer: NodeJS.Timeout | null = null;
   #checkTimer: NodeJS.Timeout | null = null;
   #closed = false;
 
   constructor(options: SubmitterOptions) {
     this.#options = options;
-    this.#order = options.servers.route.from();
+    this.#order = options.servers.picker.from();
     const max = options.maxInFlight;
-    const { min, start } = STREAM_PACE;
-    this.#window = new Pace({
-      ...STREAM_PACE,
+    const { min, start } = STREAM_LIMIT;
+    this.#window = new AdaptiveLimit({
+      ...STREAM_LIMIT,
       min: Math.min(min, max),
       start: Math.min(start, max),
       max,
@@ -175,8 +175,8 @@ export class Submitter {
   }
 
   submit(transfer: NewTransfer, balances: boolean, options: CallOptions): Promise<TransferResult> {
-    let resolve!: Entry['resolve'];
-    let reject!: Entry['reject'];
+    let resolve!: Submission['resolve'];
+    let reject!: Submission['reject'];
     const promise = new Promise<TransferResult>((resolves, rejects) => {
       resolve = resolves;
       reject = rejects;
@@ -193,7 +193,7 @@ export class Submitter {
     }
     const nowMs = performance.now();
     const leftMs = Math.min(retryWindowMs, options.timeoutMs ?? Infinity);
-    const entry: Entry = {
+    const entry: Submission = {
       serial: this.#submitted,
       promise,
       encoded,
@@ -212,7 +212,7 @@ export class Submitter {
     };
     this.#submitted += 1;
     this.#queue.push(entry);
-    this.#limit(entry, options);
+    this.#armAbort(entry, options);
     this.#scheduleFlush();
     return promise;
   }
@@ -220,7 +220,7 @@ export class Submitter {
   /**
    * Rejects the submission when the caller's own `timeoutMs` elapses or its `signal` is aborted.
    */
-  #limit(entry: Entry, { signal, timeoutMs }: CallOptions): void {
+  #armAbort(entry: Submission, { signal, timeoutMs }: CallOptions): void {
     if (signal === undefined && timeoutMs === undefined) return;
     const end = (error: ClientError) => {
       entry.settled = true;
@@ -231,7 +231,7 @@ export class Submitter {
       mayBeDone() ? gaveUp(true, this.#lastReason) : gaveUp(false, this.#reasonToWait);
     const timer = timeoutMs !== undefined && setTimeout(() => end(late()), timeoutMs);
     const forgetSignal =
-      signal !== undefined && onAbort(signal, () => end(abortedBy(signal.reason, mayBeDone())));
+      signal !== undefined && onAbort(signal, () => end(abortError(signal.reason, mayBeDone())));
     const settled = () => {
       if (timer !== false) clearTimeout(timer);
       if (forgetSignal !== false) forgetSignal();
@@ -255,8 +255,8 @@ export class Submitter {
   }
 
   /** Why queued transfers have not been sent yet: a full window, or the last connection failure. */
-  get #reasonToWait(): Reason {
-    return this.#stream?.answered === true ? NO_TURN : this.#lastReason;
+  get #reasonToWait(): FailReason {
+    return this.#stream?.answered === true ? NOT_SENT : this.#lastReason;
   }
 
   /** The promises of all transfers that are queued or in flight. */
@@ -273,14 +273,14 @@ export class Submitter {
     for (const address of this.#streams.keys()) this.#dropStream(address, false);
     const unanswered = this.#takeQueue();
     clearTimeout(this.#retryTimer ?? undefined);
-    clearTimeout(this.#gatherTimer ?? undefined);
+    clearTimeout(this.#lingerTimer ?? undefined);
     clearInterval(this.#checkTimer ?? undefined);
     const error = new ClientError(
       'closed',
       'the client was closed before the answer; it may be booked: ask again with the same id',
     );
     for (const { promise, reject } of unanswered) {
-      ignoreIfUnseen(promise);
+      markHandled(promise);
       reject(error);
     }
   }
@@ -289,7 +289,7 @@ export class Submitter {
     return this.#head === this.#queue.length && this.#inFlight === 0;
   }
 
-  #takeQueue(): Entry[] {
+  #takeQueue(): Submission[] {
     const all = this.#queue.slice(this.#head);
     this.#queue = [];
     this.#head = 0;
@@ -310,7 +310,7 @@ export class Submitter {
     if (this.#closed || this.#isIdle) return;
     this.#checkTimer ??= setInterval(() => this.#check(), this.#checkEveryMs());
     if (this.#connecting || this.#head === this.#queue.length) return;
-    if (this.#isTurnOver) this.#passTurn();
+    if (this.#mayRotate) this.#rotate();
     const stream = this.#stream;
     if (stream === undefined) {
       void this.#connect();
@@ -318,32 +318,32 @@ export class Submitter {
     }
     if (stream.leaving) return;
     const nowMs = performance.now();
-    clearTimeout(this.#gatherTimer ?? undefined);
-    const gatherMs = this.#gatherMs(this.#inFlight, nowMs);
-    this.#gatherTimer = gatherMs > 0 ? setTimeout(() => this.#flush(), Math.ceil(gatherMs)) : null;
-    if (gatherMs > 0) return;
+    clearTimeout(this.#lingerTimer ?? undefined);
+    const lingerMs = this.#lingerMs(this.#inFlight, nowMs);
+    this.#lingerTimer = lingerMs > 0 ? setTimeout(() => this.#flush(), Math.ceil(lingerMs)) : null;
+    if (lingerMs > 0) return;
     if (stream.unanswered.size === 0) stream.progressMs = nowMs;
-    let room = Math.floor(this.#window.limit) - this.#inFlight;
-    const toTell: Entry[] = [];
-    while (room > 0 && this.#head < this.#queue.length) {
-      const piece: Entry[] = [];
-      while (room > 0 && this.#head < this.#queue.length && piece.length < WRITE_TRANSFERS_MAX) {
+    let free = Math.floor(this.#window.limit) - this.#inFlight;
+    const toNotify: Submission[] = [];
+    while (free > 0 && this.#head < this.#queue.length) {
+      const chunk: Submission[] = [];
+      while (free > 0 && this.#head < this.#queue.length && chunk.length < WRITE_TRANSFERS_MAX) {
         const entry = this.#queue[this.#head]!;
         this.#head += 1;
         if (entry.settled) continue;
-        room -= 1;
+        free -= 1;
         stream.unanswered.set(stream.sent, entry);
         stream.sent = (stream.sent + 1) >>> 0;
         entry.isSent = true;
         entry.sentMs = nowMs;
-        if (entry.onSent !== undefined) toTell.push(entry);
-        piece.push(entry);
+        if (entry.onSent !== undefined) toNotify.push(entry);
+        chunk.push(entry);
       }
-      if (piece.length === 0) break;
+      if (chunk.length === 0) break;
       const offer = this.#options.bundles ? stream.call.headers[BUNDLES_HEADER] : undefined;
-      stream.call.write(streamMessages(piece, offer !== undefined, offer === BUNDLES_WITH_NOTES));
+      stream.call.write(streamMessages(chunk, offer !== undefined, offer === BUNDLES_WITH_NOTES));
       this.#writtenMs = nowMs;
-      this.#isTurnOver = stream.answered && this.#failures === 0;
+      this.#mayRotate = stream.answered && this.#failures === 0;
     }
     stream.call.isWaiting = stream.unanswered.size > 0;
     if (this.#head >= COMPACT_AT || this.#head === this.#queue.length) {
@@ -352,24 +352,24 @@ export class Submitter {
     }
     // The callers' `onSent` functions run last, because they may do anything, such as close this
     // client or throw.
-    for (const entry of toTell) tell(entry);
+    for (const entry of toNotify) callOnSent(entry);
   }
 
-  #passTurn(): void {
-    const { route } = this.#options.servers;
-    const member = route.member(true);
-    if (member !== undefined) this.#order = route.from(member);
-    this.#isTurnOver = false;
+  #rotate(): void {
+    const { picker } = this.#options.servers;
+    const member = picker.pick(true);
+    if (member !== undefined) this.#order = picker.from(member);
+    this.#mayRotate = false;
   }
 
   /**
    * Returns how much longer queued transfers should linger to form a larger write. 0 or less means
    * to send now.
    */
-  #gatherMs(unanswered: number, nowMs: number): number {
+  #lingerMs(unanswered: number, nowMs: number): number {
     const queued = this.#queue.length - this.#head;
-    if (unanswered < GATHER_UNANSWERED_MIN || queued === 0 || 2 * queued >= unanswered) return 0;
-    const pauseMs = Math.min(GATHER_MS_MAX, this.#window.answerMs * GATHER_ANSWER_SHARE);
+    if (unanswered < LINGER_UNANSWERED_MIN || queued === 0 || 2 * queued >= unanswered) return 0;
+    const pauseMs = Math.min(LINGER_MS_MAX, this.#window.answerMs * LINGER_RATIO);
     return this.#writtenMs + pauseMs - nowMs;
   }
 
@@ -398,7 +398,7 @@ export class Submitter {
     });
     const onLeaving = () => {
       stream.leaving = true;
-      this.#options.servers.route.rest(connection.address);
+      this.#options.servers.picker.eject(connection.address);
       call.finish();
     };
     const stream: Stream = {
@@ -412,7 +412,7 @@ export class Submitter {
       progressMs: 0,
       answeredSentMs: 0,
     };
-    connection.onLeaving(onLeaving);
+    connection.onGoAway(onLeaving);
     this.#streams.set(connection.address, stream);
     if (this.#failures === 0) this.#lastReason = { text: `${connection.address}: no answer yet` };
   }
@@ -425,7 +425,7 @@ export class Submitter {
     const stream = this.#streams.get(address);
     this.#streams.delete(address);
     stream?.call.cancel();
-    stream?.connection.forgetLeaving(stream.onLeaving);
+    stream?.connection.offGoAway(stream.onLeaving);
     const sent = [...(stream?.unanswered.values() ?? [])];
     stream?.unanswered.clear();
     for (const entry of sent) {
@@ -445,10 +445,10 @@ export class Submitter {
     if (stream === this.#stream && (!stream.answered || this.#failures > 0)) {
       const { servers } = this.#options;
       servers.succeeded(this.#address);
-      this.#order = servers.route.from(this.#address);
+      this.#order = servers.picker.from(this.#address);
       this.#failures = 0;
       this.#isRenewed = false;
-      this.#isTurnOver = true;
+      this.#mayRotate = true;
     }
     stream.answered = true;
     const nowMs = performance.now();
@@ -478,8 +478,8 @@ export class Submitter {
       this.#reconnect(address, reason, { movesOn: true });
     } else if (!isRenewed && servers.mayKnowKey(end, this.#failures)) {
       this.#failed(address, reason, end.unprocessed);
-    } else if (isTurnedAway(end) && refused === undefined) {
-      this.#turnedAway(stream, end, reason, isRenewed);
+    } else if (isCallerRefused(end) && refused === undefined) {
+      this.#callerRefused(stream, end, reason, isRenewed);
     } else if (finalError(end, address) !== null) {
       this.#refuse(stream, refused, end);
       this.#reconnect(address, reason, { unprocessed: end.unprocessed === true });
@@ -497,10 +497,10 @@ export class Submitter {
    * queued transfers only if the stream never had a response, and there are no new credentials to
    * try.
    */
-  #turnedAway(stream: Stream, end: CallEnd, reason: Reason, isRenewed: boolean): void {
+  #callerRefused(stream: Stream, end: CallEnd, reason: FailReason, isRenewed: boolean): void {
     const { address } = stream.connection;
     // A proxy refuses before it forwards anything. A server reports it if it has started nothing.
-    const mayHaveBegun = !end.unprocessed && (stream.answered || isOwnRefusal(end));
+    const mayHaveBegun = !end.unprocessed && (stream.answered || isServerRefusal(end));
     if (mayHaveBegun && !isRenewed && stream.answered) {
       this.#failed(address, reason);
       return;
@@ -515,9 +515,9 @@ export class Submitter {
    * objects, because there may be very many.
    */
   #rejectAll(errorOf: (mayBeDone: boolean) => ClientError): void {
-    const [unknown, unbegun] = [errorOf(true), errorOf(false)];
-    for (const { reject, mayBeDone } of this.#takeQueue()) reject(mayBeDone ? unknown : unbegun);
-    this.#order = this.#options.servers.route.from(this.#address);
+    const [unknown, notBooked] = [errorOf(true), errorOf(false)];
+    for (const { reject, mayBeDone } of this.#takeQueue()) reject(mayBeDone ? unknown : notBooked);
+    this.#order = this.#options.servers.picker.from(this.#address);
     this.#failures = 0;
   }
 
@@ -543,10 +543,10 @@ export class Submitter {
    * This attempt has certainly not booked that message, but the stream's other messages may be
    * booked.
    */
-  #refuseForDisk(stream: Stream, message: number, end: CallEnd, reason: Reason): void {
+  #refuseForDisk(stream: Stream, message: number, end: CallEnd, reason: FailReason): void {
     const entry = stream.unanswered.get(message);
     const mayBeDone = entry?.mayBeDone ?? false;
-    const delayMs = this.#noteFailure(stream.connection.address, reason);
+    const delayMs = this.#recordFailure(stream.connection.address, reason);
     if (entry !== undefined && isLastRefusal(end, entry, delayMs)) {
       this.#reject(stream, message, gaveUp(mayBeDone, reason));
     }
@@ -572,8 +572,8 @@ export class Submitter {
       this.#reject(stream, message, gaveUp(true, { text: details }));
   }
 
-  #failed(address: string, reason: Reason, unprocessed = false): void {
-    const delayMs = this.#noteFailure(address, reason);
+  #failed(address: string, reason: FailReason, unprocessed = false): void {
+    const delayMs = this.#recordFailure(address, reason);
     this.#reconnect(address, reason, { movesOn: true, delayMs, unprocessed });
     const distrust = this.#options.servers.distrust(this.#failures);
     if (distrust !== null) this.#rejectAll((mayBeDone) => gaveUp(mayBeDone, distrust));
@@ -582,7 +582,7 @@ export class Submitter {
   /**
    * Records a server's failure, and returns the backoff before the next attempt, in milliseconds.
    */
-  #noteFailure(address: string, reason: Reason): number {
+  #recordFailure(address: string, reason: FailReason): number {
     const { servers } = this.#options;
     servers.failed(address, reason.text);
     return servers.delayMs(this.#failures + 1);
@@ -590,17 +590,17 @@ export class Submitter {
 
   #reconnect(
     address: string,
-    reason: Reason,
+    reason: FailReason,
     { movesOn = false, delayMs = 0, unprocessed = false },
   ): void {
-    this.#lastReason = this.#options.servers.explained(reason);
+    this.#lastReason = this.#options.servers.annotate(reason);
     this.#dropStream(address, unprocessed);
     if (address !== this.#address) {
       this.#scheduleFlush();
       return;
     }
     if (movesOn) this.#failures += 1;
-    this.#isTurnOver = false;
+    this.#mayRotate = false;
     clearTimeout(this.#retryTimer ?? undefined);
     this.#connecting = !this.#closed;
     if (this.#closed) return;
@@ -655,14 +655,14 @@ export class Submitter {
     const isSlow = this.#stream?.answered === true;
     const untilMs = isSlow ? nowMs + this.#window.answerMsLikely : nowMs;
     // Very many transfers may expire here, so they share one error and its stack trace.
-    let unbegun: ClientError | null = null;
+    let notBooked: ClientError | null = null;
     for (; this.#head < this.#queue.length; this.#head += 1) {
       const entry = this.#queue[this.#head]!;
       if (entry.deadlineMs > untilMs || entry.halfwayMs > nowMs) break;
       if (entry.mayBeDone) entry.reject(gaveUp(true, this.#lastReason));
       else {
-        unbegun ??= gaveUp(false, this.#reasonToWait);
-        entry.reject(unbegun);
+        notBooked ??= gaveUp(false, this.#reasonToWait);
+        entry.reject(notBooked);
       }
       entry.settled = true;
     }
@@ -688,7 +688,7 @@ function isDefect(code: number): boolean {
 /**
  * Calls the submission's `onSent` callback. If that throws, the transfer rejects with the error.
  */
-function tell(entry: Entry): void {
+function callOnSent(entry: Submission): void {
   try {
     entry.onSent?.();
   } catch (error) {

@@ -1,12 +1,12 @@
 import { fromBinary } from '@bufbuild/protobuf';
 import { GetTopologyResponseSchema, Survives } from '../proto/evenkeel/v1/cluster_pb.ts';
-import { plain } from './messages.ts';
+import { toApi } from './messages.ts';
 import type { Forecast, Ledger, Topology } from './types.ts';
 
 const ROLES = ['unspecified', 'none', 'follower', 'candidate', 'leader', 'learner'] as const;
 
 export function decodeTopology(bytes: Uint8Array): Topology {
-  const topology = plain(fromBinary(GetTopologyResponseSchema, bytes));
+  const topology = toApi(fromBinary(GetTopologyResponseSchema, bytes));
   // A server of release 0.1.0 has a replica of every unit, but reports neither that nor its commit
   // rule.
   const hasAll = topology.survives === Survives.UNSPECIFIED;

@@ -1,6 +1,6 @@
 import { fromBinary } from '@bufbuild/protobuf';
 import { GetTrialBalanceResponseSchema } from '../proto/evenkeel/v1/cluster_pb.ts';
-import { plain } from './messages.ts';
+import { toApi } from './messages.ts';
 import type { Balances } from './types.ts';
 
 /** The sums over all accounts of a ledger with one code, in minor units. */
@@ -66,7 +66,7 @@ export interface TrialBalance {
 
 export function decodeTrialBalance(bytes: Uint8Array): TrialBalance {
   const response = fromBinary(GetTrialBalanceResponseSchema, bytes);
-  const { epoch, ledgers, wrong } = plain(response);
+  const { epoch, ledgers, wrong } = toApi(response);
   const cuts = response.cuts.map(({ unit, timestamp }) => ({ unit, timestamp }));
   return { epoch, cuts, ledgers: ledgers.map(withoutUnknown), wrong };
 }

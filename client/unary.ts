@@ -4,35 +4,35 @@ import type { ConcurrencyLimiter } from './concurrency-limiter.ts';
 import {
   type CallEnd,
   GrpcStatus,
-  isOwnRefusal,
-  notAsked,
+  isServerRefusal,
+  malformed,
+  notSent,
   unavailable,
-  unreadable,
 } from './connection/call-end.ts';
 import type { Connection } from './connection/connection.ts';
 import { frame } from './connection/frames.ts';
 import {
-  abortedBy,
+  abortError,
   finalError,
   gaveUp,
+  hadNoEffect,
   isLastRefusal,
-  isUnbegun,
-  NO_TURN,
+  NOT_SENT,
   reasonOf,
   TRY_MS_MIN,
 } from './error.ts';
 import { TIMER_MS_MAX } from './options.ts';
-import type { Servers } from './servers.ts';
+import type { ServerPool } from './server-pool.ts';
 
 /** How much earlier than its due time a timer may fire. */
 const TIMER_EARLY_MS = 5;
 const BATCHES = /Ledger\/Create(Transfers|Accounts)$/;
 
 export interface UnaryOptions {
-  readonly servers: Servers;
+  readonly servers: ServerPool;
   readonly retryWindowMs: number;
   readonly stallTimeoutMs: number;
-  readonly turns: ConcurrencyLimiter;
+  readonly limiter: ConcurrencyLimiter;
   /** Aborted when the caller gives up, or the client is closed. */
   readonly signal: AbortSignal;
 }
@@ -51,7 +51,7 @@ export interface UnaryCall<T> {
   /** The time that a healthy server may need for this call. It is added to the stall timeout. */
   readonly workMs?: number;
   /** Whether an attempt that has begun may outlast the retry window. */
-  readonly isPatient?: boolean;
+  readonly mayOverrun?: boolean;
   /** The caller's W3C `traceparent`, or ''. */
   readonly trace?: string;
   /** Called just before each attempt is sent. */
@@ -62,47 +62,47 @@ export interface UnaryCall<T> {
  * Sends one request and returns the decoded response. Retries with failover and backoff until a
  * server responds, the error is final, or the retry window ends.
  */
-export async function unary<T>(options: UnaryOptions, call: UnaryCall<T>): Promise<T> {
-  const { servers, stallTimeoutMs, turns, signal } = options;
+export async function callUnary<T>(options: UnaryOptions, call: UnaryCall<T>): Promise<T> {
+  const { servers, stallTimeoutMs, limiter, signal } = options;
   const deadlineMs = performance.now() + options.retryWindowMs;
-  const { route } = servers;
-  const { preferred } = route;
+  const { picker } = servers;
+  const { preferred } = picker;
   let order: readonly string[] | undefined;
   let mayBeDone = false;
-  let lastReason = NO_TURN;
+  let lastReason = NOT_SENT;
   let isRenewed = false;
   for (let failures = 0; ; failures += 1) {
-    const isTurn = await turns.enter(deadlineMs, signal);
+    const isAdmitted = await limiter.acquire(deadlineMs, signal);
     if (signal.aborted) {
-      if (isTurn) turns.leave(null);
-      throw abortedBy(signal.reason, call.writes && mayBeDone);
+      if (isAdmitted) limiter.release(null);
+      throw abortError(signal.reason, call.writes && mayBeDone);
     }
-    if (!isTurn) throw gaveUp(call.writes && mayBeDone, lastReason);
-    order ??= route.from(route.member(BATCHES.test(call.path)) ?? preferred);
+    if (!isAdmitted) throw gaveUp(call.writes && mayBeDone, lastReason);
+    order ??= picker.from(picker.pick(BATCHES.test(call.path)) ?? preferred);
     const address = order[failures % order.length]!;
     const connection = servers.connection(address, failures);
-    let end = await opened(connection, deadlineMs, signal);
+    let end = await awaitOpen(connection, deadlineMs, signal);
     const sentMs = performance.now();
     if (end === null) {
       try {
         call.onSent?.();
       } catch (error) {
-        turns.leave(null);
+        limiter.release(null);
         throw error;
       }
       const leftMs = Math.max(deadlineMs - performance.now(), 1);
       const triedMs = servers.timeoutMs(stallTimeoutMs + (call.workMs ?? 0), failures);
-      const timeoutMs = call.isPatient ? triedMs : Math.min(triedMs, leftMs);
-      const answer = await once(connection, call, timeoutMs, signal);
-      turns.leave(answer, sentMs);
-      if ('value' in answer) {
+      const timeoutMs = call.mayOverrun ? triedMs : Math.min(triedMs, leftMs);
+      const result = await tryOnce(connection, call, timeoutMs, signal);
+      limiter.release(result, sentMs);
+      if ('value' in result) {
         servers.succeeded(address);
-        return answer.value;
+        return result.value;
       }
-      end = answer.end;
-    } else turns.leave(null);
+      end = result.end;
+    } else limiter.release(null);
     // A Bank call is authorized again at each of its steps, so a refusal may come after a booking.
-    mayBeDone ||= call.path.includes('.Bank/') && isOwnRefusal(end) && !isUnbegun(end);
+    mayBeDone ||= call.path.includes('.Bank/') && isServerRefusal(end) && !hadNoEffect(end);
     // Renewed credentials get one retry, at the same server.
     isRenewed = !isRenewed && end.isRenewable === true;
     if (isRenewed) {
@@ -111,12 +111,12 @@ export async function unary<T>(options: UnaryOptions, call: UnaryCall<T>): Promi
     }
     const final = finalError(end, address, call.writes && mayBeDone);
     if (final !== null && !servers.mayKnowKey(end, failures)) throw final;
-    const reason = servers.explained(reasonOf(address, end));
+    const reason = servers.annotate(reasonOf(address, end));
     // Keep the reason of the attempt that left the outcome unknown: it says more than one that the
     // deadline cut short.
     const isCutShort = performance.now() >= deadlineMs - TIMER_EARLY_MS;
     if (!(call.writes && mayBeDone && isCutShort)) lastReason = reason;
-    mayBeDone ||= !isUnbegun(end);
+    mayBeDone ||= !hadNoEffect(end);
     if (!signal.aborted) servers.failed(address, reason.text, reason.nothingDone === 'overloaded');
     const distrust = servers.distrust(failures + 1);
     if (distrust !== null) throw gaveUp(call.writes && mayBeDone, distrust);
@@ -138,7 +138,7 @@ export async function unary<T>(options: UnaryOptions, call: UnaryCall<T>): Promi
  * Waits until the connection is open, and then returns null. Returns the failure instead if opening
  * fails, the signal is aborted, or `deadlineMs` passes on the clock of performance.now().
  */
-export async function opened(
+export async function awaitOpen(
   connection: Connection,
   deadlineMs: number,
   signal: AbortSignal,
@@ -153,9 +153,9 @@ export async function opened(
   });
   try {
     await Promise.race([connection.open(), late]);
-    return connection.opened ? null : notAsked('connection closed');
+    return connection.opened ? null : notSent('connection closed');
   } catch (error) {
-    return notAsked((error as Error).message);
+    return notSent((error as Error).message);
   } finally {
     clearTimeout(timer);
     forgetSignal();
@@ -163,26 +163,26 @@ export async function opened(
 }
 
 /** The result of one attempt: the decoded response, or how the call failed. */
-export type Answer<T> = { readonly value: T } | { readonly end: CallEnd };
+export type TryResult<T> = { readonly value: T } | { readonly end: CallEnd };
 
-function once<T>(
+function tryOnce<T>(
   connection: Connection,
   { path, message, decode, trace }: UnaryCall<T>,
   timeoutMs: number,
   signal: AbortSignal,
-): Promise<Answer<T>> {
+): Promise<TryResult<T>> {
   return new Promise((resolve) => {
-    let answer: Answer<T> = { end: unreadable('no message') };
+    let result: TryResult<T> = { end: malformed('no message') };
     const finish = (end: CallEnd) => {
       clearTimeout(timer);
       forgetSignal();
-      resolve(end.code === GrpcStatus.ok ? answer : { end });
+      resolve(end.code === GrpcStatus.ok ? result : { end });
     };
     const call = connection.call(
       path,
       {
         onMessage: (bytes) => {
-          answer = { value: decode(bytes) };
+          result = { value: decode(bytes) };
         },
         onEnd: finish,
       },

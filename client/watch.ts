@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { WatchEventsRequestSchema } from '../proto/evenkeel/v1/ledger_pb.ts';
 import { onAbort } from './abort.ts';
-import type { Call } from './connection/call.ts';
+import type { RpcCall } from './connection/call.ts';
 import { type CallEnd, GrpcStatus, unavailable } from './connection/call-end.ts';
 import type { Connection } from './connection/connection.ts';
 import { frame } from './connection/frames.ts';
@@ -9,7 +9,7 @@ import { decodeEvents, type WatchedEvent } from './decode-events.ts';
 import { finalError, gaveUp, reasonOf } from './error.ts';
 import { encodeRequest } from './messages.ts';
 import type { EventBatch, NoteWatchOptions, WatchOptions } from './read-types.ts';
-import { opened, type UnaryOptions } from './unary.ts';
+import { awaitOpen, type UnaryOptions } from './unary.ts';
 
 const PATH = '/evenkeel.v1.Ledger/WatchEvents';
 /**
@@ -22,7 +22,7 @@ const WAITING_MAX = 4;
  */
 const SERVED_MS = 1_000;
 /** The maximum number of servers to try from one redirect. No unit has more replicas. */
-const NAMED_MAX = 8;
+const REDIRECTS_MAX = 8;
 const TOO_OLD = "its release can't report when a watch has caught up, or has no notes: upgrade it";
 
 /**
@@ -36,7 +36,7 @@ export class EventStream {
   readonly #tellsCaughtUp: boolean;
   #isResumed = false;
   #watch: WatchOptions;
-  #call: Call | null = null;
+  #call: RpcCall | null = null;
   #wake: (() => void) | null = null;
   #error: Error | null = null;
   readonly #ending = new AbortController();
@@ -85,19 +85,19 @@ export class EventStream {
   async #run(): Promise<void> {
     const { servers, retryWindowMs } = this.#options;
     const { signal } = this.#ending;
-    let order = servers.route.from(servers.route.member(false));
+    let order = servers.picker.from(servers.picker.pick(false));
     let isRenewed = false;
     let failures = 0;
     /** Redirect targets, which are tried before the next of the client's own addresses. */
     let named: readonly string[] = [];
     while (!this.#closed) {
-      const isNamed = named.length > 0;
+      const isRedirect = named.length > 0;
       const address = named[0] ?? order[failures % order.length]!;
       const connection = servers.connection(address, failures);
       const startedMs = performance.now();
       const end =
-        (await opened(connection, this.#servedMs + retryWindowMs, signal)) ??
-        (await this.#follow(connection, isNamed));
+        (await awaitOpen(connection, this.#servedMs + retryWindowMs, signal)) ??
+        (await this.#readStream(connection, isRedirect));
       if (this.#closed) return;
       const wasServed = this.#servedMs >= startedMs;
       if (end.servers === undefined) this.#isResumed = true;
@@ -108,22 +108,22 @@ export class EventStream {
       const mayGoOn =
         servers.mayKnowKey(end, wasServed ? 0 : failures) || (end.isKeyUnknown && named.length > 1);
       if (final !== null && !mayGoOn) throw final;
-      if (!isNamed && end.servers === undefined)
+      if (!isRedirect && end.servers === undefined)
         servers.failed(address, `${address}: ${end.details || 'the stream has ended'}`);
       if (wasServed) {
-        if (!isNamed) order = servers.route.from(address);
+        if (!isRedirect) order = servers.picker.from(address);
         failures = 0;
       }
       // A redirect from a redirect target is ignored unless that has served, so that servers which
       // name each other can't cause a busy loop.
-      const isHeeded = end.servers !== undefined && (wasServed || !isNamed);
-      named = isHeeded ? end.servers.slice(0, NAMED_MAX) : named.slice(1);
+      const isHeeded = end.servers !== undefined && (wasServed || !isRedirect);
+      named = isHeeded ? end.servers.slice(0, REDIRECTS_MAX) : named.slice(1);
       if (named.length > 0) continue;
       failures += 1;
       const distrust = servers.distrust(failures);
       if (distrust !== null) throw gaveUp(false, distrust);
       if (performance.now() - this.#servedMs > retryWindowMs) {
-        throw gaveUp(false, servers.explained(reasonOf(address, end)));
+        throw gaveUp(false, servers.annotate(reasonOf(address, end)));
       }
       await sleep(servers.delayMs(failures), null, { signal }).catch(() => {});
     }
@@ -133,7 +133,7 @@ export class EventStream {
    * Reads one server's stream until it ends. A redirect target is not recorded as healthy, so the
    * client's other calls never move to it.
    */
-  #follow(connection: Connection, isNamed: boolean): Promise<CallEnd> {
+  #readStream(connection: Connection, isRedirect: boolean): Promise<CallEnd> {
     if (this.#closed) return Promise.resolve(unavailable('closed'));
     const openedMs = performance.now();
     const message = encodeWatch(this.#watch, this.#tellsCaughtUp);
@@ -143,7 +143,7 @@ export class EventStream {
         finish(unavailable('the server is shutting down'));
       };
       const finish = (end: CallEnd) => {
-        connection.forgetLeaving(leave);
+        connection.offGoAway(leave);
         this.#call = null;
         if (performance.now() - openedMs >= SERVED_MS) this.#servedMs = performance.now();
         resolve(end);
@@ -151,18 +151,18 @@ export class EventStream {
       const call = connection.call(PATH, {
         onMessage: (message) => {
           this.#take(message, call);
-          if (!isNamed) this.#options.servers.succeeded(connection.address);
+          if (!isRedirect) this.#options.servers.succeeded(connection.address);
         },
         onEnd: (end) => finish(isTooOld(end) ? unavailable(TOO_OLD) : end),
       });
-      connection.onLeaving(leave);
+      connection.onGoAway(leave);
       this.#call = call;
       call.write(frame(message));
       call.finish();
     });
   }
 
-  #take(message: Buffer, call: Call): void {
+  #take(message: Buffer, call: RpcCall): void {
     const batch = decodeEvents(message);
     this.#servedMs = performance.now();
     const cursor = batch.cursor ?? batch.events.at(-1)?.cursor;

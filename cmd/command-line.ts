@@ -6,15 +6,15 @@ import { exitWith } from './exit-with.ts';
 import { addHelpTexts, examplesText } from './help/help.ts';
 
 /** A function that adds one subcommand to the program. */
-export type Register = (program: Command) => void;
+export type RegisterCommand = (program: Command) => void;
 
 /** Matches the usage text of an option that names a folder or an output file. */
 const PATH_OPTION = /<(dir|folder)>|--(output|report|record) <file>/;
 /** Options that name folders on other machines, and so are exempt from the local path check. */
-const ELSEWHERE = ['--config-dir', '--data-dir'];
+const REMOTE_PATH_OPTIONS = ['--config-dir', '--data-dir'];
 
 /** Parses `process.argv`, runs the matching one of `commands`, and prints any error. */
-export async function runCommandLine(commands: readonly Register[]): Promise<void> {
+export async function runCommandLine(commands: readonly RegisterCommand[]): Promise<void> {
   // Read from `argv` directly, because a usage error is thrown before the options are parsed.
   const json = process.argv.includes('--json') || process.argv.includes('--jsonl');
   const program = programOf(commands);
@@ -25,15 +25,15 @@ export async function runCommandLine(commands: readonly Register[]): Promise<voi
   try {
     await program.parseAsync();
   } catch (error) {
-    exitWith(error, json, pathOf(program));
+    exitWith(error, json, subcommandsOf(program));
   }
 }
 
 const EXAMPLES = ['demo', 'up', 'transfer --help'];
-const READ_ON = '\nThe tutorial is docs/start.md, and docs/README.md lists the whole manual.';
+const MANUAL_HINT = '\nThe tutorial is docs/start.md, and docs/README.md lists the whole manual.';
 
 /** Builds the commander program `evenkeel` from `commands`, and attaches their help texts. */
-export function programOf(commands: readonly Register[]): Command {
+export function programOf(commands: readonly RegisterCommand[]): Command {
   const program = new Command('evenkeel')
     .description('A distributed core-banking ledger that keeps booking when a zone is lost.')
     .version(VERSION)
@@ -46,7 +46,7 @@ export function programOf(commands: readonly Register[]): Command {
       minWidthToWrap: 30,
       subcommandTerm: (command) => command.name(),
     })
-    .addHelpText('after', `${examplesText(EXAMPLES)}\n${READ_ON}`)
+    .addHelpText('after', `${examplesText(EXAMPLES)}\n${MANUAL_HINT}`)
     .hook('preAction', (_, command) => checkLocalPaths(command))
     .exitOverride();
   for (const register of commands) register(program);
@@ -58,9 +58,9 @@ export function programOf(commands: readonly Register[]): Command {
 }
 
 /** Returns the names of the subcommands parsed so far, such as `['account', 'create']`. */
-function pathOf(command: Command): string[] {
-  const below = command.commands.find((one) => one.name() === command.args[0]);
-  return below === undefined ? [] : [below.name(), ...pathOf(below)];
+function subcommandsOf(command: Command): string[] {
+  const child = command.commands.find((one) => one.name() === command.args[0]);
+  return child === undefined ? [] : [child.name(), ...subcommandsOf(child)];
 }
 
 function optionDescription(this: Help, option: Option): string {
@@ -84,7 +84,7 @@ function checkLocalPaths(command: Command): void {
     if (argument.name() === 'folder') check('<folder>', command.processedArgs[i]);
   }
   for (const option of command.options) {
-    if (PATH_OPTION.test(option.flags) && !ELSEWHERE.includes(option.long!))
+    if (PATH_OPTION.test(option.flags) && !REMOTE_PATH_OPTIONS.includes(option.long!))
       check(option.long!, command.getOptionValue(option.attributeName()));
   }
 }

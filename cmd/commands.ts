@@ -1,13 +1,13 @@
-import type { Register } from './command-line.ts';
+import type { RegisterCommand } from './command-line.ts';
 
-type Load = (args: readonly string[]) => Promise<{ register: Register }>;
+type Loader = (args: readonly string[]) => Promise<{ register: RegisterCommand }>;
 
 /**
  * Lazy loaders of the top-level commands, grouped by heading in the order of `evenkeel --help`.
  * Loading all commands takes seconds, so only the one that is run gets loaded. Their help texts are
  * in help/.
  */
-export const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, Load>>>> = {
+export const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, Loader>>>> = {
   'Start here:': {
     demo: () => import('./demo/demo.ts'),
     up: () => import('./servers/up.ts'),

@@ -34,7 +34,7 @@ export function exitWith(error: unknown, json = false, path: readonly string[] =
 /** Formats an error for people: `evenkeel: CODE: CAUSE`, followed by indented hint lines. */
 export function errorText(error: unknown, path: readonly string[] = []): string {
   const code = codeOf(error);
-  const hint = factsOf(error).hint ?? usualHint(error, code, path);
+  const hint = factsOf(error).hint ?? defaultHint(error, code, path);
   const first = `evenkeel: ${specificCodeOf(error, code)}: ${causeOf(error, code)}`;
   return [first, ...(hint?.split('\n') ?? [])].join('\n  ');
 }
@@ -59,7 +59,7 @@ function specificCodeOf(error: unknown, code: string): string {
   return quoted === undefined || quoted === 'outcome_unknown' ? code : quoted;
 }
 
-function usualHint(error: unknown, code: string, path: readonly string[]): string | undefined {
+function defaultHint(error: unknown, code: string, path: readonly string[]): string | undefined {
   if (code === 'wrong_usage')
     return `'${['evenkeel', ...path, '--help'].join(' ')}' shows the usage, with examples`;
   const isStatus = factsOf(error).accountIds !== undefined;
@@ -141,8 +141,8 @@ function exitCodeOf(error: unknown): number {
 
 function isMisuse(error: unknown): boolean {
   // Recognized by name, so that `--help` need not load the simulator's error classes.
-  const isOfPlan = error instanceof Error && error.name === 'PlanError';
-  return error instanceof MisuseError || error instanceof CommanderError || isOfPlan;
+  const isPlanError = error instanceof Error && error.name === 'PlanError';
+  return error instanceof MisuseError || error instanceof CommanderError || isPlanError;
 }
 
 function factsOf(error: unknown): ErrorFacts {
@@ -150,13 +150,13 @@ function factsOf(error: unknown): ErrorFacts {
 }
 
 /** Matches the error code at the start of a server's message: `member_exists: server 1 is...`. */
-const REASON = /^(?:\[\w+\] )?([a-z]+(?:_[a-z]+)+|unauthenticated|archived): /;
+const LEADING_CODE = /^(?:\[\w+\] )?([a-z]+(?:_[a-z]+)+|unauthenticated|archived): /;
 
 function codeOf(error: unknown): string {
   if (isMisuse(error)) return 'wrong_usage';
   if (!(error instanceof Error)) return 'internal_error';
-  const known = factsOf(error).code ?? REASON.exec(error.message)?.[1];
-  if (known !== undefined) return known;
+  const named = factsOf(error).code ?? LEADING_CODE.exec(error.message)?.[1];
+  if (named !== undefined) return named;
   if ('code' in error && typeof error.code === 'string') return error.code;
   if (!(error instanceof FailedError)) return 'internal_error';
   return error.cause instanceof Error ? codeOf(error.cause) : 'failed';
@@ -166,6 +166,6 @@ function textOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   if (error instanceof BankError) return `[${error.code}] ${error.message}`;
   // An expected error's message is enough. Any other error is a bug, so include its stack.
-  const ours = 'code' in error || error instanceof MisuseError || error instanceof FailedError;
-  return ours ? error.message : (error.stack ?? error.message);
+  const isOurs = 'code' in error || error instanceof MisuseError || error instanceof FailedError;
+  return isOurs ? error.message : (error.stack ?? error.message);
 }

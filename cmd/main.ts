@@ -16,7 +16,7 @@ if (folder !== null) enableCompileCache(join(folder, 'evenkeel'));
 // A debugger attaches to this process, so don't move the work into a child.
 const isDebugged = /--inspect/.test([...process.execArgv, process.env.NODE_OPTIONS].join(' '));
 if (process.pid === 1 && !isDebugged) {
-  const { runAsChild } = await import('./process-one.ts');
+  const { runAsChild } = await import('./pid-one.ts');
   runAsChild();
 } else if (process.argv[2] === 'server') {
   const { restartWithNodeSettings } = await import('./servers/node-settings.ts');

@@ -6,19 +6,19 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { MAIN } from '../package/files.ts';
 import { programOf } from './command-line.ts';
 import { SCRIPTS } from './completion/scripts.ts';
-import { placesOf } from './completion/words.ts';
+import { nodesOf } from './completion/words.ts';
 import { exitWith } from './exit-with.ts';
 import { commandsFor, createProgram } from './program.ts';
 
 const PROGRAM = await createProgram();
-const PLACES = placesOf(PROGRAM);
+const PLACES = nodesOf(PROGRAM);
 
 it('the list of commands is the same whether or not they are loaded', async () => {
   expect(programOf(await commandsFor([])).helpInformation()).toBe(PROGRAM.helpInformation());
 });
 
 it('a command is loaded by its name, also after `help`', async () => {
-  const places = async (...args: string[]) => placesOf(programOf(await commandsFor(args)));
+  const places = async (...args: string[]) => nodesOf(programOf(await commandsFor(args)));
   for (const name of PROGRAM.commands.map((command) => command.name())) {
     const own = PLACES.filter(({ path }) => path.split(' ')[1] === name);
     expect(await places(name, 'status')).toEqual(expect.arrayContaining(own));

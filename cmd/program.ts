@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { programOf, type Register, runCommandLine } from './command-line.ts';
+import { programOf, type RegisterCommand, runCommandLine } from './command-line.ts';
 import { COMMAND_GROUPS } from './commands.ts';
 
 /** Runs the `evenkeel` command. */
@@ -17,13 +17,13 @@ export async function createProgram(): Promise<Command> {
  * `args`, as in `status` or `help status`, is loaded; the rest are stubs for help and suggestions.
  * `completion` loads all commands, because it needs their options.
  */
-export function commandsFor(args: readonly string[]): Promise<Register[]> {
+export function commandsFor(args: readonly string[]): Promise<RegisterCommand[]> {
   const all = Object.entries(COMMAND_GROUPS).flatMap(([heading, group]) =>
     Object.entries(group).map(([name, load]) => ({ heading, name, load })),
   );
   const named = args.find((arg) => all.some(({ name }) => name === arg));
   return Promise.all(
-    all.map(async ({ heading, name, load }): Promise<Register> => {
+    all.map(async ({ heading, name, load }): Promise<RegisterCommand> => {
       const loaded = named === name || named === 'completion' ? await load(args) : null;
       return (program) => {
         if (loaded === null) program.command(name);

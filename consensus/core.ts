@@ -12,9 +12,9 @@ import type {
   LogStore,
   Message,
   RaftConfig,
-  Role,
+  RaftRole,
   ServerId,
-  SnapshotMark,
+  SnapshotMeta,
   TraceEvent,
 } from './types.ts';
 
@@ -41,22 +41,22 @@ interface ReadRound {
  * How long a replica with an unconfirmed log tail refuses to vote for logs that don't reach that
  * tail, in multiples of `voteRefusalTicks` since its start.
  */
-const DOUBT_TIMEOUTS = 7;
+const UNCONFIRMED_TIMEOUTS = 7;
 
 /**
  * Describes log entries that a replica's disk has lost, and that the replica may have acknowledged.
  */
-export interface Loss {
+export interface LogLoss {
   /** An upper bound of the log's end before the loss, or null if unknown. */
   readonly held: LogPosition | null;
   /** Whether the loss is only an unconfirmed log tail: entries that may never have been durable. */
-  readonly isInDoubt?: boolean;
+  readonly isUnconfirmed?: boolean;
 }
 
 /**
  * The state of a replica that has lost part of its log, and is fetching it again from the leader.
  */
-export interface Recovery extends Loss {
+export interface LogRecovery extends LogLoss {
   /**
    * The replica's term when it started. That term's leader may still count acks from before the
    * loss, but leaders of later terms don't.
@@ -81,7 +81,7 @@ export interface Core {
   voterSets: VoterSets;
   readonly log: RaftLog;
 
-  role: Role;
+  role: RaftRole;
   term: number;
   vote: ServerId;
   leader: ServerId;
@@ -148,7 +148,7 @@ export interface Core {
    * The recovery state while this replica may be missing entries that it once acknowledged, and
    * otherwise null.
    */
-  recovery: Recovery | null;
+  recovery: LogRecovery | null;
   /** The index up to which this log is known to match that of the current term's leader. */
   matched: number;
 
@@ -163,7 +163,7 @@ export interface Core {
   reads: { readonly context: number; readonly index: number }[];
   readsDropped: number[];
   /** An accepted snapshot that the next output hands out for installation, or null. */
-  snapshot: SnapshotMark | null;
+  snapshot: SnapshotMeta | null;
   recovered: boolean;
   /** The hard state that was last handed out to be written. */
   saved: HardState;
@@ -174,7 +174,7 @@ export function createCore(
   store: LogStore,
   hard: HardState,
   applied: number,
-  lost: Loss | null,
+  lost: LogLoss | null,
 ): Core {
   // A recovering replica may have lost entries that it knew as committed.
   const commit = lost === null ? hard.commit : Math.min(hard.commit, store.lastIndex());
@@ -248,23 +248,23 @@ export function isPromotable(core: Core): boolean {
   const { self, log } = core;
   const votes = isVoter(core, self) || votersOf(log.committedMembership).includes(self);
   const mayLack = core.recovery !== null && !reachesHeld(core.recovery, log, log.lastIndex());
-  return votes && core.eligible && (!mayLack || hasDoubtExpired(core)) && !log.restoring;
+  return votes && core.eligible && (!mayLack || hasTailExpired(core)) && !log.restoring;
 }
 
 /**
  * Whether a replica with an unconfirmed log tail has waited long enough, and now votes and
  * campaigns by the log that it has.
  */
-export function hasDoubtExpired({ recovery, ticks, config }: Core): boolean {
-  const endTick = (config.ticks ?? 0) + DOUBT_TIMEOUTS * config.voteRefusalTicks;
-  return recovery?.isInDoubt === true && ticks >= endTick;
+export function hasTailExpired({ recovery, ticks, config }: Core): boolean {
+  const endTick = (config.ticks ?? 0) + UNCONFIRMED_TIMEOUTS * config.voteRefusalTicks;
+  return recovery?.isUnconfirmed === true && ticks >= endTick;
 }
 
 /**
  * Whether the log up to `index` is at least as up to date as it can have been before it lost
  * entries. False if that position is unknown.
  */
-export function reachesHeld({ held }: Recovery, log: RaftLog, index: number): boolean {
+export function reachesHeld({ held }: LogRecovery, log: RaftLog, index: number): boolean {
   return held !== null && isUpToDate(log.term(index), index, held.term, held.index);
 }
 

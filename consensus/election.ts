@@ -5,7 +5,7 @@ import { type Core, isPromotable, isVoter, progressOf, trace } from './core.ts';
 import { isUpToDate } from './log.ts';
 import { votersOf } from './membership.ts';
 import { isQuorum, voteOutcome } from './quorum.ts';
-import { reachesWhatWasHeld } from './recover.ts';
+import { coversLostLog } from './recover.ts';
 import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } from './roles.ts';
 import type { PreVote, PreVoteReply, ServerId, Vote, VoteReply } from './types.ts';
 
@@ -107,7 +107,7 @@ export function handleVoteRequest(core: Core, message: PreVote | Vote): void {
   const granted =
     (free || ahead) &&
     isUpToDate(message.lastTerm, message.lastIndex, log.term(lastIndex), lastIndex) &&
-    reachesWhatWasHeld(core, message);
+    coversLostLog(core, message);
   // A pre-candidate recognizes a grant by the term that it asked about, and learns from a refusal
   // that it is behind.
   const term = granted ? message.term : core.term;
@@ -123,7 +123,7 @@ export function handleVoteRequest(core: Core, message: PreVote | Vote): void {
     if (core.vote !== to) trace(core, { kind: 'vote', self, term, candidate: to });
     core.vote = to;
     core.candidacyElapsed = 0;
-  } else if (core.role === 'candidate') meetRival(core, message);
+  } else if (core.role === 'candidate') resolveSplitVote(core, message);
   core.sendAfterDurable.push({ type: 'voteReply', from: self, to, term, granted });
 }
 
@@ -132,11 +132,11 @@ export function handleVoteRequest(core: Core, message: PreVote | Vote): void {
  * election timeout. The one with the better log, or else the lower id, retries soon, and the other
  * waits.
  */
-function meetRival(core: Core, { from, lastTerm, lastIndex }: Vote): void {
+function resolveSplitVote(core: Core, { from, lastTerm, lastIndex }: Vote): void {
   const ownIndex = core.log.lastIndex();
   const ownTerm = core.log.term(ownIndex);
-  const isLevel = lastTerm === ownTerm && lastIndex === ownIndex;
-  const isBetter = isLevel ? core.self < from : isUpToDate(ownTerm, ownIndex, lastTerm, lastIndex);
+  const isEqual = lastTerm === ownTerm && lastIndex === ownIndex;
+  const isBetter = isEqual ? core.self < from : isUpToDate(ownTerm, ownIndex, lastTerm, lastIndex);
   if (!isBetter) return;
   core.candidacyTicks = Math.min(core.candidacyTicks, core.candidacyElapsed + retryTicks(core));
 }

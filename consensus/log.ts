@@ -12,7 +12,7 @@ import {
   EntryKind,
   type LogStore,
   type Membership,
-  type SnapshotMark,
+  type SnapshotMeta,
 } from './types.ts';
 
 /**
@@ -26,7 +26,7 @@ interface Write {
    * The snapshot that was not yet durable when the write began, or null. It becomes durable with
    * this write.
    */
-  readonly restoring: SnapshotMark | null;
+  readonly restoring: SnapshotMeta | null;
 }
 
 /**
@@ -90,7 +90,7 @@ export class RaftLog {
    * A snapshot that was accepted and is not durable yet, or null. Meanwhile the store may still
    * show the old log.
    */
-  #restoring: SnapshotMark | null = null;
+  #restoring: SnapshotMeta | null = null;
   /**
    * All memberships in the log, by ascending index. The last one is in force as soon as it is
    * appended. A truncation may roll back several.
@@ -122,7 +122,7 @@ export class RaftLog {
     this.#applying = applied;
     this.#applyingBytesMax = applyingBytesMax;
     this.#memberships = [new MembershipAt(first - 1, store.startMembership() ?? configured)];
-    for (const entry of store.memberships()) this.#noteMembership(entry);
+    for (const entry of store.memberships()) this.#addMembership(entry);
   }
 
   /** The membership in force: the latest one in the log, committed or not. */
@@ -141,7 +141,7 @@ export class RaftLog {
     return (at ?? (this.#memberships[0] as MembershipAt)).membership;
   }
 
-  #noteMembership(entry: Entry): void {
+  #addMembership(entry: Entry): void {
     const membership = decodeMembership(entry.payload);
     this.#memberships.push(new MembershipAt(entry.index, membership));
   }
@@ -232,7 +232,7 @@ export class RaftLog {
     if (entry.index !== this.lastIndex() + 1)
       throw new InvariantError(`append of ${entry.index} after ${this.lastIndex()}`);
     this.#unstable.push(entry);
-    if (entry.kind === EntryKind.membership) this.#noteMembership(entry);
+    if (entry.kind === EntryKind.membership) this.#addMembership(entry);
   }
 
   /**
@@ -273,36 +273,36 @@ export class RaftLog {
    * Replaces the whole log by a snapshot. Everything up to its index counts as committed and
    * applied.
    */
-  restore(mark: SnapshotMark): void {
-    if (mark.index <= this.#commit)
-      throw new InvariantError(`snapshot ${mark.index} is not beyond commit ${this.#commit}`);
+  restore(meta: SnapshotMeta): void {
+    if (meta.index <= this.#commit)
+      throw new InvariantError(`snapshot ${meta.index} is not beyond commit ${this.#commit}`);
     this.#generation++;
     this.#unstable = [];
-    this.#offset = mark.index + 1;
-    this.#writeNext = mark.index + 1;
-    this.#commit = mark.index;
-    this.#applied = mark.index;
-    this.#applying = mark.index;
+    this.#offset = meta.index + 1;
+    this.#writeNext = meta.index + 1;
+    this.#commit = meta.index;
+    this.#applied = meta.index;
+    this.#applying = meta.index;
     this.#applyChunks = [];
     this.#applyingBytes = 0;
-    this.#restoring = mark;
+    this.#restoring = meta;
     this.#memberships.length = 0;
-    this.#memberships.push(new MembershipAt(mark.index, mark.membership));
+    this.#memberships.push(new MembershipAt(meta.index, meta.membership));
   }
 
   /**
    * Returns the metadata of the snapshot to offer a follower whose next entry is compacted, or null
    * if there is none now.
    */
-  snapshot(): SnapshotMark | null {
-    const mark = this.#store.snapshot();
-    if (mark === null) return null;
-    if (mark.index < this.firstIndex() - 1 || mark.index > this.#applied) {
+  snapshot(): SnapshotMeta | null {
+    const meta = this.#store.snapshot();
+    if (meta === null) return null;
+    if (meta.index < this.firstIndex() - 1 || meta.index > this.#applied) {
       throw new InvariantError(
-        `snapshot ${mark.index} is outside [${this.firstIndex() - 1}, ${this.#applied}]`,
+        `snapshot ${meta.index} is outside [${this.firstIndex() - 1}, ${this.#applied}]`,
       );
     }
-    return mark;
+    return meta;
   }
 
   /**

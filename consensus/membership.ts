@@ -174,8 +174,8 @@ export function whyInvalid(membership: Membership): string | null {
   if (voters.length === 0) return 'a group needs at least one voter';
   const both = learners.find((id) => voters.includes(id) || outgoing.includes(id));
   if (both !== undefined) return `server ${both} cannot be voter and learner at once`;
-  const stray = learnersNext.find((id) => voters.includes(id) || !outgoing.includes(id));
-  if (stray !== undefined) return `server ${stray} does not leave the voters`;
+  const wrong = learnersNext.find((id) => voters.includes(id) || !outgoing.includes(id));
+  if (wrong !== undefined) return `server ${wrong} does not leave the voters`;
   return null;
 }
 

@@ -3,7 +3,7 @@ import type { Core } from './core.ts';
 import { readRoundDue, startReadRound } from './reads.ts';
 import { endRecovery } from './recover.ts';
 import { broadcastHeartbeat } from './replication.ts';
-import { type Entry, EntryKind, type Output } from './types.ts';
+import { type Entry, EntryKind, type RaftOutput } from './types.ts';
 
 const NONE: readonly never[] = Object.freeze([]);
 
@@ -22,7 +22,7 @@ export function hasOutput(core: Core): boolean {
   );
 }
 
-export function takeOutput(core: Core): Output {
+export function takeOutput(core: Core): RaftOutput {
   const { log } = core;
   endRecovery(core);
   if (readRoundDue(core)) {

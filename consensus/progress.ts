@@ -82,7 +82,7 @@ export class Progress {
    */
   probed = false;
   /** The tick at which a heartbeat reply last unpaused the peer. */
-  liftedTick = Number.NEGATIVE_INFINITY;
+  resumedTick = Number.NEGATIVE_INFINITY;
   /** Whether the leader has heard from this peer since the last CheckQuorum. */
   recentlyActive = false;
   /**
@@ -140,7 +140,7 @@ export class Progress {
   /**
    * Lowers `match` to `index` for a peer that has lost the later entries, and probes from there.
    */
-  setBack(index: number): void {
+  rewind(index: number): void {
     this.match = Math.min(this.match, index);
     // The peer repeats its request with each heartbeat and rejection, and must not be sent the same
     // entries each time.

@@ -1,6 +1,13 @@
 /** The public interface of the Raft library. */
 import { checkConfig } from './config.ts';
-import { type Core, createCore, isVoter, type Loss, ownTermCommitted, progressOf } from './core.ts';
+import {
+  type Core,
+  createCore,
+  isVoter,
+  type LogLoss,
+  ownTermCommitted,
+  progressOf,
+} from './core.ts';
 import {
   campaign,
   checkQuorum,
@@ -32,8 +39,8 @@ import {
   handleAppendReply,
   handleHeartbeat,
   handleHeartbeatReply,
-  sendToOutpaced,
-  ticksUntilOutpaced,
+  sendBatched,
+  ticksUntilBatch,
   watchCity,
 } from './replication.ts';
 import { becomeFollower, forgetLeader, hearLeader } from './roles.ts';
@@ -46,17 +53,17 @@ import {
   type LogStore,
   type Membership,
   type Message,
-  type Output,
   type RaftConfig,
-  type Refusal,
-  type Role,
+  type RaftOutput,
+  type RaftRefusal,
+  type RaftRole,
   type ServerId,
   type Snapshot,
 } from './types.ts';
 
 export { InvariantError } from './invariant.ts';
 export type { PeerStatus, RaftStatus } from './status.ts';
-export type { Output, RaftConfig, Refusal, TraceEvent } from './types.ts';
+export type { RaftConfig, RaftOutput, RaftRefusal, TraceEvent } from './types.ts';
 
 /**
  * One replica of a Raft group as a deterministic state machine without I/O, modelled on
@@ -78,7 +85,7 @@ export class Raft {
     store: LogStore,
     hard: HardState,
     applied: number,
-    lost: Loss | null = null,
+    lost: LogLoss | null = null,
   ) {
     checkConfig(config);
     assertNatural(hard.term, 'term');
@@ -96,7 +103,7 @@ export class Raft {
     const core = this.#core;
     assertNatural(message.term, 'term');
     if (message.to !== core.self) return;
-    if (message.from === core.self ? !isOwnAck(message) : this.#isStranger(message)) return;
+    if (message.from === core.self ? !isOwnAck(message) : this.#isOutsider(message)) return;
     if (message.term > core.term) {
       if (!this.#adoptTerm(message)) return;
     } else if (message.term < core.term) {
@@ -159,7 +166,7 @@ export class Raft {
    * Whether to ignore a message because of its sender. Votes count only from voters, and replies to
    * a leader only from members.
    */
-  #isStranger({ type, from }: Message): boolean {
+  #isOutsider({ type, from }: Message): boolean {
     const core = this.#core;
     if (type === 'preVoteReply' || type === 'voteReply') return !isVoter(core, from);
     if (type === 'timeoutNow') return from !== core.leader && !isMember(core.log.membership, from);
@@ -238,7 +245,7 @@ export class Raft {
     }
     tickTransfer(core);
     watchCity(core);
-    sendToOutpaced(core);
+    sendBatched(core);
     // All groups of a server send heartbeats in the same tick, so that they share a packet.
     if (core.ticks % core.config.heartbeatTicks === 0) broadcastHeartbeat(core);
   }
@@ -257,10 +264,7 @@ export class Raft {
       const toExpiry = (core.readsForwarded[0]?.deadline ?? Number.POSITIVE_INFINITY) - core.ticks;
       return Math.max(1, Math.min(toCampaign, toExpiry));
     }
-    const toWork = Math.min(
-      heartbeatTicks - (core.ticks % heartbeatTicks),
-      ticksUntilOutpaced(core),
-    );
+    const toWork = Math.min(heartbeatTicks - (core.ticks % heartbeatTicks), ticksUntilBatch(core));
     const toCheck = Math.max(1, voteRefusalTicks + core.adaptiveTicks - core.quorumElapsed);
     return toCheck < toWork && !hearsQuorum(core) ? toCheck : toWork;
   }
@@ -274,7 +278,7 @@ export class Raft {
    * Appends a command at the leader, and returns its index and term, or a refusal. The command
    * takes effect if an entry with that index and term is committed.
    */
-  propose(payload: Uint8Array): { index: number; term: number } | Refusal {
+  propose(payload: Uint8Array): { index: number; term: number } | RaftRefusal {
     const core = this.#core;
     if (core.role !== 'leader') return { refused: 'not_leader', leader: core.leader };
     if (!isVoter(core, core.self)) return { refused: 'removed' };
@@ -300,7 +304,7 @@ export class Raft {
    * `context` identifies the read, and must be positive and unique for this object. A later output
    * has it in `reads`, or in `readsDropped`.
    */
-  requestRead(context: number): Refusal | undefined {
+  requestRead(context: number): RaftRefusal | undefined {
     assertNatural(context, 'context');
     return requestRead(this.#core, context);
   }
@@ -309,7 +313,7 @@ export class Raft {
    * Starts a leadership transfer to `to`, which is abandoned after `candidacyTicksMin` ticks.
    * Proposals are refused meanwhile.
    */
-  transferLeadership(to: ServerId): Refusal | undefined {
+  transferLeadership(to: ServerId): RaftRefusal | undefined {
     return startTransfer(this.#core, to);
   }
 
@@ -321,7 +325,7 @@ export class Raft {
    * A new voter should be a learner first: the very entry that adds it may need its ack, and a
    * snapshot that it needs to catch up must list it as a member.
    */
-  changeMembership(target: MembershipTarget): { index: number; term: number } | Refusal {
+  changeMembership(target: MembershipTarget): { index: number; term: number } | RaftRefusal {
     return changeMembership(this.#core, target);
   }
 
@@ -330,7 +334,7 @@ export class Raft {
    * permission that the caller has obtained from the tie-breaker outside the group. It is refused
    * unless it is above the membership's `waiver`.
    */
-  waive(waiver: number): { index: number; term: number } | Refusal {
+  waive(waiver: number): { index: number; term: number } | RaftRefusal {
     assertNatural(waiver, 'waiver');
     return waive(this.#core, waiver);
   }
@@ -442,7 +446,7 @@ export class Raft {
   /**
    * Returns all the work that has accumulated since the last call: what to send, write and apply.
    */
-  takeOutput(): Output {
+  takeOutput(): RaftOutput {
     return takeOutput(this.#core);
   }
 
@@ -450,7 +454,7 @@ export class Raft {
    * The current role. This and the other getters are cheaper than `status()`, which builds an
    * object.
    */
-  get role(): Role {
+  get role(): RaftRole {
     return this.#core.role;
   }
 
@@ -489,7 +493,7 @@ export class Raft {
    */
   get recovering(): boolean {
     const { recovery } = this.#core;
-    return recovery !== null && recovery.isInDoubt !== true;
+    return recovery !== null && recovery.isUnconfirmed !== true;
   }
 
   /** The membership in force: the latest one in the log, committed or not. */

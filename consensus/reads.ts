@@ -8,7 +8,7 @@
  */
 import { type Core, commitTo, ownTermCommitted, progressOf, type ReadRequest } from './core.ts';
 import { quorumReached } from './quorum.ts';
-import type { HeartbeatReply, Read, ReadReply, Refusal } from './types.ts';
+import type { HeartbeatReply, RaftRefusal, ReadIndex, ReadIndexReply } from './types.ts';
 
 /**
  * The maximum number of ReadIndex rounds in flight. Reads that arrive meanwhile share the next
@@ -16,7 +16,7 @@ import type { HeartbeatReply, Read, ReadReply, Refusal } from './types.ts';
  */
 const ROUNDS_MAX = 4;
 
-export function requestRead(core: Core, context: number): Refusal | undefined {
+export function requestRead(core: Core, context: number): RaftRefusal | undefined {
   if (core.role === 'leader') {
     core.readsQueued.push({ from: core.self, context });
     return undefined;
@@ -31,12 +31,12 @@ export function requestRead(core: Core, context: number): Refusal | undefined {
  * Queues a read that a follower has forwarded. A replica that is not the leader ignores it: the
  * follower will notice the new leader or time out.
  */
-export function handleRead(core: Core, message: Read): void {
+export function handleRead(core: Core, message: ReadIndex): void {
   if (core.role === 'leader')
     core.readsQueued.push({ from: message.from, context: message.context });
 }
 
-export function handleReadReply(core: Core, message: ReadReply): void {
+export function handleReadReply(core: Core, message: ReadIndexReply): void {
   const at = core.readsForwarded.findIndex((read) => read.context === message.context);
   // The read was dropped meanwhile, or this reply is a duplicate.
   if (at < 0) return;
@@ -98,11 +98,11 @@ function confirmReadRounds(core: Core): void {
     round = core.readRounds[0]
   ) {
     core.readRounds.shift();
-    for (const request of round.requests) answer(core, request, round.index);
+    for (const request of round.requests) reply(core, request, round.index);
   }
 }
 
-function answer(core: Core, request: ReadRequest, index: number): void {
+function reply(core: Core, request: ReadRequest, index: number): void {
   const { from, context } = request;
   if (from === core.self) core.reads.push({ context, index });
   else

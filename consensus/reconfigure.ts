@@ -21,7 +21,7 @@ import {
 import { Inflights, Progress } from './progress.ts';
 import { appendOwn, broadcastAppend } from './replication.ts';
 import { becomeFollower } from './roles.ts';
-import { EntryKind, type Membership, type Refusal, type ServerId } from './types.ts';
+import { EntryKind, type Membership, type RaftRefusal, type ServerId } from './types.ts';
 
 /**
  * Appends a membership change at the leader, and returns its index and term. A change that can't
@@ -30,7 +30,7 @@ import { EntryKind, type Membership, type Refusal, type ServerId } from './types
 export function changeMembership(
   core: Core,
   target: MembershipTarget,
-): { index: number; term: number } | Refusal {
+): { index: number; term: number } | RaftRefusal {
   if (core.role !== 'leader') return { refused: 'not_leader', leader: core.leader };
   if (!isVoter(core, core.self)) return { refused: 'removed' };
   if (core.transferee !== 0) return { refused: 'transferring' };
@@ -49,7 +49,7 @@ export function changeMembership(
  * changes no majority, so it may follow a change in flight, and the leader need not have committed
  * in its term.
  */
-export function waive(core: Core, waiver: number): { index: number; term: number } | Refusal {
+export function waive(core: Core, waiver: number): { index: number; term: number } | RaftRefusal {
   if (core.role !== 'leader') return { refused: 'not_leader', leader: core.leader };
   if (core.transferee !== 0) return { refused: 'transferring' };
   const change = waived(core.log.membership, waiver);

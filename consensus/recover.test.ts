@@ -10,7 +10,7 @@ function withCorruption(): Cluster {
   cluster.crash(3);
   cluster.node(3).booksIndex = 0;
   cluster.node(3).applied = [];
-  cluster.node(3).rot(1);
+  cluster.node(3).loseEntries(1);
   cluster.restart(3);
   return cluster;
 }
@@ -37,7 +37,7 @@ describe('a replica that lost entries it had acknowledged', () => {
     cluster.crash(3);
     cluster.node(3).booksIndex = 0;
     cluster.node(3).applied = [];
-    cluster.node(3).rot(1);
+    cluster.node(3).loseEntries(1);
     cluster.restart(3);
     cluster.heal();
     cluster.tick(500);
@@ -58,7 +58,7 @@ describe('a replica that lost entries it had acknowledged', () => {
       cluster.crash(id);
       cluster.node(id).booksIndex = 0;
       cluster.node(id).applied = [];
-      cluster.node(id).rot(1, true);
+      cluster.node(id).loseEntries(1, true);
       cluster.restart(id);
     }
     expect(cluster.status(1).recovery).toEqual({ held: { term: 1, index: 4 }, goal: 0 });
@@ -79,7 +79,7 @@ describe('a replica that lost entries it had acknowledged', () => {
       cluster.crash(id);
       cluster.node(id).booksIndex = 0;
       cluster.node(id).applied = [];
-      cluster.node(id).rot(1, true);
+      cluster.node(id).loseEntries(1, true);
     }
     cluster.restart(3);
     cluster.heal();
@@ -97,7 +97,7 @@ describe('a replica that lost entries it had acknowledged', () => {
     cluster.held = [];
     cluster.hold = () => false;
     cluster.crash(3);
-    cluster.node(3).rot(1);
+    cluster.node(3).loseEntries(1);
     cluster.restart(3);
     cluster.drop = ({ type, to }) => type === 'append' && to === 3;
     // Server 3 asks in this time, and is answered.
@@ -147,8 +147,8 @@ describe('a replica with an unconfirmed log tail', () => {
     cluster.propose(1, 'a');
     cluster.settle();
     for (const id of [1, 3]) cluster.crash(id);
-    Object.assign(cluster.node(3), { booksIndex: 0, applied: [], isInDoubt: true });
-    cluster.node(3).rot(1, true);
+    Object.assign(cluster.node(3), { booksIndex: 0, applied: [], isUnconfirmed: true });
+    cluster.node(3).loseEntries(1, true);
     cluster.restart(3);
     cluster.heal();
     cluster.tick(40);
@@ -165,7 +165,7 @@ describe('a replica with an unconfirmed log tail', () => {
     for (const id of [1, 2, 3]) {
       cluster.crash(id);
       const held = { term: 1, index: 2 };
-      Object.assign(cluster.node(id), { recovering: true, held, isInDoubt: true });
+      Object.assign(cluster.node(id), { recovering: true, held, isUnconfirmed: true });
       cluster.restart(id);
     }
     cluster.tick(500);

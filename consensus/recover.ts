@@ -37,18 +37,18 @@
  * has. A power cut can leave all replicas unsure about an entry that none of them has, and they
  * must not wait for ever.
  */
-import { type Core, hasDoubtExpired, progressOf, reachesHeld, trace } from './core.ts';
+import { type Core, hasTailExpired, progressOf, reachesHeld, trace } from './core.ts';
 import { isUpToDate } from './log.ts';
 import { sendAppend } from './replication.ts';
-import type { PreVote, Recover, RecoverReply, Vote } from './types.ts';
+import type { PreVote, RecoverReply, RecoverRequest, Vote } from './types.ts';
 
 /**
  * Whether a candidate's log is at least as up to date as this replica's ever was, lost entries
  * included. Always true unless this replica is recovering from such a loss.
  */
-export function reachesWhatWasHeld(core: Core, candidate: PreVote | Vote): boolean {
+export function coversLostLog(core: Core, candidate: PreVote | Vote): boolean {
   const { recovery } = core;
-  if (recovery === null || hasDoubtExpired(core)) return true;
+  if (recovery === null || hasTailExpired(core)) return true;
   const { held } = recovery;
   const { lastTerm, lastIndex } = candidate;
   return held !== null && isUpToDate(lastTerm, lastIndex, held.term, held.index);
@@ -71,12 +71,12 @@ export function askToRecover(core: Core): void {
  * Handles a peer's report that it has lost entries: resends from its index, and replies with the
  * leader's last index as the goal. This is the only case in which `match` decreases.
  */
-export function handleRecover(core: Core, message: Recover): void {
+export function handleRecover(core: Core, message: RecoverRequest): void {
   const progress = core.role === 'leader' ? progressOf(core, message.from) : undefined;
   if (progress === undefined) return;
   const { self, term, log } = core;
   progress.recentlyActive = true;
-  progress.setBack(message.index);
+  progress.rewind(message.index);
   const { from: to, context } = message;
   core.sendNow.push({
     type: 'recoverReply',
@@ -105,7 +105,7 @@ export function handleRecoverReply(core: Core, message: RecoverReply): void {
  * on.
  */
 export function endRecovery(core: Core): void {
-  if (core.recovery === null || !(reachesGoal(core) || reachesAll(core))) return;
+  if (core.recovery === null || !(reachesGoal(core) || hasRegainedLog(core))) return;
   core.recovery = null;
   core.recovered = true;
   const index = core.log.durableIndex;
@@ -125,7 +125,7 @@ function reachesGoal({ recovery, term, matched, log }: Core): boolean {
  * Whether the durable log reaches its bound from before the loss, and no leader can still count an
  * ack from before the loss.
  */
-function reachesAll({ recovery, term, log }: Core): boolean {
+function hasRegainedLog({ recovery, term, log }: Core): boolean {
   if (recovery === null || log.restoring) return false;
   const { durableIndex } = log;
   const isFresh = term > recovery.startTerm || log.term(durableIndex) === term;

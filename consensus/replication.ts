@@ -16,7 +16,7 @@ const NO_ENTRIES: readonly Entry[] = [];
  * The interval between appends to a remote peer that no commit waits for: 10 ms with the default
  * tick.
  */
-const OUTPACED_APPEND_TICKS = 2;
+const BATCHED_APPEND_TICKS = 2;
 /**
  * The time within which the leader's own city (region) must commit for appends to remote peers to
  * be batched: 30 ms with the default tick, about one round trip between cities.
@@ -39,25 +39,25 @@ export function broadcastAppend(core: Core): void {
 }
 
 function sendAppends(core: Core, progress: Progress): void {
-  if (!isOutpaced(core, progress)) sendWindow(core, progress);
+  if (!isBatched(core, progress)) sendWindow(core, progress);
 }
 
 /**
  * Sends the accumulated entries to remote peers that no commit waits for. Call it on each tick of a
  * leader.
  */
-export function sendToOutpaced(core: Core): void {
-  if (core.ticks % OUTPACED_APPEND_TICKS !== 0) return;
-  for (const progress of core.progress) if (isOutpaced(core, progress)) sendWindow(core, progress);
+export function sendBatched(core: Core): void {
+  if (core.ticks % BATCHED_APPEND_TICKS !== 0) return;
+  for (const progress of core.progress) if (isBatched(core, progress)) sendWindow(core, progress);
 }
 
 /** Returns the ticks until `sendBatched` may have something to send, or Infinity. */
-export function ticksUntilOutpaced(core: Core): number {
+export function ticksUntilBatch(core: Core): number {
   const lastIndex = core.log.lastIndex();
   for (const progress of core.progress) {
     if (progress.id === core.self || progress.state !== 'replicate') continue;
-    if (progress.next <= lastIndex || commitIsNews(core, progress))
-      return OUTPACED_APPEND_TICKS - (core.ticks % OUTPACED_APPEND_TICKS);
+    if (progress.next <= lastIndex || isCommitDue(core, progress))
+      return BATCHED_APPEND_TICKS - (core.ticks % BATCHED_APPEND_TICKS);
   }
   return Number.POSITIVE_INFINITY;
 }
@@ -80,10 +80,10 @@ export function watchCity(core: Core): void {
  * own city commits in time, or the last commit was made without it. Each append would cost the peer
  * a sync, and both ends two messages.
  */
-function isOutpaced(core: Core, { id, state, match }: Progress): boolean {
+function isBatched(core: Core, { id, state, match }: Progress): boolean {
   const { self, config, log, cityKeepsUp } = core;
-  const isSpare = cityKeepsUp || match < log.commit;
-  return state === 'replicate' && isSpare && config.cityOf(id) !== config.cityOf(self);
+  const isUnneeded = cityKeepsUp || match < log.commit;
+  return state === 'replicate' && isUnneeded && config.cityOf(id) !== config.cityOf(self);
 }
 
 function sendWindow(core: Core, progress: Progress): void {
@@ -105,11 +105,11 @@ export function sendAppend(core: Core, progress: Progress, force: boolean): bool
     return false;
   }
   const prevIndex = progress.next - 1;
-  const windowOpen = progress.state === 'probe' ? !progress.probed : hasRoom(core, progress);
+  const windowOpen = progress.state === 'probe' ? !progress.probed : hasWindow(core, progress);
   const entries = windowOpen
     ? log.slice(progress.next, lastIndex + 1, config.maxAppendBytes)
     : NO_ENTRIES;
-  if (entries.length === 0 && !force && !commitIsNews(core, progress)) return false;
+  if (entries.length === 0 && !force && !isCommitDue(core, progress)) return false;
   let bytes = 0;
   for (const entry of entries) bytes += entry.payload.byteLength;
   core.sendNow.push({
@@ -131,7 +131,7 @@ export function sendAppend(core: Core, progress: Progress, force: boolean): bool
  * committed entries has a smaller window, so that it can't keep the leader busy while new commits
  * wait for other peers.
  */
-function hasRoom({ log, config }: Core, { state, next, inflights }: Progress): boolean {
+function hasWindow({ log, config }: Core, { state, next, inflights }: Progress): boolean {
   if (state !== 'replicate' || inflights.full()) return false;
   return next > log.commit || inflights.bytes < config.maxCatchUpBytes;
 }
@@ -140,7 +140,7 @@ function hasRoom({ log, config }: Core, { state, next, inflights }: Progress): b
  * Whether the peer needs an empty append to learn the commit index. It doesn't while appends are in
  * flight, because their acks come soon, and the commit index goes with what follows them.
  */
-function commitIsNews(core: Core, progress: Progress): boolean {
+function isCommitDue(core: Core, progress: Progress): boolean {
   if (progress.state !== 'replicate' || progress.inflights.count > 0) return false;
   const { config, log, termStart } = core;
   // The commit of a new term or membership is never delayed: this leader may be gone by the next
@@ -325,8 +325,8 @@ export function handleHeartbeatReply(core: Core, message: HeartbeatReply): void 
   }
   // A peer that was paused answers all heartbeats at once, and an append for each reply would be
   // more than the leader can send. The limit is half an interval, because replies come irregularly.
-  if (core.ticks - progress.liftedTick < core.config.heartbeatTicks / 2) return;
-  progress.liftedTick = core.ticks;
+  if (core.ticks - progress.resumedTick < core.config.heartbeatTicks / 2) return;
+  progress.resumedTick = core.ticks;
   progress.paused = false;
   if (progress.match < core.log.lastIndex() || progress.state !== 'replicate')
     sendAppend(core, progress, true);

@@ -22,7 +22,7 @@ import {
   vote,
   voteReply,
 } from './testing/solo.ts';
-import type { Message, Role } from './types.ts';
+import type { Message, RaftRole } from './types.ts';
 
 const texts = (node: SimNode): string[] => node.accepted.entriesHeld.map(entryText);
 
@@ -33,7 +33,7 @@ const CHANGES = {
 };
 
 describe('roles', () => {
-  it.each<[Role, keyof typeof CHANGES, boolean]>([
+  it.each<[RaftRole, keyof typeof CHANGES, boolean]>([
     ['follower', 'preCandidate', true],
     ['follower', 'candidate', true],
     ['follower', 'leader', false],

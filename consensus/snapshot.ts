@@ -15,21 +15,21 @@ import type { Membership, ServerId, Snapshot } from './types.ts';
  */
 export function sendSnapshot(core: Core, progress: Progress): void {
   if (!progress.recentlyActive) return;
-  const mark = core.log.snapshot();
+  const meta = core.log.snapshot();
   // The receiver would ignore a snapshot that doesn't list it as a member. A later one will.
-  if (mark === null || !mayTake(mark.membership, progress.id)) return;
+  if (meta === null || !mayTake(meta.membership, progress.id)) return;
   const { self, term } = core;
   if (progress.state !== 'snapshot')
     trace(core, { kind: 'needsSnapshot', self, term, peer: progress.id });
-  progress.becomeSnapshot(mark.index, core.ticks);
+  progress.becomeSnapshot(meta.index, core.ticks);
   core.sendNow.push({
     type: 'snapshot',
     from: self,
     to: progress.id,
     term,
-    index: mark.index,
-    logTerm: mark.term,
-    membership: mark.membership,
+    index: meta.index,
+    logTerm: meta.term,
+    membership: meta.membership,
   });
 }
 
@@ -88,9 +88,9 @@ export function handleSnapshot(core: Core, message: Snapshot): void {
     ackAppend(core, message.from, index);
     return;
   }
-  const mark = { index, term: logTerm, membership };
-  log.restore(mark);
-  core.snapshot = mark;
+  const meta = { index, term: logTerm, membership };
+  log.restore(meta);
+  core.snapshot = meta;
   trace(core, { kind: 'restore', self: core.self, term: core.term, index });
   switchMembership(core);
   ackAppend(core, message.from, index);

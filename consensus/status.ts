@@ -1,7 +1,7 @@
 /** A read-only view of a replica's state. */
 import { type Core, isVoter, ownTermCommitted } from './core.ts';
 import type { ProgressState } from './progress.ts';
-import type { LogPosition, Membership, Role, ServerId } from './types.ts';
+import type { LogPosition, Membership, RaftRole, ServerId } from './types.ts';
 
 export interface PeerStatus {
   readonly id: ServerId;
@@ -27,7 +27,7 @@ export interface RecoveryStatus {
 }
 
 export interface RaftStatus {
-  readonly role: Role;
+  readonly role: RaftRole;
   readonly term: number;
   /** The server voted for in this term, or 0. */
   readonly vote: ServerId;

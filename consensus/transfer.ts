@@ -4,13 +4,13 @@
  */
 import { type Core, isVoter, progressOf } from './core.ts';
 import { sendAppend } from './replication.ts';
-import type { Refusal, ServerId } from './types.ts';
+import type { RaftRefusal, ServerId } from './types.ts';
 
 /**
  * Starts a leadership transfer, replacing any that is in progress. A transfer to this leader itself
  * cancels it. Naming the same transferee again doesn't extend the timeout.
  */
-export function startTransfer(core: Core, to: ServerId): Refusal | undefined {
+export function startTransfer(core: Core, to: ServerId): RaftRefusal | undefined {
   if (core.role !== 'leader') return { refused: 'not_leader', leader: core.leader };
   if (to === core.self) {
     core.transferee = 0;

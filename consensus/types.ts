@@ -45,7 +45,7 @@ export interface Membership {
 /**
  * A snapshot's metadata. The snapshot holds the state up to `index`, so the log may start after it.
  */
-export interface SnapshotMark {
+export interface SnapshotMeta {
   readonly index: number;
   /** The term of the entry at `index`. */
   readonly term: number;
@@ -77,7 +77,7 @@ export interface HardState {
   readonly commit: number;
 }
 
-export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader';
+export type RaftRole = 'follower' | 'preCandidate' | 'candidate' | 'leader';
 
 interface Envelope {
   readonly from: ServerId;
@@ -165,12 +165,12 @@ interface TimeoutNow extends Envelope {
 }
 
 /** A follower's request for the index at which it may serve a linearizable read. */
-export interface Read extends Envelope {
+export interface ReadIndex extends Envelope {
   readonly type: 'read';
   readonly context: number;
 }
 
-export interface ReadReply extends Envelope {
+export interface ReadIndexReply extends Envelope {
   readonly type: 'readReply';
   readonly context: number;
   readonly index: number;
@@ -193,7 +193,7 @@ export interface Snapshot extends Envelope {
  * A follower's report that it has lost entries after `index` that it may have acknowledged. It asks
  * the leader how far it must catch up.
  */
-export interface Recover extends Envelope {
+export interface RecoverRequest extends Envelope {
   readonly type: 'recover';
   readonly context: number;
   readonly index: number;
@@ -216,10 +216,10 @@ export type Message =
   | Heartbeat
   | HeartbeatReply
   | TimeoutNow
-  | Read
-  | ReadReply
+  | ReadIndex
+  | ReadIndexReply
   | Snapshot
-  | Recover
+  | RecoverRequest
   | RecoverReply;
 
 /**
@@ -250,7 +250,7 @@ export interface LogStore {
    * Returns the metadata of the newest snapshot for a follower, or null if there is none now. Its
    * index is at least `firstIndex() - 1`, and at most the applied index.
    */
-  snapshot(): SnapshotMark | null;
+  snapshot(): SnapshotMeta | null;
 }
 
 /**
@@ -265,13 +265,13 @@ export interface LogStore {
  * Several outputs may be in flight, but steps 2 to 5 keep their order: an output with nothing to
  * write still waits for the earlier ones, because its messages may refer to their entries.
  */
-export interface Output {
+export interface RaftOutput {
   readonly sendNow: readonly Message[];
   /**
    * A snapshot to install, or null. It replaces the state and the whole log. It must be written
    * before `entries` and `hardState`, and be durable with them.
    */
-  readonly snapshot: SnapshotMark | null;
+  readonly snapshot: SnapshotMeta | null;
   /** Consecutive entries to write to the log. */
   readonly entries: readonly Entry[];
   /** The hard state to write, or null if term, vote and commit are unchanged. */
@@ -301,7 +301,7 @@ export interface Output {
 }
 
 /** Why a proposal, read, leadership transfer or membership change was refused. */
-export type Refusal =
+export type RaftRefusal =
   | { readonly refused: 'not_leader'; readonly leader: ServerId }
   | { readonly refused: 'transferring' }
   | { readonly refused: 'quota_exceeded' }
@@ -316,7 +316,7 @@ export type TraceEvent =
   | {
       readonly kind: 'role';
       readonly self: ServerId;
-      readonly role: Role;
+      readonly role: RaftRole;
       readonly term: number;
       readonly leader: ServerId;
     }

@@ -27,7 +27,7 @@ export const AUDIT_RECORD_WORDS = 40;
 export const AuditRecordWord = {
   /** The format version in bits 0 to 7, and the RECORD_KIND in bits 8 to 15. */
   head: 0,
-  leg: 1,
+  rowKind: 1,
   /** Time of the record (u64, ns). */
   time: 2,
   /** Start of the body: BODY_WORDS words, whose layout depends on the record's kind. */
@@ -65,8 +65,8 @@ export const SealBodyWord = {
 } as const;
 
 /** Size in words of the per-account state that an epoch seal (balance snapshot) commits to. */
-export const STATE_WORDS = 32;
-export const StateWord = {
+export const SEALED_ACCOUNT_WORDS = 32;
+export const SealedAccountWord = {
   id: 0,
   ledger: 4,
   /**

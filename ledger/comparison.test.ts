@@ -30,14 +30,14 @@ function apply(machine: Machine, subBatches: readonly Uint32Array[], ruleVersion
 it("a replica compares its digest with the leader's, and remembers the first index that differed", () => {
   const leader = replica(300);
   const same = replica(300);
-  apply(same, [compareSubBatch(leader.marked)], RuleVersion.common);
+  apply(same, [compareSubBatch(leader.digestSample)], RuleVersion.common);
   expect([same.comparedIndex, same.differsIndex]).toEqual([256, 0]);
   const other = replica(300);
-  apply(other, [compareSubBatch({ ...leader.marked, b: 1 })], RuleVersion.common);
+  apply(other, [compareSubBatch({ ...leader.digestSample, b: 1 })], RuleVersion.common);
   expect([other.comparedIndex, other.differsIndex]).toEqual([256, 256]);
   expect(other.digest).toBe(same.digest);
   const later = replica(600);
-  apply(later, [compareSubBatch(leader.marked)], RuleVersion.common);
+  apply(later, [compareSubBatch(leader.digestSample)], RuleVersion.common);
   expect(later.comparedIndex).toBe(0);
 });
 

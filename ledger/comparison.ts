@@ -4,10 +4,10 @@ import type { Digest } from './digest.ts';
  * Number of log entries between two samples of the execution digest. It must be the same on all
  * replicas, or their samples would never be of the same index.
  */
-const MARK_EVERY = 256;
+const SAMPLE_EVERY = 256;
 
 /** A replica's execution digest (running hash of all results) after the log entry at `index`. */
-export interface Mark {
+export interface DigestSample {
   readonly index: number;
   /** First half of the 64-bit digest. Both halves are signed 32-bit integers. */
   readonly a: number;
@@ -19,9 +19,9 @@ export interface Mark {
  * each replica compares them with its own. A mismatch is only recorded, because it does not show
  * which side is wrong. Not part of the replicated state.
  */
-export class Comparison {
+export class DigestComparison {
   /** The latest sample of this replica's digest. Its index is 0 before the first sample. */
-  marked: Mark = { index: 0, a: 0, b: 0 };
+  sample: DigestSample = { index: 0, a: 0, b: 0 };
   /** Log index of the last sample that was compared with the leader's. 0: none since loading. */
   comparedIndex = 0;
   /**
@@ -31,17 +31,17 @@ export class Comparison {
   differsIndex = 0;
 
   applied(index: number, { a, b }: Digest): void {
-    if (index % MARK_EVERY === 0) this.marked = { index, a, b };
+    if (index % SAMPLE_EVERY === 0) this.sample = { index, a, b };
   }
 
   /**
    * Compares the leader's digest sample with the local one. Does nothing if the local sample is of
    * another index, as after a restart.
    */
-  compare({ index, a, b }: Mark): void {
-    const own = this.marked;
-    if (own.index !== index) return;
+  compare({ index, a, b }: DigestSample): void {
+    const local = this.sample;
+    if (local.index !== index) return;
     this.comparedIndex = index;
-    if (this.differsIndex === 0 && (own.a !== a || own.b !== b)) this.differsIndex = index;
+    if (this.differsIndex === 0 && (local.a !== a || local.b !== b)) this.differsIndex = index;
   }
 }

@@ -2,7 +2,7 @@ import { hasAny } from './fields.ts';
 import { CrossingKind, OpenRowWord, TransferWord } from './layout.ts';
 
 /** Returns the CrossingKind of the open cross-unit transfer whose row is at `at`. */
-export function kindOf(opened: Uint32Array, at = 0): number {
+export function crossingKindOf(opened: Uint32Array, at = 0): number {
   return opened[at + OpenRowWord.kindAndFlags]! & 0xffff;
 }
 
@@ -36,7 +36,7 @@ export function isEarmarking(kind: number): boolean {
  * Whether a CrossingKind is a member of a linked chain that spans units. Members are sent and
  * decided together, and have no transfer row while they are open.
  */
-export function isMember(kind: number): boolean {
+export function isChainMember(kind: number): boolean {
   return kind === CrossingKind.chain || kind === CrossingKind.account;
 }
 

@@ -1,4 +1,4 @@
-import type { Mark } from './comparison.ts';
+import type { DigestSample } from './comparison.ts';
 import { packHalves } from './fields.ts';
 import type { Horizon } from './horizon.ts';
 import { InvariantError, invariant } from './invariant.ts';
@@ -145,12 +145,12 @@ export function completeSubBatch(
   items: readonly CompleteItem[],
   flags = 0,
 ): Uint32Array {
-  const tellsAmounts = items.some(({ amount }) => amount !== undefined);
+  const hasAmounts = items.some(({ amount }) => amount !== undefined);
   const amountsAt = SUB_BATCH_HEADER_WORDS + items.length * COMPLETE_ITEM_WORDS;
-  const bodyWords = items.length * (COMPLETE_ITEM_WORDS + (tellsAmounts ? 4 : 0));
-  const allFlags = flags | (tellsAmounts ? SubBatchFlag.amounts : 0);
+  const bodyWords = items.length * (COMPLETE_ITEM_WORDS + (hasAmounts ? 4 : 0));
+  const allFlags = flags | (hasAmounts ? SubBatchFlag.amounts : 0);
   const words = subBatch(SubBatchKind.complete, items.length, bodyWords, farUnit, allFlags);
-  for (let i = 0; tellsAmounts && i < items.length; i += 1) {
+  for (let i = 0; hasAmounts && i < items.length; i += 1) {
     const { amount } = items[i]!;
     if (amount !== undefined) words.set(amount, amountsAt + i * 4);
   }
@@ -183,7 +183,7 @@ export function eraseNotesSubBatch(items: Uint32Array): Uint32Array {
  * Builds the sub-batch that makes each replica compare its execution digest with the leader's
  * sample (`Machine.digestSample`).
  */
-export function compareSubBatch({ index, a, b }: Mark): Uint32Array {
+export function compareSubBatch({ index, a, b }: DigestSample): Uint32Array {
   const words = subBatch(SubBatchKind.compare, 0, COMPARE_WORDS, 0, 0);
   writeSafeU64(words, SUB_BATCH_HEADER_WORDS, index);
   words[SUB_BATCH_HEADER_WORDS + 2] = a;

@@ -1,4 +1,4 @@
-import { isMember } from './crossing-kind.ts';
+import { isChainMember } from './crossing-kind.ts';
 import { hasAny, highHalf, isLinked, lowHalf, subBatchFlagsOf, subBatchKindOf } from './fields.ts';
 import { HORIZON_WORDS } from './horizon.ts';
 import {
@@ -61,7 +61,7 @@ export interface SubBatch {
   readonly bodyAt: number;
 }
 
-export interface Entry {
+export interface LedgerEntry {
   readonly ruleVersion: number;
   /** Low word of the first event's timestamp (ns). */
   readonly timestampLo: number;
@@ -75,7 +75,7 @@ export interface Entry {
  * Parses and validates the structure of a log entry. Throws MalformedEntryError if it is invalid.
  * The contents of its records are checked only when it is applied.
  */
-export function readEntry(payload: Uint32Array): Entry {
+export function readEntry(payload: Uint32Array): LedgerEntry {
   if (payload.length < ENTRY_HEADER_WORDS) malformed('it has no whole header');
   if (payload.byteLength > ENTRY_BYTES_MAX) malformed(`it has ${payload.byteLength} bytes`);
   const ruleVersion = payload[EntryWord.ruleVersion]!;
@@ -140,8 +140,8 @@ export function concernsNotes({ kind, flags }: Pick<SubBatch, 'kind' | 'flags'>)
  * Parts of spread (sharded) accounts and the chain members in a `complete` are decided already.
  */
 export function mayAddAccounts(kind: number, flags: number): boolean {
-  const isAsked = kind === SubBatchKind.createAccounts && !hasAny(flags, SubBatchFlag.parts);
-  return isAsked || kind === SubBatchKind.decide;
+  const isRequested = kind === SubBatchKind.createAccounts && !hasAny(flags, SubBatchFlag.parts);
+  return isRequested || kind === SubBatchKind.decide;
 }
 
 /**
@@ -222,7 +222,7 @@ function readSubBatch(payload: Uint32Array, at: number): SubBatch {
   if (payload[at + SubBatchWord.bodyWords] !== bodyWords || bodyAt + bodyWords > payload.length) {
     malformed(`a body of kind ${kind} with ${count} events does not have ${bodyWords} words`);
   }
-  const isOwn =
+  const isLocal =
     isClients ||
     kind === SubBatchKind.expire ||
     kind === SubBatchKind.compare ||
@@ -231,7 +231,7 @@ function readSubBatch(payload: Uint32Array, at: number): SubBatch {
     kind === SubBatchKind.priorities ||
     kind === SubBatchKind.horizon ||
     kind === SubBatchKind.eraseNotes;
-  const unitFits = isOwn ? unit === 0 : unit > 0 && unit <= UNIT_MAX;
+  const unitFits = isLocal ? unit === 0 : unit > 0 && unit <= UNIT_MAX;
   if (!unitFits) malformed(`a sub-batch of kind ${kind} names unit ${unit}`);
   if (kind === SubBatchKind.compare && (count !== 0 || flags !== 0))
     malformed('a comparison has events or flags');
@@ -258,7 +258,7 @@ function readSubBatch(payload: Uint32Array, at: number): SubBatch {
 
 function bodyWordsOf(kind: number, count: number, flags: number): number {
   const amounts = hasAny(flags, SubBatchFlag.amounts) ? count * 4 : 0;
-  const hints = hasAny(flags, SubBatchFlag.hints) ? HintWord.earlier + count : 0;
+  const hints = hasAny(flags, SubBatchFlag.hints) ? HintWord.dependencies + count : 0;
   switch (kind) {
     case SubBatchKind.unitInit:
       return SLOT_COUNT / 2;
@@ -324,7 +324,7 @@ function checkCrossingKinds(payload: Uint32Array, from: number, count: number): 
   for (let i = 0, at = from; i < count; i += 1, at += DECIDE_ITEM_WORDS) {
     const kind = kindOfItem(payload, at);
     if (kind > CrossingKind.account) malformed(`a crossing is of kind ${kind}`);
-    const goesOn = isMember(kind) && isLinked(payload, at + DecideItemWord.record);
+    const goesOn = isChainMember(kind) && isLinked(payload, at + DecideItemWord.record);
     const isCut = i === count - 1 || kindOfItem(payload, at + DECIDE_ITEM_WORDS) !== kind;
     if (goesOn && isCut) malformed('a chain is cut off');
   }

@@ -7,6 +7,6 @@ type NumberOf<Kind extends string> = number & { readonly [kind]: Kind };
 export type AccountHandle = NumberOf<'account'>;
 
 /** Index of an open cross-unit transfer (crossing) in the OpenPool. */
-export type OpenPlace = NumberOf<'open crossing'>;
+export type OpenSlot = NumberOf<'open crossing'>;
 
 export const NO_ACCOUNT = -1 as AccountHandle;

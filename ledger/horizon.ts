@@ -160,7 +160,7 @@ export class Horizon implements HorizonFields {
     const end = rows[at + side]!;
     const code = codeOf(rows, at);
     for (const rule of this.rules) {
-      if (!isOf(rule, end, code, code)) continue;
+      if (!matches(rule, end, code, code)) continue;
       if (readU64(rows, at + TransferRowWord.rowTimestamp) > rule.since) return true;
     }
     return false;
@@ -200,7 +200,7 @@ export class Horizon implements HorizonFields {
     for (const rule of this.rules) {
       const isOfAll = rule.accountFrom === 0 && rule.accountTo === ACCOUNT_END_MAX;
       if (accountId === null && !isOfAll) continue;
-      if (isOf(rule, accountId?.[0] ?? 0, code ?? 0, code ?? CODE_MAX) && rule.since < after) {
+      if (matches(rule, accountId?.[0] ?? 0, code ?? 0, code ?? CODE_MAX) && rule.since < after) {
         after = rule.since;
       }
     }
@@ -211,24 +211,24 @@ export class Horizon implements HorizonFields {
    * Whether this archive horizon may replace `previous`. It must move forward, keep all retired ids
    * and keep rules, and add no rule for rows that are archived already.
    */
-  follows(former: Horizon | null): boolean {
-    if (former === null) return this.epoch > 0;
+  follows(previous: Horizon | null): boolean {
+    if (previous === null) return this.epoch > 0;
     const has = ({ rules }: Horizon, rule: KeepRule): boolean =>
       rules.some((other) => Object.values(other).join() === Object.values(rule).join());
     const retiresAll =
-      former.idsToMs <= former.idsFromMs ||
-      (this.idsFromMs <= former.idsFromMs && this.idsToMs >= former.idsToMs);
+      previous.idsToMs <= previous.idsFromMs ||
+      (this.idsFromMs <= previous.idsFromMs && this.idsToMs >= previous.idsToMs);
     return (
-      this.epoch > former.epoch &&
-      this.row >= former.row &&
+      this.epoch > previous.epoch &&
+      this.row >= previous.row &&
       retiresAll &&
-      former.rules.every((rule) => has(this, rule)) &&
-      this.rules.every((rule) => rule.since >= former.row || has(former, rule))
+      previous.rules.every((rule) => has(this, rule)) &&
+      this.rules.every((rule) => rule.since >= previous.row || has(previous, rule))
     );
   }
 }
 
-function isOf(rule: KeepRule, accountEnd: number, codeFrom: number, codeTo: number): boolean {
+function matches(rule: KeepRule, accountEnd: number, codeFrom: number, codeTo: number): boolean {
   const isOfAccount = accountEnd >= rule.accountFrom && accountEnd <= rule.accountTo;
   return isOfAccount && codeFrom >= rule.codeFrom && codeTo <= rule.codeTo;
 }

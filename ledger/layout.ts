@@ -189,7 +189,7 @@ export const RuleVersion = {
    * From this version, servers record the progress of backups in the cluster registry. No ledger
    * rule changes.
    */
-  backupMarks: 26,
+  backupProgress: 26,
   /** The newest version that this release can apply. */
   last: 26,
 } as const;
@@ -325,15 +325,15 @@ export const HintWord = {
    */
   ticket: 0,
   /**
-   * The provisional refusal that each transfer or chain is sent to confirm (doubt.ts). 0 for an
+   * The provisional refusal that each transfer or chain is sent to confirm (provisional-refusal.ts). 0 for an
    * ordinary attempt.
    */
-  doubt: 1,
+  provisional: 1,
   /**
    * Start of one word per event, which bounds what earlier, unfinished events of its request may do
-   * to its accounts (earlier.ts).
+   * to its accounts (dependencies.ts).
    */
-  earlier: 2,
+  dependencies: 2,
 } as const;
 
 /**
@@ -352,7 +352,7 @@ export const DECIDE_HEADER_WORDS = 4;
  */
 export const DECIDE_EPOCH_WORD = 2;
 /** Offset in a `decide` header of the provisional refusal that its chains are to confirm, or 0. */
-export const DECIDE_DOUBT_WORD = 3;
+export const DECIDE_PROVISIONAL_WORD = 3;
 /** What a cross-unit operation (crossing) asks of the deciding (far) unit. */
 export const CrossingKind = {
   /**
@@ -393,9 +393,9 @@ export const DecideItemWord = {
   kind: 2,
   /**
    * Bounds on what earlier, unfinished events of the same request may do to the transfer's accounts
-   * (earlier.ts).
+   * (dependencies.ts).
    */
-  earlier: 3,
+  dependencies: 3,
   record: 4,
 } as const;
 /**
@@ -677,14 +677,14 @@ export const OpenRowWord = {
    * The previous unit on a multi-unit chain's route, which waits for this unit's decision. 0 if the
    * crossing started here.
    */
-  askedBy: 36,
+  requester: 36,
   /**
    * Number (from 0) of the local clearing account that represents the other unit's side of a new
    * transfer.
    */
   clearing: 37,
   /** Sequence (u64) under which the previous unit on the chain's route sent this member, or 0. */
-  askedSequence: 38,
+  requesterSequence: 38,
   /**
    * For a post, void or expiry: the amount (u128) that the pending transfer reserved here. In a
    * chain it stays pending until the chain is decided, and is 0 if this unit has no side of the
@@ -705,9 +705,9 @@ export const OpenFlag = {
    * Earlier events of the same request were unfinished, so the deciding unit needs this transfer's
    * ordering hints.
    */
-  follows: 1 << 1,
+  dependent: 1 << 1,
   /** The chain visits its units only to confirm a provisional refusal, and is never booked. */
-  doomed: 1 << 2,
+  confirming: 1 << 2,
   /** This member of a chain that only confirms a refusal has reserved no money in this unit. */
   noMoney: 1 << 3,
   /** This member of a chain that only confirms a refusal has not locked its id in this unit. */
@@ -726,7 +726,7 @@ export const OpenFlag = {
    * An expiry that the other unit has not applied yet. The money that it freed counts as undecided
    * until then.
    */
-  untold: 1 << 7,
+  undelivered: 1 << 7,
 } as const;
 /**
  * Size in words of an open cross-unit transfer in memory: its OPEN row, then the ordering hints
@@ -815,13 +815,13 @@ export const SealWord = {
   decisionCount: 8,
 } as const;
 /** Size in words of the fixed-length chunks in which an epoch seal (balance snapshot) is stored. */
-export const SEAL_PART_WORDS = 60;
-export const SEAL_ROW_WORDS = 4 + SEAL_PART_WORDS;
+export const SEAL_CHUNK_WORDS = 60;
+export const SEAL_ROW_WORDS = 4 + SEAL_CHUNK_WORDS;
 export const SealRowWord = {
   epoch: 0,
-  parts: 1,
+  chunks: 1,
   /** Index (u64) of this chunk within its seal, from 0. */
-  part: 2,
+  chunk: 2,
   words: 4,
 } as const;
 /** Number of most recent epoch seals (balance snapshots) that each unit keeps. */
@@ -843,11 +843,11 @@ export const EventRowWord = {
    * For a `remainder` (the unposted rest of a pending transfer), the post's `TransferRowWord.kind`.
    * 0 for all other events.
    */
-  leg: 5,
+  rowKind: 5,
   /** Number of rows that the event occupies. */
-  parts: 6,
+  chunks: 6,
   /** Index of this row among its event's rows, from 0. */
-  part: 7,
+  chunk: 7,
   /**
    * Start of the audit record's body (BODY_WORDS words), without the hashes that the audit log
    * adds.

@@ -73,7 +73,7 @@ export const ERASURE_REASON_WORD = 7;
  */
 export const ERASURE_TIME_WORD = 8;
 export const ErasureReason = {
-  asked: 0,
+  requested: 0,
   /**
    * The note's transfer started in this unit but was never booked, because another unit refused it
    * or made it abort.

@@ -3,7 +3,7 @@ import { type AccountHandle, NO_ACCOUNT } from './handle.ts';
  * The fields of the current event's result, apart from its status. One instance is reset and reused
  * for every event.
  */
-export class Outcome {
+export class EventOutcome {
   /** Low word of the result's timestamp (ns). Both words are held as signed 32-bit integers. */
   timestampLo = 0;
   timestampHi = 0;

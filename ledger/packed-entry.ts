@@ -26,8 +26,8 @@ import { copyRecord, copyWords } from './words.ts';
 //   by those words. The first record is compared with zeros.
 
 const PACKED = 1 << 31;
-const PLAIN_WORDS_AT = ENTRY_HEADER_WORDS;
-const BODY_AT = PLAIN_WORDS_AT + 1;
+const FULL_LENGTH_AT = ENTRY_HEADER_WORDS;
+const BODY_AT = FULL_LENGTH_AT + 1;
 /** An all-zero record, against which the first record is delta-encoded. Read-only. */
 const NO_RECORD = new Uint32Array(RECORD_WORDS);
 
@@ -35,46 +35,46 @@ const NO_RECORD = new Uint32Array(RECORD_WORDS);
  * Compresses a well-formed log entry. Returns `payload` itself if that would not make it shorter.
  */
 export function packEntry(payload: Uint8Array): Uint8Array {
-  const plain = asEntryWords(payload);
-  const starts = recordStarts(plain);
+  const full = asEntryWords(payload);
+  const starts = recordStarts(full);
   const masks = new Int32Array(starts.length);
-  let length = plain.length + 1;
+  let length = full.length + 1;
   for (let i = 0; i < starts.length; i += 1) {
-    const mask = differences(plain, starts[i]!, i === 0 ? NO_RECORD : plain, starts[i - 1] ?? 0);
+    const mask = differences(full, starts[i]!, i === 0 ? NO_RECORD : full, starts[i - 1] ?? 0);
     masks[i] = mask;
     length += 1 + bitCount(mask) - RECORD_WORDS;
   }
-  if (length >= plain.length) return payload;
+  if (length >= full.length) return payload;
   const packed = new Uint32Array(length);
-  copyWords(plain, 0, packed, 0, ENTRY_HEADER_WORDS);
+  copyWords(full, 0, packed, 0, ENTRY_HEADER_WORDS);
   packed[EntryWord.subBatchCount]! |= PACKED;
-  packed[PLAIN_WORDS_AT] = plain.length;
-  writeBody(plain, starts, masks, packed);
+  packed[FULL_LENGTH_AT] = full.length;
+  writeBody(full, starts, masks, packed);
   return new Uint8Array(packed.buffer);
 }
 
-function writeBody(plain: Uint32Array, starts: number[], masks: Int32Array, packed: Uint32Array) {
+function writeBody(full: Uint32Array, starts: number[], masks: Int32Array, packed: Uint32Array) {
   let from = ENTRY_HEADER_WORDS;
   let to = BODY_AT;
   for (let i = 0; i < starts.length; i += 1) {
     if (starts[i]! - from > RECORD_WORDS) {
-      packed.set(plain.subarray(from, starts[i]), to);
+      packed.set(full.subarray(from, starts[i]), to);
       to += starts[i]! - from;
       from = starts[i]!;
     }
-    while (from < starts[i]!) packed[to++] = plain[from++]!;
+    while (from < starts[i]!) packed[to++] = full[from++]!;
     packed[to++] = masks[i]!;
     for (let mask = masks[i]!; mask !== 0; mask &= mask - 1) {
-      packed[to++] = plain[from + lowestBit(mask)]!;
+      packed[to++] = full[from + lowestBit(mask)]!;
     }
     from += RECORD_WORDS;
   }
-  packed.set(plain.subarray(from), to);
+  packed.set(full.subarray(from), to);
 }
 
 /** Decompresses log entries into one reused buffer, which stays in the CPU cache. */
 export class EntryUnpacker {
-  #room = new Uint32Array(0);
+  #buffer = new Uint32Array(0);
 
   /**
    * Returns the uncompressed words of a packed or uncompressed entry, valid until the next call.
@@ -83,38 +83,38 @@ export class EntryUnpacker {
   wordsOf(payload: Uint8Array): Uint32Array {
     const packed = asEntryWords(payload);
     if (((packed[EntryWord.subBatchCount] ?? 0) & PACKED) === 0) return packed;
-    const length = packed[PLAIN_WORDS_AT] ?? 0;
+    const length = packed[FULL_LENGTH_AT] ?? 0;
     if (length < ENTRY_HEADER_WORDS || length * WORD_BYTES > ENTRY_BYTES_MAX) misfit();
-    if (this.#room.length < length) this.#room = new Uint32Array(length);
-    const plain = this.#room.subarray(0, length);
-    copyWords(packed, 0, plain, 0, ENTRY_HEADER_WORDS);
-    plain[EntryWord.subBatchCount]! &= ~PACKED;
-    unpackBody(packed, plain);
-    return plain;
+    if (this.#buffer.length < length) this.#buffer = new Uint32Array(length);
+    const full = this.#buffer.subarray(0, length);
+    copyWords(packed, 0, full, 0, ENTRY_HEADER_WORDS);
+    full[EntryWord.subBatchCount]! &= ~PACKED;
+    unpackBody(packed, full);
+    return full;
   }
 }
 
-function unpackBody(packed: Uint32Array, plain: Uint32Array): void {
+function unpackBody(packed: Uint32Array, full: Uint32Array): void {
   let from = BODY_AT;
   let before = -1;
-  for (let to = ENTRY_HEADER_WORDS; to < plain.length; ) {
+  for (let to = ENTRY_HEADER_WORDS; to < full.length; ) {
     if (from + SUB_BATCH_HEADER_WORDS > packed.length) misfit();
     const { words, count, first, stride } = recordsOf(packed, from);
     const end = to + words;
     const isWithin = count === 0 || first + (count - 1) * stride + RECORD_WORDS <= words;
-    if (end > plain.length || !isWithin) misfit();
+    if (end > full.length || !isWithin) misfit();
     for (let i = 0, start = to + first; i < count; i += 1, start += stride) {
-      while (to < start) plain[to++] = packed[from++]!;
-      if (before < 0) copyRecord(NO_RECORD, 0, plain, start);
-      else plain.copyWithin(start, before, before + RECORD_WORDS);
+      while (to < start) full[to++] = packed[from++]!;
+      if (before < 0) copyRecord(NO_RECORD, 0, full, start);
+      else full.copyWithin(start, before, before + RECORD_WORDS);
       for (let mask = packed[from++]! | 0; mask !== 0; mask &= mask - 1) {
-        plain[start + lowestBit(mask)] = packed[from++]!;
+        full[start + lowestBit(mask)] = packed[from++]!;
       }
       before = start;
       to += RECORD_WORDS;
     }
     // Copy the rest of the sub-batch, such as notes or `complete` items, which is not compressed.
-    if (to < end) plain.set(packed.subarray(from, from + end - to), to);
+    if (to < end) full.set(packed.subarray(from, from + end - to), to);
     from += end - to;
     to = end;
   }
@@ -145,10 +145,10 @@ function recordsOf(entry: Uint32Array, at: number): Records {
   return { words, count: hasRecords ? count : 0, first, stride: RECORD_WORDS };
 }
 
-function recordStarts(plain: Uint32Array): number[] {
+function recordStarts(full: Uint32Array): number[] {
   const starts: number[] = [];
-  for (let at = ENTRY_HEADER_WORDS; at < plain.length; ) {
-    const { words, count, first, stride } = recordsOf(plain, at);
+  for (let at = ENTRY_HEADER_WORDS; at < full.length; ) {
+    const { words, count, first, stride } = recordsOf(full, at);
     for (let i = 0; i < count; i += 1) starts.push(at + first + i * stride);
     at += words;
   }

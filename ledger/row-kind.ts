@@ -35,8 +35,8 @@ export function clearingOf(rows: Uint32Array, at = 0): number {
 }
 
 /** Packs a RowKind and a clearing account's number into the low half of `TransferRowWord.kind`. */
-export function rowKindOn(leg: number, clearing: number): number {
-  return leg | (clearing << CLEARING_NUMBER_SHIFT);
+export function rowKindOn(kind: number, clearing: number): number {
+  return kind | (clearing << CLEARING_NUMBER_SHIFT);
 }
 
 /**
@@ -70,9 +70,9 @@ export function hasOwnId(rows: Uint32Array, at = 0): boolean {
 }
 
 export function isExpiry(rows: Uint32Array, at = 0): boolean {
-  const leg = rowKindOf(rows, at);
+  const kind = rowKindOf(rows, at);
   return (
-    leg === RowKind.expiry || leg === RowKind.debitSideExpiry || leg === RowKind.creditSideExpiry
+    kind === RowKind.expiry || kind === RowKind.debitSideExpiry || kind === RowKind.creditSideExpiry
   );
 }
 
@@ -106,7 +106,7 @@ export function balancesBoth(records: Uint32Array, at = 0): boolean {
 }
 
 /** Whether the transfer record has a balancing flag, and so may book less than its amount. */
-export function balances(records: Uint32Array, at = 0): boolean {
+export function isBalancing(records: Uint32Array, at = 0): boolean {
   return hasFlag(records, at, BALANCING);
 }
 
@@ -115,28 +115,28 @@ export function balances(records: Uint32Array, at = 0): boolean {
  * RowKindFlag.chained.
  */
 export function startedHere(rows: Uint32Array, at = 0): boolean {
-  const leg = startsAtCredit(rows, at) ? RowKind.creditSide : RowKind.debitSide;
-  return rowKindOf(rows, at) === leg && !resolvesPending(rows, at) && !isChained(rows, at);
+  const kind = startsAtCredit(rows, at) ? RowKind.creditSide : RowKind.debitSide;
+  return rowKindOf(rows, at) === kind && !resolvesPending(rows, at) && !isChained(rows, at);
 }
 
 /**
  * Whether a `reservation` row in this unit held the amount of this cross-unit transfer row as
  * pending before it was booked.
  */
-export function hadHold(rows: Uint32Array, at = 0): boolean {
+export function hadReservation(rows: Uint32Array, at = 0): boolean {
   return startedHere(rows, at) && !isEarmarked(rows, at);
 }
 
 /** Whether the row debits a clearing account, because its debit account is in another unit. */
 export function clearsDebit(rows: Uint32Array, at = 0): boolean {
-  const leg = rowKindOf(rows, at);
-  if (leg === RowKind.reservation || leg === RowKind.release) return startsAtCredit(rows, at);
-  return leg === RowKind.creditSide || leg === RowKind.creditSideExpiry;
+  const kind = rowKindOf(rows, at);
+  if (kind === RowKind.reservation || kind === RowKind.release) return startsAtCredit(rows, at);
+  return kind === RowKind.creditSide || kind === RowKind.creditSideExpiry;
 }
 
 /** Whether the row credits a clearing account, because its credit account is in another unit. */
 export function clearsCredit(rows: Uint32Array, at = 0): boolean {
-  const leg = rowKindOf(rows, at);
-  if (leg === RowKind.reservation || leg === RowKind.release) return !startsAtCredit(rows, at);
-  return leg === RowKind.debitSide || leg === RowKind.debitSideExpiry;
+  const kind = rowKindOf(rows, at);
+  if (kind === RowKind.reservation || kind === RowKind.release) return !startsAtCredit(rows, at);
+  return kind === RowKind.debitSide || kind === RowKind.debitSideExpiry;
 }

@@ -34,7 +34,7 @@ export const AccountStatus = {
 
 /**
  * The results of creating a transfer. Names and numbers are part of the wire protocol, and the
- * order here is the precedence of the refusals (doubt.ts).
+ * order here is the precedence of the refusals (provisional-refusal.ts).
  */
 export const TransferStatus = {
   created: 0xffff_ffff,
@@ -198,7 +198,7 @@ export function isRefusal(status: number): boolean {
  * Whether the gateway must send a client's event again: the status is internal, and the event had
  * no effect.
  */
-export function isRepeated(status: number): boolean {
+export function needsRetry(status: number): boolean {
   return !isRefusal(status) && status !== CREATED && status !== InternalStatus.crossing_opened;
 }
 

@@ -56,9 +56,9 @@ export class WordBuffer {
    * Returns a copy of the contents and empties the buffer. `allocate`, if given, supplies the
    * copy's array.
    */
-  take(roomFor?: (words: number) => Uint32Array): Uint32Array {
+  take(allocate?: (words: number) => Uint32Array): Uint32Array {
     const rows = this.#words.subarray(0, this.#length);
-    const taken = roomFor?.(rows.length) ?? new Uint32Array(rows.length);
+    const taken = allocate?.(rows.length) ?? new Uint32Array(rows.length);
     taken.set(rows);
     this.#length = 0;
     return taken;

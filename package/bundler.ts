@@ -29,10 +29,10 @@ const files = await Promise.all(
   Object.entries(THREADS).map(async ([name, entry]) => [name, await bundle(entry)] as const),
 );
 for (const [name, code] of files) {
-  replace(`${name}.js`, code);
+  writeAtomically(`${name}.js`, code);
   digests[`${name}.js`] = digestOf(code);
 }
-replace(DIGESTS_FILE, JSON.stringify(digests));
+writeAtomically(DIGESTS_FILE, JSON.stringify(digests));
 
 async function bundle(entry: URL): Promise<string> {
   const build = await rolldown({
@@ -71,7 +71,7 @@ function fromBundle(path: string): string {
  * Writes a file of the server bundle atomically, because servers that start together each write the
  * bundle, and none may read a partial file.
  */
-function replace(name: string, text: string): void {
+function writeAtomically(name: string, text: string): void {
   const unfinished = new URL(`${name}.${process.pid}.tmp`, SERVER_BUNDLE);
   writeFileSync(unfinished, text, { flush: true });
   renameSync(unfinished, new URL(name, SERVER_BUNDLE));

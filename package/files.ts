@@ -4,12 +4,12 @@
 const ROOT = new URL('../', import.meta.url);
 
 /** The extension of code files: `.ts` in a checkout, `.js` in the installed package. */
-const ENDING = import.meta.url.slice(import.meta.url.lastIndexOf('.'));
+const EXTENSION = import.meta.url.slice(import.meta.url.lastIndexOf('.'));
 
 /** Defined by the bundler, and so only in code that runs from the server bundle. */
 declare const IN_SERVER_BUNDLE: true | undefined;
 
-const code = (path: string) => new URL(`${path}${ENDING}`, ROOT);
+const code = (path: string) => new URL(`${path}${EXTENSION}`, ROOT);
 
 /**
  * Returns a worker thread's entry point: `name`.js in the server bundle if this code runs from that

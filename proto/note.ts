@@ -48,8 +48,8 @@ const MONTH_DAYS = [31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31];
 
 /** The error messages for an invalid transfer note. */
 export const NoteRefusal = {
-  character: (code: number, place: number): string =>
-    `character ${place} is U+${code.toString(16).toUpperCase().padStart(4, '0')}; ` +
+  character: (code: number, position: number): string =>
+    `character ${position} is U+${code.toString(16).toUpperCase().padStart(4, '0')}; ` +
     'remove line breaks, control characters and invalid characters',
   characters: (count: number, max: number): string =>
     `${count} characters, at most ${max}; shorten it`,

@@ -32,7 +32,7 @@ export function isLimitId(id: bigint): boolean {
  * Whether the id alone shows that this is one of the bank's internal accounts: a spread (sharded)
  * account, a loan's account, or an overdraft limit account.
  */
-export function isBanksOwn(id: bigint, ledger: number): boolean {
+export function isBankOwned(id: bigint, ledger: number): boolean {
   return (
     id >> 64n === SPREAD_PARTY ||
     isLimitId(id) ||
@@ -41,7 +41,7 @@ export function isBanksOwn(id: bigint, ledger: number): boolean {
 }
 
 /** One of the two accounts of a transfer. */
-export interface Side {
+export interface StatementSide {
   readonly id: bigint;
   /** The account's IBANs and account numbers. */
   readonly names: readonly string[];
@@ -52,8 +52,8 @@ export interface Side {
  * number or an id in the bank's format. Any other may be one through which the bank settles with
  * other banks.
  */
-export function isCustomers({ id, names }: Side, ledger: number): boolean {
-  return !isBanksOwn(id, ledger) && (names.length > 0 || bankCodeOf(id, ledger) !== null);
+export function isCustomers({ id, names }: StatementSide, ledger: number): boolean {
+  return !isBankOwned(id, ledger) && (names.length > 0 || bankCodeOf(id, ledger) !== null);
 }
 
 /**
@@ -63,17 +63,17 @@ export function isCustomers({ id, names }: Side, ledger: number): boolean {
  */
 export function roleOfParty(
   { ledger, isCredit, partyAccount }: { ledger: number; isCredit: boolean; partyAccount: string },
-  holder: Side,
-  other: Side,
+  holder: StatementSide,
+  other: StatementSide,
 ): 'holder' | 'other' | null {
   if (holder.names.includes(partyAccount)) return 'holder';
   // All transfers of a loan order carry its note, but only those with cash involve a third party.
-  const isInternal = ({ id }: Side) =>
+  const isInternal = ({ id }: StatementSide) =>
     ![null, CASH, CURRENT, DEPOSIT].includes(bankCodeOf(id, ledger));
   if (isInternal(holder) || isInternal(other)) return null;
   const isSomeoneElse =
     other.names.includes(partyAccount) || (partyAccount !== '' && holder.names.length > 0);
   // A customer who pays names the payee.
-  const isPayee = isCredit && isCustomers(other, ledger) && !isBanksOwn(holder.id, ledger);
+  const isPayee = isCredit && isCustomers(other, ledger) && !isBankOwned(holder.id, ledger);
   return isPayee && !isSomeoneElse ? 'holder' : 'other';
 }

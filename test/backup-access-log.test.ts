@@ -7,7 +7,7 @@ import { Access } from '../proto/evenkeel/v1/access_pb.ts';
 import { GuardedCluster, ROOT } from '../server/api/access/testing/cluster.ts';
 import { finishedFiles, listSegments, segmentPath } from '../server/api/access-log/segments.ts';
 import { addAccessLog } from '../tools/backup/access-log.ts';
-import { Chain } from '../tools/backup/chain.ts';
+import { BackupChain } from '../tools/backup/chain.ts';
 import { identitiesOf } from '../tools/backup/keys.ts';
 import { FolderStore } from '../tools/backup/store/folder-store.ts';
 import { UserCalls } from '../tools/cluster/user-calls.ts';
@@ -81,5 +81,5 @@ it('a backup frees space in a full access log, but only once it has the files', 
   expect(Buffer.from(oldest).equals(copy!)).toBe(true);
   await decide();
   expect(readFileSync(segmentPath(calls, 40_000), 'utf8')).toMatch(/local.*TrimAccessLog.*30000-/);
-  await (await Chain.open(store, null, null, identities)).verify(() => {});
+  await (await BackupChain.open(store, null, null, identities)).verify(() => {});
 });

@@ -17,15 +17,15 @@ import { until } from '../live/until.ts';
 import { Access } from '../proto/evenkeel/v1/access_pb.ts';
 import { GuardedCluster, ROOT } from '../server/api/access/testing/cluster.ts';
 import { asWords } from '../server/core/words.ts';
+import { Backup } from '../tools/backup/backup.ts';
 import { makeBase } from '../tools/backup/bases/make.ts';
-import { Chain } from '../tools/backup/chain.ts';
-import { withCopies } from '../tools/backup/erase/copies.ts';
+import { BackupChain } from '../tools/backup/chain.ts';
 import { eraseInBackup } from '../tools/backup/erase/erase.ts';
-import type { Scope } from '../tools/backup/erase/files.ts';
+import type { EraseScope } from '../tools/backup/erase/files.ts';
+import { withNoteCopies } from '../tools/backup/erase/note-copies.ts';
 import { baseSince } from '../tools/backup/erase/runs.ts';
 import { identitiesOf } from '../tools/backup/keys.ts';
-import { Place } from '../tools/backup/place.ts';
-import { encodeRewritten } from '../tools/backup/rewritten.ts';
+import { encodeRewritten } from '../tools/backup/rewritten-notes.ts';
 import { FolderStore } from '../tools/backup/store/folder-store.ts';
 import { newBank } from './bank-setup.ts';
 import { Command, run } from './live/support/command.ts';
@@ -77,9 +77,9 @@ async function namesIn(place: string): Promise<string[]> {
   return NAMES.filter((name) => contents.some((bytes) => bytes.includes(name)));
 }
 
-async function scopeOf(place: string): Promise<Scope> {
+async function scopeOf(place: string): Promise<EraseScope> {
   return {
-    place: await Place.open(new FolderStore(place), null),
+    backup: await Backup.open(new FolderStore(place), null),
     clusterIds: [(await client.topology()).clusterId],
     isAllowed: () => true,
     onFolder: () => {},
@@ -87,7 +87,7 @@ async function scopeOf(place: string): Promise<Scope> {
 }
 
 async function verify(place: string): Promise<string[]> {
-  const chain = await Chain.open(new FolderStore(place), null, null, identities, 'first');
+  const chain = await BackupChain.open(new FolderStore(place), null, null, identities, 'first');
   await chain.verify(() => {});
   return chain.rewritten;
 }
@@ -125,7 +125,7 @@ it('leaves archived notes in the backup, and says how to erase them', async () =
 
 it("touches no other cluster's backup, and no other ledger's notes", async () => {
   const scope = await scopeOf(plain);
-  const erase = (change: Partial<Scope>) =>
+  const erase = (change: Partial<EraseScope>) =>
     eraseInBackup({ ...scope, ...change }, new FolderStore(plain), undefined, [rent.id]);
   await expect(erase({ clusterIds: ['other'] })).rejects.toThrow('--former-cluster');
   await erase({ isAllowed: (ledger) => ledger !== LEDGER });
@@ -136,10 +136,10 @@ it('leaves an intact backup wherever it is killed, and finds corruption and forg
   const place = cluster.path('killed');
   cpSync(plain, place, { recursive: true });
   const scope = await scopeOf(place);
-  const ids = await withCopies(scope, [rent.id, repayment, drawing]);
+  const ids = await withNoteCopies(scope, [rent.id, repayment, drawing]);
   const dying = new FolderStore(place);
   dying.put = async (path, bytes) => {
-    await scope.place.store.put(path, bytes);
+    await scope.backup.store.put(path, bytes);
     throw new Error('killed');
   };
   let kills = 0;
@@ -194,7 +194,7 @@ it('erases all copies, also in bases and in what killed runs have left', async (
 it('does not call a text gone while a backup may yet store it', async () => {
   const place = cluster.path('busy');
   cpSync(plain, place, { recursive: true });
-  const { folder } = await (await scopeOf(place)).place.folders.newest();
+  const { folder } = await (await scopeOf(place)).backup.folders.newest();
   rmSync(join(place, folder, 'MANIFEST'));
   expect(await evenkeel(`note erase ${rent.id} --backup ${place}`, 1)).toContain('is unfinished');
 });
@@ -202,15 +202,15 @@ it('does not call a text gone while a backup may yet store it', async () => {
 it('nor while a base is made, from the moment that it reads', async () => {
   const path = cluster.path('basing');
   cpSync(plain, path, { recursive: true });
-  const { place } = await scopeOf(path);
+  const { backup } = await scopeOf(path);
   const halt = () => {
     throw new Error('halted');
   };
   const options = { before: null, from: null, rules: [], keepsIds: true };
-  await expect(makeBase(place, { ...options, onProgress: halt, onWarning: halt })).rejects.toThrow(
+  await expect(makeBase(backup, { ...options, onProgress: halt, onWarning: halt })).rejects.toThrow(
     'halted',
   );
-  const begun = baseSince(place, (await scopeOf(path)).place)!;
+  const begun = baseSince(backup, (await scopeOf(path)).backup)!;
   expect(begun).toContain('-base-');
   const erase = `note erase ${rent.id} --backup ${path}`;
   expect(await evenkeel(erase, 1)).toContain(`${begun} is unfinished`);

@@ -68,7 +68,7 @@ it('archives only what a backup job has stored, or an older one has fetched whol
   // During an upgrade nothing is recorded, and nothing is refused.
   const upgrading = vi
     .spyOn(ClusterVersion.prototype, 'supports')
-    .mockImplementation((version) => version < RuleVersion.backupMarks);
+    .mockImplementation((version) => version < RuleVersion.backupProgress);
   await backUp();
   await client.archive(first, { dryRun: true });
   upgrading.mockRestore();

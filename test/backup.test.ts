@@ -26,7 +26,7 @@ import {
   liftOf,
   TransferFlag,
 } from '../client/index.ts';
-import { PartKind } from '../ledger/audit/base.ts';
+import { BasePartKind } from '../ledger/audit/base.ts';
 import type { BundlePart } from '../ledger/audit/bundle/request.ts';
 import { verifyBundle } from '../ledger/audit/bundle/verify.mjs';
 import { formatNote, signText } from '../ledger/audit/note.ts';
@@ -41,7 +41,7 @@ import {
   TransferWord,
 } from '../ledger/layout.ts';
 import { Machine } from '../ledger/machine/machine.ts';
-import { brokenChannels } from '../ledger/promotion/halves.ts';
+import { brokenChannels } from '../ledger/promotion/broken-channels.ts';
 import { joinRows } from '../ledger/state/seals.ts';
 import { Random } from '../ledger/testing/random.ts';
 import { getWords } from '../ledger/testing/records.ts';
@@ -49,10 +49,10 @@ import { freePorts } from '../live/cluster/free-ports.ts';
 import { until } from '../live/until.ts';
 import { AuditCalls } from '../server/audit/calls.ts';
 import type { ExportedLogs } from '../server/audit/export/bundle.ts';
+import { inChunks } from '../server/audit/export/chunks.ts';
 import { exportCut } from '../server/audit/export/cut.ts';
 import type { CutSettings } from '../server/audit/export/cut-settings.ts';
-import { answerOfOwn } from '../server/audit/export/own-replica.ts';
-import { inPieces } from '../server/audit/export/pieces.ts';
+import { requestLocal } from '../server/audit/export/local-replica.ts';
 import { RECORDS_AT_ONCE } from '../server/audit/log/entries.ts';
 import { AuditStore } from '../server/audit/log/store.ts';
 import { madeUpLogs, withCrossings } from '../server/audit/testing/made-up-logs.ts';
@@ -63,7 +63,7 @@ import { AuditReader } from '../server/books/read/audit-reader.ts';
 import { BooksReader } from '../server/books/read/reader.ts';
 import { readState } from '../server/books/snapshot/reader.ts';
 import { unlimitedGrant } from '../server/core/access/grant.ts';
-import { partsIn } from '../server/core/books/base.ts';
+import { decodeBaseParts } from '../server/core/books/base.ts';
 import { type BooksChunk, SnapshotTable } from '../server/core/books/snapshot.ts';
 import { EvenkeelError } from '../server/core/error.ts';
 import type { ClusterHorizon } from '../server/core/registry/horizon.ts';
@@ -71,19 +71,19 @@ import { ServerProcess } from '../server/node/process/server-process.ts';
 import { checkConfig } from '../server/system/config/config.ts';
 import type { ConfigInput } from '../server/system/config/schema.ts';
 import { TOLERANT } from '../server/system/config/testing/stalls.ts';
-import { type AskForCut, addCut, defaultRate } from '../tools/backup/add-cut.ts';
-import { type Base, chunksIn, encodeChunks, hashOf } from '../tools/backup/base.ts';
-import { type CopyOptions, copyBase } from '../tools/backup/bases/copy.ts';
-import { type BaseOptions, makeBase } from '../tools/backup/bases/make.ts';
+import { addCut, defaultRate, type FetchCut } from '../tools/backup/add-cut.ts';
+import { Backup } from '../tools/backup/backup.ts';
+import { type BaseBackup, baseFileHash, chunksIn, encodeChunks } from '../tools/backup/base.ts';
+import { type CopyBaseOptions, copyBase } from '../tools/backup/bases/copy.ts';
+import { type MakeBaseOptions, makeBase } from '../tools/backup/bases/make.ts';
 import { baseToArchive } from '../tools/backup/bases/to-archive.ts';
 import { foldersBefore, verifyBases, verifyToArchive } from '../tools/backup/bases/verify.ts';
-import { Chain, type ChainStart } from '../tools/backup/chain.ts';
+import { BackupChain, type ChainStart } from '../tools/backup/chain.ts';
 import { fingerprintOf } from '../tools/backup/cut.ts';
-import type { CutPoint } from '../tools/backup/cuts.ts';
 import { findInBackup } from '../tools/backup/find-transfer.ts';
-import { Folders } from '../tools/backup/folders.ts';
+import type { CutPoint } from '../tools/backup/folder-names.ts';
+import { CutFolders } from '../tools/backup/folders.ts';
 import { identitiesOf, type Recipients, recipientsOf } from '../tools/backup/keys.ts';
-import { Place } from '../tools/backup/place.ts';
 import { restore } from '../tools/backup/restore/restore.ts';
 import { FolderStore } from '../tools/backup/store/folder-store.ts';
 import { BookedUnit, EVER, UNITS, worldAfter } from './random-world.ts';
@@ -130,7 +130,7 @@ function* piecesOf(
   // The first cut is as a server of 0.2.0 makes it.
   const settings = withSettings && epoch > 1 ? SETTINGS : undefined;
   const task = { fromEpoch, epoch, registry, settings };
-  yield* inPieces(exportCut(withCrossings(from, crossings), task, BLOCK_BYTES));
+  yield* inChunks(exportCut(withCrossings(from, crossings), task, BLOCK_BYTES));
 }
 
 function backUp(
@@ -165,10 +165,10 @@ beforeEach(() => {
 afterAll(() => rmSync(root, { recursive: true }));
 
 const open = (folder: string, point: CutPoint = null, policy: Uint8Array | null = null) =>
-  Chain.open(new FolderStore(folder), point, policy);
+  BackupChain.open(new FolderStore(folder), point, policy);
 
 /** Founds a cluster of one server. */
-async function restored(chain: Chain, meanwhile = () => {}): Promise<ConfigInput> {
+async function restored(chain: BackupChain, meanwhile = () => {}): Promise<ConfigInput> {
   const [port, peerPort] = await freePorts(2);
   const config: ConfigInput = {
     clusterId: 'ba'.repeat(16),
@@ -308,15 +308,15 @@ describe(`a restored cluster (seed ${seed})`, () => {
         bases.mockReturnValueOnce({ epoch } as never);
         throw new EvenkeelError('archived', 'archived: the records are in the backup');
       });
-      const survey = answerOfOwn(place, 1, { kind: 'survey', epoch }, own);
+      const survey = requestLocal(place, 1, { kind: 'survey', epoch }, own);
       expect(() => survey.next()).toThrow(expect.objectContaining({ code: 'unavailable' }));
       for (const spy of [bases, reads]) spy.mockRestore();
-      const head = answerOfOwn(place, 1, { kind: 'head', epoch }, own).next().value;
+      const head = requestLocal(place, 1, { kind: 'head', epoch }, own).next().value;
       const batches = Math.ceil((head as { size: number }).size / RECORDS_AT_ONCE);
       assertWanted.mockReset().mockImplementation(() => {
         if (assertWanted.mock.calls.length === batches) expect.fail('left');
       });
-      expect(() => answerOfOwn(place, 1, question, own).next()).toThrow('left');
+      expect(() => requestLocal(place, 1, question, own).next()).toThrow('left');
     } finally {
       calls.close();
       client.close();
@@ -465,7 +465,7 @@ describe('a backup', () => {
   });
 
   it('gives the last cut up to a time', async () => {
-    const cuts = await (await Folders.of(new FolderStore(sound))).list();
+    const cuts = await (await CutFolders.of(new FolderStore(sound))).list();
     const timeNs = BigInt(Date.parse(cuts[2]!.time)) * 1_000_000n;
     expect((await open(sound, { timeNs })).last.about.epoch).toBe(3);
     expect((await open(sound, { timeNs: timeNs - 1n })).last.about.epoch).toBe(2);
@@ -618,7 +618,7 @@ it('a run takes at most a quarter of the time since the cut before', () => {
 });
 
 const QUIET = { onProgress: () => {}, onWarning: (text: string) => expect.fail(text) };
-const placeOf = (folder: string) => Place.open(new FolderStore(folder), null);
+const placeOf = (folder: string) => Backup.open(new FolderStore(folder), null);
 const keep = (code: number) => ({
   accountFrom: 0,
   accountTo: 2 ** 32 - 1,
@@ -626,9 +626,9 @@ const keep = (code: number) => ({
   codeTo: code,
 });
 const baseIn = async (
-  place: Place | string,
+  place: Backup | string,
   epoch: number | null,
-  more: Partial<BaseOptions> = {},
+  more: Partial<MakeBaseOptions> = {},
 ) => {
   const options = {
     before: epoch === null ? null : { epoch },
@@ -642,24 +642,24 @@ const baseIn = async (
 
 describe(`a base (seed ${seed})`, () => {
   const based = join(root, 'based');
-  const bases: Base[] = [];
+  const bases: BaseBackup[] = [];
   const chainOf = (start: ChainStart, point: CutPoint = null, folder = copy) =>
-    Chain.open(new FolderStore(folder), point, null, undefined, start);
+    BackupChain.open(new FolderStore(folder), point, null, undefined, start);
   const verify = async (isDeep: boolean) => verifyBases(await chainOf('first'), isDeep, () => {});
   const remove = (folders: readonly string[]) => {
     for (const folder of folders) rmSync(join(copy, folder), { recursive: true });
   };
   /** The last cut is made again, by a cluster that has archived up to this base. */
-  const adopt = async ({ horizon }: Base) => {
+  const adopt = async ({ horizon }: BaseBackup) => {
     remove(cutFolders().slice(-1));
     await backUp(copy, (request) => piecesOf(request, epochs.length, logs, horizon));
   };
   /** Changes the chunks of unit 1, and the manifest with them. */
-  const forge = async (base: Base, change: (chunks: BooksChunk[]) => BooksChunk[]) => {
+  const forge = async (base: BaseBackup, change: (chunks: BooksChunk[]) => BooksChunk[]) => {
     const [file] = await Array.fromAsync(base.filesOf(1));
     const chunks = change(chunksIn(file!));
     writeFileSync(join(copy, file!.path), zstdCompressSync(encodeChunks(chunks)));
-    const text = Buffer.from(base.text).toString().replace(file!.hash, hashOf(chunks));
+    const text = Buffer.from(base.text).toString().replace(file!.hash, baseFileHash(chunks));
     writeFileSync(join(copy, base.cut.folder, 'base.json'), text);
   };
 
@@ -738,7 +738,7 @@ describe(`a base (seed ${seed})`, () => {
         await backUp(copy, (request) => piecesOf(request, epoch, ofFormerServers(units, epoch)));
       for (const epoch of [4, 5]) await backUp(copy, (request) => piecesOf(request, epoch));
     };
-    const today = () => Place.open(new FolderStore(copy), Buffer.from(logs.policy));
+    const today = () => Backup.open(new FolderStore(copy), Buffer.from(logs.policy));
     const chainTo = (epoch: number) => open(copy, { epoch }, Buffer.from(logs.policy));
     beforeEach(() => backUpAll());
 
@@ -794,7 +794,7 @@ describe(`a base (seed ${seed})`, () => {
           Object.assign<typeof asked, object>(asked, { fromEpoch: 1 }) as typeof asked,
         );
       const task = { fromEpoch: 2, epoch: 3, registry: (await open(sound)).last.about.registry };
-      await backUp(into, () => inPieces(exportCut({ ...third, ask }, task)));
+      await backUp(into, () => inChunks(exportCut({ ...third, ask }, task)));
       cpSync(into, copy, { recursive: true });
       expect([await codeOf(chainTo(2)), await codeOf(chainTo(3))]).toEqual([
         'backup_unsigned',
@@ -825,7 +825,7 @@ describe(`a base (seed ${seed})`, () => {
   });
 
   it('inherits rules, and adds one from the beginning unless the cluster has archived', async () => {
-    const rulesOf = ({ about, horizon }: Base) => [
+    const rulesOf = ({ about, horizon }: BaseBackup) => [
       about.from?.epoch,
       ...horizon.rules.map(
         (rule) => `${isRemoteNotesRule(rule) ? 'notes' : rule.codeFrom} ${rule.since}`,
@@ -860,7 +860,7 @@ describe(`a base (seed ${seed})`, () => {
   };
 
   it('is archived only with all records since the present horizon, and all its own files', async () => {
-    const [older, { cut }] = bases as [Base, Base];
+    const [older, { cut }] = bases as [BaseBackup, BaseBackup];
     truncateSync(join(copy, cutFolders()[0]!, 'unit-1/block-1.zst'), 9);
     expect(await codeOf(toArchive(NONE))).toBe('backup_changed');
     expect(await toArchive(older.horizon)).toBe(cut.records - older.cut.records);
@@ -911,13 +911,13 @@ describe(`a base (seed ${seed})`, () => {
   it('is refused with the states of another seal', async () => {
     const partsOf = (chunks: BooksChunk[]) =>
       chunks.flatMap(({ table, rows }) =>
-        table === SnapshotTable.baseParts ? [...partsIn(rows)] : [],
+        table === SnapshotTable.baseParts ? [...decodeBaseParts(rows)] : [],
       );
     const [file] = await Array.fromAsync(bases[0]!.filesOf(1));
-    const older = partsOf(chunksIn(file!)).find(({ kind }) => kind === PartKind.states)!;
+    const older = partsOf(chunksIn(file!)).find(({ kind }) => kind === BasePartKind.states)!;
     await forge(bases[1]!, (chunks) => {
       partsOf(chunks)
-        .find(({ kind }) => kind === PartKind.states)!
+        .find(({ kind }) => kind === BasePartKind.states)!
         .words.set(older.words);
       return chunks;
     });
@@ -928,7 +928,7 @@ describe(`a base (seed ${seed})`, () => {
   });
 
   it('is refused if it is that of another seal', async () => {
-    const [older, { about, cut, text }] = bases as [Base, Base];
+    const [older, { about, cut, text }] = bases as [BaseBackup, BaseBackup];
     for (const unit of UNITS) {
       const [from, to] = [older.cut, cut].map(({ folder }) =>
         join(copy, folder, `unit-${unit}/books-1.zst`),
@@ -959,9 +959,9 @@ describe(`a base (seed ${seed})`, () => {
     type Work = (
       client: EvenkeelClient,
       cut: (to: string) => Promise<unknown>,
-      ask: AskForCut,
+      ask: FetchCut,
     ) => Promise<void>;
-    const on = async (chain: Chain, work: Work) => {
+    const on = async (chain: BackupChain, work: Work) => {
       rmSync(into, { recursive: true, force: true });
       const faults: unknown[] = [];
       const server = await start(await restored(chain), faults);
@@ -1006,8 +1006,8 @@ describe(`a base (seed ${seed})`, () => {
     ];
     const book = async (client: EvenkeelClient, ...transfers: ReturnType<typeof move>[]) =>
       (await client.createTransfers(transfers)).map(({ status }) => status);
-    let base!: Base;
-    const copyTo = async (to: string, more: Partial<CopyOptions>) => {
+    let base!: BaseBackup;
+    const copyTo = async (to: string, more: Partial<CopyBaseOptions>) => {
       const chain = await chainOf({ epoch: base.epoch }, null, old);
       await copyBase(chain, new FolderStore(to), undefined, { ...QUIET, ...more });
     };
@@ -1061,7 +1061,7 @@ describe(`a base (seed ${seed})`, () => {
       await cut(unasked);
     });
     expect([await textsIn(lagging), await textsIn(asked)]).toEqual([['stays'], []]);
-    const ofOthers: AskForCut = async function* () {
+    const ofOthers: FetchCut = async function* () {
       yield* await Promise.resolve(
         piecesOf({ clusterId: '', fromEpoch: 2, withSettings: false }, 3),
       );
@@ -1102,7 +1102,7 @@ describe('an encrypted backup', async () => {
     backUp(copy, (request) => piecesOf(request, epoch), null, await to(pairs));
   const openBy = async ({ secret }: Pair) => {
     const identities = await identitiesOf([{ key: secret, source: '' }]);
-    return Chain.open(new FolderStore(copy), null, Buffer.from(logs.policy), identities);
+    return BackupChain.open(new FolderStore(copy), null, Buffer.from(logs.policy), identities);
   };
   const verifyBy = async (pair: Pair) => (await openBy(pair)).verify(() => {});
 
@@ -1122,7 +1122,7 @@ describe('an encrypted backup', async () => {
   it('has bases that every reader can decrypt, and grows from one without a secret key', async () => {
     await add(2, ann, bob);
     const identities = await identitiesOf([{ key: ann.secret, source: '' }]);
-    const place = await Place.open(new FolderStore(copy), null, identities);
+    const place = await Backup.open(new FolderStore(copy), null, identities);
     expect(await codeOf(baseIn(place, 2))).toBe('backup_encrypted');
     expect(await codeOf(baseIn(place, 2, { recipients: await to([ann]) }))).toBe(
       'other_recipients',

@@ -305,7 +305,7 @@ it('salvages the erasure of a note that is kept although its transfer counts as 
   expect((await client.transfer(voidOf(hold, { id: id() }))).status).toBe('created');
   const salvaged = () =>
     Array.fromAsync(
-      salvageErasures([hold.id, old.payment.id], client, { books: true, complies: true }),
+      salvageErasures([hold.id, old.payment.id], client, { book: true, mayErase: true }),
     );
   expect(await salvaged()).toMatchObject([
     { state: 'missing', outcome: 'booked' },

@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { READING_MS_MAX } from '../bank/basics/clock.ts';
+import { SAMPLE_AGE_MS_MAX } from '../bank/basics/clock.ts';
 import { DAY_MS, dateIn } from '../bank/basics/dates.ts';
 import {
   bookDraw,
@@ -115,8 +115,8 @@ it('fetches the time once for all callers, and again after a minute', async () =
   const steady = vi.spyOn(performance, 'now');
   onTestFinished(() => steady.mockRestore());
   for (const minutes of [1, 2]) {
-    steady.mockImplementation(() => steadyNow() + minutes * READING_MS_MAX);
-    passedMs += READING_MS_MAX;
+    steady.mockImplementation(() => steadyNow() + minutes * SAMPLE_AGE_MS_MAX);
+    passedMs += SAMPLE_AGE_MS_MAX;
     await Promise.all([1, 2, 3].map(() => institution.clock.read()));
     expect(asked).toHaveBeenCalledTimes(minutes);
   }

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, vi } from 'vitest';
-import { Collecting } from '../bank/days/collecting.ts';
+import { Collector } from '../bank/days/collecting.ts';
 import * as checkout from '../bank/index.ts';
 import {
   changeLoan,
@@ -23,7 +23,7 @@ import {
 } from '../bank/index.ts';
 import { type EvenkeelClient, id } from '../client/index.ts';
 import { FIRST, refusal, startBanks, TERMS } from './bank-setup.ts';
-import { lackOfRelease, RELEASE_0_4, unpackRelease } from './live/support/releases.ts';
+import { RELEASE_0_4, unpackRelease, whyNoRelease } from './live/support/releases.ts';
 
 const { client, addresses, newBank } = await startBanks();
 const WHY = { text: 'Goodwill' };
@@ -112,7 +112,7 @@ describe('money that comes during the due day', () => {
     // The work notes its progress once some time has passed.
     let now = performance.now();
     vi.spyOn(performance, 'now').mockImplementation(() => (now += 200));
-    vi.spyOn(Collecting.prototype, 'finish').mockRejectedValue(new Error('killed'));
+    vi.spyOn(Collector.prototype, 'finish').mockRejectedValue(new Error('killed'));
     await expect(resumed()).rejects.toThrow('killed');
     vi.restoreAllMocks();
     await resumed();
@@ -350,7 +350,7 @@ describe('new terms after an early payment', () => {
 });
 
 describe('books of release 0.4.0', async () => {
-  const lacking = lackOfRelease(RELEASE_0_4);
+  const lacking = whyNoRelease(RELEASE_0_4);
   if (lacking !== null) return it.skip(lacking, () => {});
   const folder = mkdtempSync(join(tmpdir(), 'evenkeel-release-'));
   unpackRelease(RELEASE_0_4, join(folder, 'release'));

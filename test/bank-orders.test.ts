@@ -26,9 +26,9 @@ import {
   waive,
   writeOff,
 } from '../bank/index.ts';
-import { Calls } from '../client/calls.ts';
+import { ClientCalls } from '../client/calls.ts';
 import { block, blockAccount, ClientError, id, liftOf } from '../client/index.ts';
-import { Submitter } from '../client/submitter.ts';
+import { TransferSubmitter } from '../client/submitter.ts';
 import { institutionOf } from '../cmd/bank/institutions.ts';
 import { Router } from '../server/core/peers/router.ts';
 import { chargesOf, FIRST, refusal, startBanks, TERMS } from './bank-setup.ts';
@@ -401,7 +401,10 @@ describe('a block', () => {
 describe('a repayment', () => {
   /** Counts the client's requests of both kinds: single calls, and transfers on its stream. */
   async function callsOf(act: () => Promise<unknown>): Promise<number> {
-    const spies = [vi.spyOn(Calls.prototype, 'ask'), vi.spyOn(Submitter.prototype, 'submit')];
+    const spies = [
+      vi.spyOn(ClientCalls.prototype, 'send'),
+      vi.spyOn(TransferSubmitter.prototype, 'submit'),
+    ];
     // The minute after which the cluster's clock is read again may end at any time.
     const clockReads = vi.spyOn(client, 'topology');
     try {

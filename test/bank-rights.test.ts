@@ -45,7 +45,7 @@ import {
   voidOf,
 } from '../client/index.ts';
 import { closeDays } from '../cmd/bank/day-close.ts';
-import { forEach, institutionsOf } from '../cmd/bank/institutions.ts';
+import { institutionsOf, runJobs } from '../cmd/bank/institutions.ts';
 import { exitWith } from '../cmd/exit-with.ts';
 import { accountIdOf, parseAccount } from '../cmd/ledger/account-arg.ts';
 import { Bank } from '../proto/evenkeel/v1/bank_pb.ts';
@@ -327,7 +327,7 @@ describe('a runner of several institutions', () => {
       const flags = { all: institution === undefined, institution, withMissed: true } as never;
       const found = await institutionsOf(client, flags);
       await closeDays(found, day, flags);
-      await forEach(found, flags, async (one) => void (await Array.fromAsync(workDays(one)))).catch(
+      await runJobs(found, flags, async (one) => void (await Array.fromAsync(workDays(one)))).catch(
         exitWith,
       );
       expect(process.exitCode).toBe(1);

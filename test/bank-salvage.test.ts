@@ -32,7 +32,7 @@ import { GuardedCluster } from '../server/api/access/testing/cluster.ts';
 import { StoppedFolder } from '../tools/promote/stopped-folder.ts';
 import { loadOldCluster } from '../tools/salvage/old-cluster.ts';
 import { diskOf } from '../tools/salvage/old-folders.ts';
-import { type Line, needsPerson, salvage } from '../tools/salvage/salvage.ts';
+import { needsPerson, type SalvageLine, salvage } from '../tools/salvage/salvage.ts';
 import { lineFields } from '../tools/salvage/text.ts';
 import { toJson } from '../tools/terminal/show.ts';
 import { chargesOf, FIRST, newBank, SAVINGS, TERMS } from './bank-setup.ts';
@@ -88,7 +88,7 @@ async function startBank(terms: object[] = [TERMS]) {
       });
       bank = await newBank(client, LEDGER, { terms });
     },
-    async salvage(): Promise<Line[]> {
+    async salvage(): Promise<SalvageLine[]> {
       const folder = StoppedFolder.open(old);
       const unit = { index: 0, lastRowTimestamp: 0n, accounts: 0, logEnd: { index: 0, term: 0 } };
       const pause = () => Promise.resolve();
@@ -111,7 +111,7 @@ async function lendInInstalments(institution: Institution): Promise<Loan> {
   return loan;
 }
 
-const undone = (lines: readonly Line[]) =>
+const undone = (lines: readonly SalvageLine[]) =>
   lines.filter((line) => line.state === 'missing' || needsPerson(line));
 
 it('finds nothing missing of orders and names that were sent again', async () => {
@@ -150,7 +150,7 @@ it('books no order that was worked out from another state of its loan', async ()
   await repay(same, 3n);
   const lines = await bank.salvage();
   expect(lines.filter(needsPerson)[0]).toMatchObject({
-    asked: { id: 1n },
+    event: { id: 1n },
     notSent: 'loan_changed',
   });
   expect(await changed.balances()).toMatchObject({ principal: 900_00n });
@@ -227,11 +227,11 @@ it("does not use up a payment's id while any block would refuse it", async () =>
   });
   await client.transfer(blockOf(13n));
   expect(undone(await bank.salvage())).toMatchObject([
-    { asked: { id: 11n }, outcome: 'booked' },
-    { asked: { id: 12n }, notSent: 'account_blocked' },
+    { event: { id: 11n }, outcome: 'booked' },
+    { event: { id: 12n }, notSent: 'account_blocked' },
   ]);
   await client.transfer(liftOf(blockOf(13n), { id: 14n }));
-  expect(undone(await bank.salvage())).toMatchObject([{ asked: { id: 12n }, outcome: 'booked' }]);
+  expect(undone(await bank.salvage())).toMatchObject([{ event: { id: 12n }, outcome: 'booked' }]);
 });
 
 it('neither books nor prints a note that either cluster has erased', async () => {

@@ -13,7 +13,7 @@ import { EvenkeelClient, id } from '../client/index.ts';
 import { until } from '../live/until.ts';
 import { Bank, BankStatus, ReportKind } from '../proto/evenkeel/v1/bank_pb.ts';
 import { Trailer } from '../proto/trailers.ts';
-import { Allowance } from '../server/api/access/allowance.ts';
+import { RateLimit } from '../server/api/access/rate-limit.ts';
 import { GuardedCluster } from '../server/api/access/testing/cluster.ts';
 import type { TestUser } from '../server/api/access/testing/user.ts';
 import { ScopedGateway } from '../server/core/gateway/scoped-gateway.ts';
@@ -100,10 +100,10 @@ it('a call whose role is revoked between two steps ends, and says that a part is
 
 it("the limit of a writer's grant for another ledger ends a lender's call between two steps", async () => {
   await cluster.grant('cert:slow', 'writer', { ledgers: [978], transfersPerSecond: 1 });
-  const take = Reflect.get(Allowance.prototype, 'take');
+  const take = Reflect.get(RateLimit.prototype, 'take');
   const end = await workedBy('cert:slow', () => {
     // The first step uses up an hour's allowance, so that a slow machine earns none meanwhile.
-    vi.spyOn(Allowance.prototype, 'take').mockImplementation(function (this: Allowance, count) {
+    vi.spyOn(RateLimit.prototype, 'take').mockImplementation(function (this: RateLimit, count) {
       take.call(this, count * 3_600);
     });
   });

@@ -4,9 +4,9 @@ import { BorrowerCode, IdEnd, LaterBorrowerCode, siblingId } from '../bank/basic
 import { derivedId } from '../bank/basics/derived-id.ts';
 import {
   balanceEntry,
+  type ControlEntry,
   closedEntry,
   cutEntry,
-  type Entry,
   openingEntry,
   pageKey,
   termsEntry,
@@ -71,7 +71,7 @@ async function lendByPlan({ institution }: Bank, more: object = {}): Promise<Loa
   return loan;
 }
 
-function forge({ ledger, controlRecords }: Institution, entry: Entry) {
+function forge({ ledger, controlRecords }: Institution, entry: ControlEntry) {
   return transferOf(ledger.number, controlRecords.accountId, entry, id());
 }
 
@@ -109,7 +109,7 @@ describe('a writer in a ledger that is not reserved', () => {
       const bookRecords = async (today: number) => {
         const day = FIRST + today + random.below(3) - 1;
         const entries = Array.from({ length: 1 + random.below(3) }, () =>
-          random.pick<Entry>([
+          random.pick<ControlEntry>([
             workedEntry(random.pick([day, 22_000])),
             closedEntry(day, random.pick([day, FIRST]), 1),
             cutEntry(day, { unit: 1, timestamp: 5n }),

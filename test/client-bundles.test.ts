@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
-import { Call } from '../client/connection/call.ts';
+import { RpcCall } from '../client/connection/call.ts';
 import { FrameReader } from '../client/connection/frames.ts';
 import {
   type ClientError,
@@ -109,7 +109,7 @@ it.each([
   'with coalescing %s sends 50 transfers of one event-loop iteration in %i messages',
   async (bundles, expected) => {
     const client = await bundling(bundles);
-    const writing = vi.spyOn(Call.prototype, 'write');
+    const writing = vi.spyOn(RpcCall.prototype, 'write');
     onTestFinished(() => writing.mockRestore());
     await Promise.all(Array.from({ length: 50 }, () => client.transfer(payment(a, b))));
     let messages = 0;

@@ -4,7 +4,7 @@ import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import { type ClientEvent, type ClientOptions, EvenkeelClient } from '../client/index.ts';
 import { until, useTurnClock } from '../proto/testing/clock.ts';
 import { Harness } from '../server/api/services/testing/harness.ts';
-import type { Former } from '../server/core/registry/former.ts';
+import type { Predecessor } from '../server/core/registry/predecessor.ts';
 import { bind } from '../server/system/net/bind.ts';
 
 beforeEach(() => useTurnClock());
@@ -12,11 +12,11 @@ beforeEach(() => useTurnClock());
 const [A, B, C] = ['a'.repeat(32), 'b'.repeat(32), 'c'.repeat(32)];
 const REFUSED = { code: 'other_cluster', message: expect.stringContaining('restart the program') };
 
-function former(clusterId: string, resendFrom: string): Former {
+function former(clusterId: string, resendFrom: string): Predecessor {
   return { clusterId, resendFrom, isLossless: false, events: [], peerAddresses: [], notice: '' };
 }
 
-async function serve(clusterId: string, formers: Former[] | null = []): Promise<Harness> {
+async function serve(clusterId: string, formers: Predecessor[] | null = []): Promise<Harness> {
   const server = new Harness(undefined, {}, null, { clusterId, formers: () => formers });
   onTestFinished(() => server.stop());
   return server.start();

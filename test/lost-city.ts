@@ -21,8 +21,8 @@ import { leadersAreHome } from '../sim/check/settle.ts';
 import { statusesOf } from '../sim/testing/three-units.ts';
 import { foundSuccessor } from '../sim/world/successor.ts';
 import { World } from '../sim/world/world.ts';
-import { type Kept, loadOldCluster } from '../tools/salvage/old-cluster.ts';
-import { type Line, type Successor, salvage } from '../tools/salvage/salvage.ts';
+import { loadOldCluster, type PromotionBounds } from '../tools/salvage/old-cluster.ts';
+import { type SalvageLine, type Successor, salvage } from '../tools/salvage/salvage.ts';
 
 export const EUR = 978;
 export const UNITS = [1, 2, 3, 4];
@@ -39,7 +39,7 @@ export class LostCity {
   warnings: readonly string[] = [];
   #server = 1;
   #lastAccount = 1_000_000n;
-  #kept: Kept | null = null;
+  #kept: PromotionBounds | null = null;
   readonly #lost = new Map<string, 'corrupt' | 'gone'>();
 
   /** The clocks move in steps, as real ones do, so different units may give the same timestamps. */
@@ -105,7 +105,11 @@ export class LostCity {
   }
 
   /** Ends without warning after `linesMax` lines. */
-  async salvage(servers: readonly number[], books: boolean, linesMax = Infinity): Promise<Line[]> {
+  async salvage(
+    servers: readonly number[],
+    books: boolean,
+    linesMax = Infinity,
+  ): Promise<SalvageLine[]> {
     const disks = servers.map((server) => ({
       server,
       log: this.world.host(server).readLog(),
@@ -118,7 +122,7 @@ export class LostCity {
     const pause = (): Promise<void> => Promise.resolve();
     const old = await loadOldCluster(disks, this.#kept!, pause);
     this.warnings = old.warnings;
-    const lines: Line[] = [];
+    const lines: SalvageLine[] = [];
     for await (const line of salvage(old, this.#successor, books, pause)) {
       if (lines.push(line) === linesMax) break;
     }

@@ -13,8 +13,8 @@ import { OLD_RULES, replayOldLog } from '../ledger/testing/old-logs.ts';
 import { Random } from '../ledger/testing/random.ts';
 import { idWords } from '../ledger/testing/records.ts';
 import type { UnitUnderTest } from '../ledger/testing/unit-under-test.ts';
+import { inChunks } from '../server/audit/export/chunks.ts';
 import { exportCut } from '../server/audit/export/cut.ts';
-import { inPieces } from '../server/audit/export/pieces.ts';
 import { madeUpLogs, type UnitBooks, withCrossings } from '../server/audit/testing/made-up-logs.ts';
 import { MadeUpNotes } from '../server/audit/testing/made-up-notes.ts';
 import { filesOf, inMemory } from '../server/audit/testing/small-bank.ts';
@@ -26,7 +26,7 @@ import { BareCluster } from '../server/core/gateway/testing/bare-cluster.ts';
 import { ClusterWorld } from '../server/core/gateway/testing/cluster-world.ts';
 import { Crowd } from '../server/core/gateway/testing/crowd.ts';
 import { addCut } from '../tools/backup/add-cut.ts';
-import { Chain } from '../tools/backup/chain.ts';
+import { BackupChain } from '../tools/backup/chain.ts';
 import { restoreBooks } from '../tools/backup/restore/books.ts';
 import { FolderStore } from '../tools/backup/store/folder-store.ts';
 import { EVER } from './random-world.ts';
@@ -84,7 +84,7 @@ it.each(OLD_RULES)(
       const crossings = units.map(({ plain }) => plain.sealedCrossings);
       const registry = { ledgers: [], fourEyes: false, grants: [] };
       yield* await Promise.resolve(
-        inPieces(
+        inChunks(
           exportCut(withCrossings(logs, crossings), { fromEpoch, epoch, registry }, BLOCK_BYTES),
         ),
       );
@@ -94,7 +94,7 @@ it.each(OLD_RULES)(
     const folder = join(root, 'restored');
     mkdirSync(folder);
     const membership = { voters: [1], outgoing: [], learners: [], learnersNext: [], follows: 0 };
-    const chain = await Chain.open(store, null, null);
+    const chain = await BackupChain.open(store, null, null);
     const restored = await restoreBooks(chain, {
       onWarning: (text) => expect.fail(text),
       folder,

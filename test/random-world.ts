@@ -5,8 +5,8 @@ import type { Random } from '../ledger/testing/random.ts';
 import { getWords, idWords } from '../ledger/testing/records.ts';
 import { isClearing } from '../server/audit/export/scope.ts';
 import type { UnitBooks } from '../server/audit/testing/made-up-logs.ts';
-import type { BooksOffer, BooksState } from '../server/core/books/snapshot.ts';
-import { settled } from '../sim/check/settle.ts';
+import type { BooksState, SnapshotOffer } from '../server/core/books/snapshot.ts';
+import { converged } from '../sim/check/settle.ts';
 import { startLoad } from '../sim/load/load.ts';
 import type { LoadPlan } from '../sim/plan/plan.ts';
 import { testPlan } from '../sim/testing/plan.ts';
@@ -63,7 +63,7 @@ export function worldAfter(
     if (step % 10 === 0) scheduler.after(random.below(30_000), 'seal', seal);
     scheduler.run(scheduler.nowUs + STEP_MS * 1_000);
   }
-  scheduler.run(scheduler.nowUs + 60_000_000, () => load.idle && settled(world));
+  scheduler.run(scheduler.nowUs + 60_000_000, () => load.idle && converged(world));
   const { gateway, units } = world.host(SERVER).server!;
   const hasSealedAll = ({ machine }: (typeof units)[number]) =>
     readSeal(machine.sealOf(machine.epoch) as Uint32Array).timestamp === machine.lastTimestamp;
@@ -73,7 +73,7 @@ export function worldAfter(
     gateway.trialBalance(0, () => {
       isSealed = true;
     });
-    scheduler.run(scheduler.nowUs + 60_000_000, () => isSealed && settled(world));
+    scheduler.run(scheduler.nowUs + 60_000_000, () => isSealed && converged(world));
   }
   return world;
 }
@@ -103,8 +103,8 @@ export class BookedUnit implements UnitBooks {
   /** Returns the state that the books would send with a snapshot. */
   state(): BooksState {
     const { scheduler } = this.#world;
-    const offers: BooksOffer[] = [];
-    const reading = this.books.copy(null, null);
+    const offers: SnapshotOffer[] = [];
+    const reading = this.books.readSnapshot(null, null);
     reading.open((_, offer) => offers.push(offer!));
     scheduler.run(scheduler.nowUs + 60_000_000, () => offers.length > 0);
     reading.close();

@@ -13,7 +13,7 @@ import {
 } from '../client/index.ts';
 import { Random } from '../ledger/testing/random.ts';
 import { SEED } from '../sim/testing/three-units.ts';
-import { type Line, needsPerson } from '../tools/salvage/salvage.ts';
+import { needsPerson, type SalvageLine } from '../tools/salvage/salvage.ts';
 import { EUR, LostCity, UNITS } from './lost-city.ts';
 
 const { balancingDebit, balancingCredit, closingDebit, imported } = TransferFlag;
@@ -28,8 +28,8 @@ const account = (id: bigint, flags = 0, ledger = EUR): NewAccount => ({
   flags,
 });
 const ids = (events: readonly { readonly id: bigint }[]): bigint[] => events.map(({ id }) => id);
-const lineOf = (lines: readonly Line[], id: bigint) =>
-  lines.find((line) => line.kind !== 'ledger' && line.asked.id === id);
+const lineOf = (lines: readonly SalvageLine[], id: bigint) =>
+  lines.find((line) => line.kind !== 'ledger' && line.event.id === id);
 
 function payment(id: bigint, from: bigint, to: bigint, amount: bigint, flags = 0): NewTransfer {
   return { id, debitAccountId: from, creditAccountId: to, amount, ledger: EUR, code: 1, flags };
@@ -232,8 +232,8 @@ it('lists what the successor refuses, books differently, or already has differen
   ]);
 
   const lines = await city.salvage([1, 2], true);
-  expect(lines[0]).toMatchObject({ kind: 'ledger', asked: { number: 840 }, outcome: 'booked' });
-  const expected: [bigint, Partial<Line>][] = [
+  expect(lines[0]).toMatchObject({ kind: 'ledger', event: { number: 840 }, outcome: 'booked' });
+  const expected: [bigint, Partial<SalvageLine>][] = [
     [1n, { state: 'present' }],
     [taken, { state: 'different', differences: ['flags'] }],
     [10n, { state: 'missing', notSent: 'expired' }],
@@ -248,7 +248,7 @@ it('lists what the successor refuses, books differently, or already has differen
     [19n, { notSent: 'chain_partly_present' }],
   ];
   expect(expected.map(([id]) => lineOf(lines, id))).toMatchObject(expected.map(([, line]) => line));
-  const toCheck = (all: Line[]) => all.filter(needsPerson).map(({ asked }) => asked);
+  const toCheck = (all: SalvageLine[]) => all.filter(needsPerson).map(({ event }) => event);
   expect(toCheck(lines)).toHaveLength(8);
   expect(toCheck(await city.salvage([1, 2], true))).toEqual(toCheck(lines));
   expect(city.find([account(late)])[0]!.flags).toBe(AccountFlag.closed);

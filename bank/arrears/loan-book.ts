@@ -3,7 +3,7 @@ import { BorrowerCode, debitBalance, LaterBorrowerCode, siblingId } from '../bas
 import type { Day } from '../basics/dates.ts';
 import { inParallel } from '../basics/in-parallel.ts';
 import { accountPages } from '../days/accounts-at.ts';
-import { type NamedStrays, Strays } from '../days/strays.ts';
+import { type NamedStrays, StrayFilter } from '../days/strays.ts';
 import type { Institution } from '../institution/institution.ts';
 import { isClaim } from '../loans/claim.ts';
 import { Loan } from '../loans/loan.ts';
@@ -49,7 +49,7 @@ const UNITS_AT_ONCE = 16;
  */
 export async function loanBook(
   institution: Institution,
-  tell: (loans: number) => void = () => {},
+  onProgress: (loans: number) => void = () => {},
 ): Promise<LoanBook> {
   const present = await institution.present();
   const bands = BANDS_FROM.map((fromDays, i) => {
@@ -57,7 +57,7 @@ export async function loanBook(
     return { fromDays, toDays, loans: 0, principal: 0n, due: 0n };
   });
   const writtenOff = { loans: 0, claims: 0n };
-  const strays = new Strays(institution, present);
+  const strays = new StrayFilter(institution, present);
   let seen = 0;
   await inParallel(institution.units, UNITS_AT_ONCE, async (unit) => {
     const unpaid = new Set<bigint>();
@@ -73,7 +73,7 @@ export async function loanBook(
         for (const [i, one] of (await pastDueOf(some, present)).entries())
           pastDue.set(some[i]!, one);
       };
-      await strays.apart(behind, read, (loan, { message }) =>
+      await strays.isolate(behind, read, (loan, { message }) =>
         strays.addAccount(loan.account('principal'), `can't be worked out: ${message}`),
       );
       for (const [loan, account] of all) {
@@ -87,7 +87,7 @@ export async function loanBook(
         band.due += amount;
       }
       seen += all.length;
-      tell(seen);
+      onProgress(seen);
     }
     for await (const page of pagesOf(institution, unit, LaterBorrowerCode.writtenOff)) {
       for (const account of page.filter(isClaim)) {

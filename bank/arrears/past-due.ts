@@ -1,10 +1,10 @@
 import { type Account, type AccountTransfers, TransferFlag } from '../../client/index.ts';
 import { BorrowerCode, debitBalance } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
-import { unseen } from '../basics/error.ts';
-import { completed, readNewestSteps, replay } from '../instalments/history.ts';
+import { hiddenCode } from '../basics/error.ts';
+import { completeHistories, readNewestEvents, replay } from '../instalments/history.ts';
 import { dayOfBooking } from '../institution/calendar.ts';
-import type { Present } from '../institution/institution.ts';
+import type { BankState } from '../institution/institution.ts';
 import { timingOf } from '../interest/accrual.ts';
 import { dueDay, indexOn } from '../interest/periods.ts';
 import { isCharge } from '../loans/charged.ts';
@@ -28,7 +28,7 @@ const NOT_POSTED = TransferFlag.pending | TransferFlag.voidPendingTransfer;
 const FIRST_ROWS = 4;
 
 /** Returns the arrears of each loan, in order. The loans must all be in one unit. */
-export async function pastDueOf(loans: readonly Loan[], present: Present): Promise<PastDue[]> {
+export async function pastDueOf(loans: readonly Loan[], present: BankState): Promise<PastDue[]> {
   const found = new Map<Loan, PastDue>();
   const kinds = Map.groupBy(loans, ({ contract }) => contract.instalments === undefined);
   for (const [isLine, some] of kinds) {
@@ -40,22 +40,22 @@ export async function pastDueOf(loans: readonly Loan[], present: Present): Promi
   return loans.map((loan) => found.get(loan)!);
 }
 
-async function ofInstalments(loans: readonly Loan[], present: Present): Promise<PastDue[]> {
+async function ofInstalments(loans: readonly Loan[], present: BankState): Promise<PastDue[]> {
   const { today } = present;
-  const newest = await readNewestSteps(loans);
+  const newest = await readNewestEvents(loans);
   const ids = loans.map((loan) => loan.account('principal'));
   const principals: Account[] = await loans[0]!.institution.client.lookupAccounts(ids);
-  return (await completed(newest, principals.map(debitBalance))).map((history) => {
+  return (await completeHistories(newest, principals.map(debitBalance))).map((history) => {
     const { unpaidSince, due } = replay(history, present, history.events, today).amortization;
     return { days: today - (unpaidSince ?? today), amount: due };
   });
 }
 
-async function ofLines(loans: readonly Loan[], { today }: Present): Promise<PastDue[]> {
+async function ofLines(loans: readonly Loan[], { today }: BankState): Promise<PastDue[]> {
   const ids = loans.map((loan) => loan.account('interestDue'));
   const query = { side: 'debits', reversed: true, limit: FIRST_ROWS } as const;
   const pages = await loans[0]!.institution.client.statementPages(ids, query);
-  if (pages.length < ids.length) throw unseen(BorrowerCode.interestDue);
+  if (pages.length < ids.length) throw hiddenCode(BorrowerCode.interestDue);
   const all: PastDue[] = [];
   for (const [i, loan] of loans.entries()) all.push(await ofLine(loan, pages[i]!, today));
   return all;

@@ -6,10 +6,10 @@ const SIZES = Array.from({ length: NUMBER_BITS + 1 }, (_, bits) => 2 ** bits);
 /**
  * A bit-field layout: the width in bits of each field, listed from the least significant bit up.
  */
-export type Layout<Field extends string> = Readonly<Record<Field, number>>;
+export type BitLayout<Field extends string> = Readonly<Record<Field, number>>;
 
 export function pack<Field extends string>(
-  layout: Layout<Field>,
+  layout: BitLayout<Field>,
   values: Readonly<Record<NoInfer<Field>, number | bigint | boolean>>,
 ): bigint {
   let packed = 0n;
@@ -23,7 +23,7 @@ export function pack<Field extends string>(
 
 /** Splits a packed integer into the bit fields of `layout`. No field may be wider than 53 bits. */
 export function unpack<Field extends string>(
-  layout: Layout<Field>,
+  layout: BitLayout<Field>,
   packed: bigint,
 ): Record<Field, number> {
   const values = {} as Record<Field, number>;

@@ -7,7 +7,7 @@ import type { EvenkeelClient } from '../../client/index.ts';
 // for its dates.
 
 /** Maximum age of a sample of the cluster's time before a server is asked again. */
-export const READING_MS_MAX = 60_000;
+export const SAMPLE_AGE_MS_MAX = 60_000;
 /**
  * Largest tolerated jump of the local wall clock against the monotonic clock. After a larger one
  * (the clock was set, or the machine slept), the cluster's time is fetched again.
@@ -18,7 +18,7 @@ const STEP_MS_MAX = 1_000;
  * One instant on 3 clocks: the cluster's clock, and the local wall and monotonic (`steadyMs`)
  * clocks.
  */
-interface Reading {
+interface ClockSample {
   readonly clusterMs: number;
   readonly wallMs: number;
   readonly steadyMs: number;
@@ -37,8 +37,8 @@ const CLOCKS = new WeakMap<Source, ClusterClock>();
 export class ClusterClock {
   readonly #client: Source;
   readonly #ids = new IdSource(() => this.nowMs());
-  #last: Reading | null = null;
-  #asking: Promise<void> | null = null;
+  #last: ClockSample | null = null;
+  #fetching: Promise<void> | null = null;
 
   /** Returns the client's clock, which all institutions that use this client share. */
   static of(client: Source): ClusterClock {
@@ -58,12 +58,12 @@ export class ClusterClock {
   async read(): Promise<number> {
     // In a server the request in flight may be another caller's, whose failure must not fail this
     // call.
-    if (this.#asking !== null && !this.#isFresh()) await this.#asking.catch(() => {});
+    if (this.#fetching !== null && !this.#isFresh()) await this.#fetching.catch(() => {});
     if (!this.#isFresh()) {
-      this.#asking = this.#ask().finally(() => {
-        this.#asking = null;
+      this.#fetching = this.#fetch().finally(() => {
+        this.#fetching = null;
       });
-      await this.#asking;
+      await this.#fetching;
     }
     return this.nowMs();
   }
@@ -89,10 +89,10 @@ export class ClusterClock {
     if (this.#last === null || this.#last.isMovable) return false;
     const passedMs = performance.now() - this.#last.steadyMs;
     const stepMs = Date.now() - this.#last.wallMs - passedMs;
-    return passedMs < READING_MS_MAX && Math.abs(stepMs) <= STEP_MS_MAX;
+    return passedMs < SAMPLE_AGE_MS_MAX && Math.abs(stepMs) <= STEP_MS_MAX;
   }
 
-  async #ask(): Promise<void> {
+  async #fetch(): Promise<void> {
     const { timeMs, movableClock = false } = await this.#client.topology();
     const wallMs = Date.now();
     // Servers of release 0.4.0 don't report the time, so fall back to the local clock.

@@ -20,7 +20,7 @@ import { findRow } from './find-row.ts';
 // or failed id stays so, hence all runners end up at the same id.
 
 /** What idempotent booking needs of an institution. */
-export interface Books {
+export interface IdContext {
   readonly client: EvenkeelClient;
   /**
    * The salt for transfer ids that writers of other ledgers must not guess: the random id of the
@@ -31,7 +31,7 @@ export interface Books {
 }
 
 /** The idempotency key of a booking. Its transfer id is derived from `day` and `name`. */
-export interface Once {
+export interface OnceKey {
   readonly day: Day;
   readonly name: string;
   /**
@@ -45,7 +45,7 @@ export interface Once {
  * Result of an idempotent booking: booked by this call, already booked, or already booked with
  * different content.
  */
-export type Booked = 'created' | 'exists' | 'differs';
+export type OnceResult = 'created' | 'exists' | 'differs';
 
 /**
  * Number of derived ids tried for a booking without the institution's secret, and again with it.
@@ -79,11 +79,11 @@ export function isDerivedFrom(id: bigint, day: Day): boolean {
  * from the key, and `others` must have fresh ids.
  */
 export async function bookOnce(
-  books: Books,
-  once: Once,
+  books: IdContext,
+  once: OnceKey,
   first: Omit<NewTransfer, 'id'>,
   others: readonly NewTransfer[] = [],
-): Promise<Booked> {
+): Promise<OnceResult> {
   const results = await sendOnce(books, once, [{ ...first, id: 0n }, ...others], 0);
   const { status } = results[0]!;
   if (isChainDone(results)) return status === 'created' ? 'created' : 'exists';
@@ -97,22 +97,22 @@ export async function bookOnce(
  * `ids_taken` if none is left.
  */
 export async function sendOnce(
-  { client, secret }: Books,
-  { day, name, account }: Once,
+  { client, secret }: IdContext,
+  { day, name, account }: OnceKey,
   transfers: readonly NewTransfer[],
   at: number,
 ): Promise<readonly TransferResult[]> {
-  const member = transfers[at]!;
+  const target = transfers[at]!;
   for (const source of secret === null ? [name] : [name, `${secret}/${name}`]) {
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
       const id = derivedId(day, source, attempt);
       const results =
         transfers.length === 1
-          ? [await client.transfer({ ...member, id })]
-          : await client.createTransfers(chain(transfers.with(at, { ...member, id })));
+          ? [await client.transfer({ ...target, id })]
+          : await client.createTransfers(chain(transfers.with(at, { ...target, id })));
       const { status } = results[at]!;
       if (status === 'id_already_failed') {
-        if (attempt === 0) await assertOpen(client, name, member);
+        if (attempt === 0) await assertOpen(client, name, target);
       } else if (status === 'exists_archived') {
         // The bank's transfers with derived ids are never archived, so this one is another
         // program's.
@@ -135,15 +135,15 @@ export async function sendOnce(
 async function assertOpen(
   client: EvenkeelClient,
   name: string,
-  member: NewTransfer,
+  target: NewTransfer,
 ): Promise<void> {
-  const { debitAccountId, creditAccountId } = member;
+  const { debitAccountId, creditAccountId } = target;
   // A spread account can't be closed or blocked, and reading it would need all units.
   const ids = [debitAccountId, creditAccountId].filter(
     (id) => id !== spreadAccountId(BigInt.asUintN(64, id)),
   );
   const accounts = ids.length === 0 ? [] : await client.lookupAccounts(ids);
-  const block = blockOn(name, [member], accounts);
+  const block = blockOn(name, [target], accounts);
   if (block !== null) throw block;
   const closed = accounts.find(({ flags }) => (flags & AccountFlag.closed) !== 0);
   if (closed === undefined) return;

@@ -87,7 +87,7 @@ export function requestField(own: string): string {
  * Translates a field of a Bank service request to the name in the library's error messages. The
  * inverse of `requestField`, which also drops a `schedule.` or `terms.` prefix.
  */
-export function ownField(path: string): string {
+export function libraryField(path: string): string {
   const field = path.replace(/^(schedule|terms)\./, '');
   return [...REQUEST_FIELDS].find(([, one]) => one === field)?.[0] ?? field.replaceAll('_', '-');
 }
@@ -127,14 +127,14 @@ export function refused(what: string, results: readonly { readonly status: strin
   );
 }
 
-export class UnseenError extends BankError {}
+export class HiddenCodeError extends BankError {}
 
 /**
  * Returns the error for accounts with this code that must exist but are missing from a response, as
  * when the caller's access grant hides the code.
  */
-export function unseen(code: number): BankError {
-  return new UnseenError(
+export function hiddenCode(code: number): BankError {
+  return new HiddenCodeError(
     'refused',
     `the accounts with code ${code} can't be read; use a reader whose grant is not limited by codes`,
   );

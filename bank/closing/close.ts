@@ -22,7 +22,7 @@ import { isBanksTransfer, isReservedId, TransferCode } from '../basics/chart.ts'
 import { type Day, formatDay } from '../basics/dates.ts';
 import { BankError, reasonOf, refused } from '../basics/error.ts';
 import { findRow } from '../basics/find-row.ts';
-import { closingOf, isClosed, release } from '../customers/closed.ts';
+import { closingOf, isClosed, voidClosing } from '../customers/closed.ts';
 import { assertParty, loadCurrent } from '../customers/current.ts';
 import { dayOfBooking, staleDay } from '../institution/calendar.ts';
 import type { Institution } from '../institution/institution.ts';
@@ -99,7 +99,7 @@ export async function closeAccount(
     } catch (error) {
       // If another call has ended the temporary hold, it may have closed the account during our
       // reads, so retry.
-      if (!(error instanceof BankError) || (await release(institution, hold))) throw error;
+      if (!(error instanceof BankError) || (await voidClosing(institution, hold))) throw error;
       return null;
     }
   });

@@ -1,8 +1,8 @@
 import { type Account, ArchivedError, formatId } from '../../client/index.ts';
 import { debitBalance } from '../basics/chart.ts';
 import { Deposit } from '../deposits/deposit.ts';
-import { readDeposit } from '../deposits/reading.ts';
 import { depositStandingOf } from '../deposits/standing.ts';
+import { readDeposit } from '../deposits/state.ts';
 import { readSchedule } from '../instalments/schedule.ts';
 import type { Institution } from '../institution/institution.ts';
 import { readCredit } from '../loans/credit.ts';

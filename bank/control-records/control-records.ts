@@ -12,15 +12,15 @@ import {
 import { hasOwnId, OwnCode, ownAccountId, TransferCode } from '../basics/chart.ts';
 import { ClusterClock } from '../basics/clock.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
-import { type Booked, type Books, bookOnce } from '../basics/derived-id.ts';
+import { bookOnce, type IdContext, type OnceResult } from '../basics/derived-id.ts';
 import { BankError } from '../basics/error.ts';
 import {
   balancesOf,
   type ClosingBalance,
-  type Cut,
+  type ControlEntry,
+  type CutOff,
   closingOf,
   cutsOf,
-  type Entry,
   pageKey,
   SET_UP_PAGE,
   transferOf,
@@ -36,7 +36,7 @@ export interface ClosedDay {
    */
   readonly cutDay: Day;
   readonly epoch: number;
-  readonly cuts: readonly Cut[];
+  readonly cuts: readonly CutOff[];
   /**
    * Closing balances by account code. Code 0 holds the amounts that were in transit between units.
    */
@@ -106,7 +106,7 @@ export async function readPage(
  */
 export class ControlRecords {
   readonly accountId: bigint;
-  readonly #books: Books;
+  readonly #books: IdContext;
   readonly #ledger: number;
   readonly #unit: number;
   /** Cache of closed days, which never change. */
@@ -122,7 +122,7 @@ export class ControlRecords {
    */
   #around: ReadonlySet<bigint> = new Set();
 
-  constructor(books: Books, ledger: number, accountId: bigint, units: Topology['units']) {
+  constructor(books: IdContext, ledger: number, accountId: bigint, units: Topology['units']) {
     this.accountId = accountId;
     this.#books = books;
     this.#ledger = ledger;
@@ -141,9 +141,9 @@ export class ControlRecords {
   enter(
     day: Day,
     name: string,
-    entries: readonly Entry[],
+    entries: readonly ControlEntry[],
     transfers: readonly NewTransfer[] = [],
-  ): Promise<Booked> {
+  ): Promise<OnceResult> {
     const { accountId: account } = this;
     const clock = ClusterClock.of(this.#books.client);
     const [first, ...others] = entries.map((entry) =>
@@ -157,7 +157,7 @@ export class ControlRecords {
    * Returns the bank's control records of one page (a day's, or `SET_UP_PAGE`), in booking order.
    */
   async page(page: Day): Promise<Transfer[]> {
-    return this.#believed(await this.rowsOf(page));
+    return this.#genuine(await this.rowsOf(page));
   }
 
   /**
@@ -181,7 +181,7 @@ export class ControlRecords {
     for (const query of [{ limit: 1 }, {}]) {
       let isEmpty = true;
       for await (const row of this.#rows({ ...query, code, reversed: true })) {
-        if ((await this.#believed([row])).length > 0) return row;
+        if ((await this.#genuine([row])).length > 0) return row;
         isEmpty = false;
       }
       if (isEmpty) break;
@@ -194,7 +194,7 @@ export class ControlRecords {
    * because a record is recognized by the first transfer of its chain.
    */
   async entries(query: AccountTransfersQuery): Promise<Transfer[]> {
-    return this.#believed(await Array.fromAsync(this.#rows(query)));
+    return this.#genuine(await Array.fromAsync(this.#rows(query)));
   }
 
   /**
@@ -203,8 +203,8 @@ export class ControlRecords {
    */
   async strays(range: Pick<AccountTransfersQuery, 'from' | 'to'>): Promise<Transfer[]> {
     const rows = await Array.fromAsync(this.#rows(range));
-    const believed = new Set(await this.#believed(rows));
-    return rows.filter((row) => !believed.has(row));
+    const genuine = new Set(await this.#genuine(rows));
+    return rows.filter((row) => !genuine.has(row));
   }
 
   /**
@@ -213,7 +213,7 @@ export class ControlRecords {
    */
   async since(from: bigint): Promise<{ entries: Transfer[]; next: bigint }> {
     const rows = await Array.fromAsync(this.#rows({ from }));
-    const entries = await this.#believed(rows);
+    const entries = await this.#genuine(rows);
     const pages = Map.groupBy(entries, ({ userData64 }) => userData64);
     // The close record is the first of its chain, so the day's cuts and balances were read too.
     for (const { code, userData32: day } of entries) {
@@ -271,7 +271,7 @@ export class ControlRecords {
    * record sits inside an earlier date's chain, so that chain is read if its start is missing from
    * `rows`.
    */
-  async #believed(rows: readonly Transfer[]): Promise<Transfer[]> {
+  async #genuine(rows: readonly Transfer[]): Promise<Transfer[]> {
     const records = new Set(recordsIn(rows));
     for (const row of rows) {
       const { code, timestamp } = row;

@@ -7,7 +7,7 @@ import { pack, unpack } from '../basics/bits.ts';
 import { OwnCode, siblingId, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { DAY_COUNTS } from '../interest/day-count.ts';
-import { partsOfRules } from '../interest/deposit-rules.ts';
+import { recordsOfRules } from '../interest/deposit-rules.ts';
 import { DEBTS, EARLY, type LateRules, ROUNDINGS, type Terms } from '../interest/terms.ts';
 
 /**
@@ -20,7 +20,7 @@ export const SET_UP_PAGE = 0;
  * The content of a control record, which is stored as a transfer of 0. `page` groups the records
  * that are read together.
  */
-export interface Entry {
+export interface ControlEntry {
   readonly code: number;
   readonly page: Day;
   readonly userData32: number;
@@ -29,7 +29,7 @@ export interface Entry {
 }
 
 /** A business day's cut-off in one unit: the last ledger timestamp that belongs to the day. */
-export interface Cut {
+export interface CutOff {
   readonly unit: number;
   readonly timestamp: bigint;
 }
@@ -83,7 +83,7 @@ export function pageKey(ledger: number, page: Day): bigint {
 export function transferOf(
   ledger: number,
   controlRecords: bigint,
-  { page, ...entry }: Entry,
+  { page, ...entry }: ControlEntry,
   id: bigint,
 ): NewTransfer {
   return {
@@ -101,21 +101,21 @@ export function transferOf(
  * Returns the control record that sets an institution's first business day. The newest such record
  * applies. After one with `isFixed`, the first day can't be corrected.
  */
-export function openingEntry(firstDay: Day, isFixed: boolean): Entry {
+export function openingEntry(firstDay: Day, isFixed: boolean): ControlEntry {
   const userData128 = isFixed ? 1n : 0n;
   return { code: TransferCode.opening, page: SET_UP_PAGE, userData32: firstDay, userData128 };
 }
 
-export function timeZoneEntries(timeZone: string): Entry[] {
+export function timeZoneEntries(timeZone: string): ControlEntry[] {
   const bytes = Buffer.from(timeZone);
   return Array.from({ length: Math.ceil(bytes.length / TEXT_BYTES) }, (_, i) => {
-    const part = Buffer.alloc(TEXT_BYTES);
-    bytes.copy(part, 0, i * TEXT_BYTES);
+    const chunk = Buffer.alloc(TEXT_BYTES);
+    bytes.copy(chunk, 0, i * TEXT_BYTES);
     return {
       code: TransferCode.timeZone,
       page: SET_UP_PAGE,
       userData32: i,
-      userData128: BigInt(`0x${part.toString('hex')}`),
+      userData128: BigInt(`0x${chunk.toString('hex')}`),
     };
   });
 }
@@ -142,7 +142,7 @@ export function timeZoneOf(
  * each for the rate and the product, a byte for each enumerated choice, and 16 bits for `graceDays`
  * + 1.
  */
-export function termsEntry(terms: Terms): Entry {
+export function termsEntry(terms: Terms): ControlEntry {
   const {
     product,
     from,
@@ -176,10 +176,10 @@ const LATE_FEE_SHIFT = 52n;
  * Returns the control records of a product's terms: the terms record, followed by any deposit rules
  * and late-payment rules.
  */
-export function termsEntries(terms: Terms): Entry[] {
+export function termsEntries(terms: Terms): ControlEntry[] {
   const { deposit, late } = terms;
-  const parts = deposit === undefined ? [] : partsOfRules(deposit);
-  const rules = parts.map((part) => ({ ...part, code: TransferCode.depositRules as number }));
+  const parts = deposit === undefined ? [] : recordsOfRules(deposit);
+  const rules = parts.map((chunk) => ({ ...chunk, code: TransferCode.depositRules as number }));
   if (late !== undefined) {
     const userData128 = (late.fee << LATE_FEE_SHIFT) | pack(LATE_FIELDS, late);
     rules.push({ code: TransferCode.lateRules, userData32: 0, userData128 });
@@ -187,7 +187,7 @@ export function termsEntries(terms: Terms): Entry[] {
   return [termsEntry(terms), ...rules.map((one) => ({ ...one, page: SET_UP_PAGE }))];
 }
 
-export function lateRulesOf({ userData128 }: Pick<Entry, 'userData128'>): LateRules {
+export function lateRulesOf({ userData128 }: Pick<ControlEntry, 'userData128'>): LateRules {
   return { ...unpack(LATE_FIELDS, userData128), fee: userData128 >> LATE_FEE_SHIFT };
 }
 
@@ -195,14 +195,14 @@ export function lateRulesOf({ userData128 }: Pick<Entry, 'userData128'>): LateRu
  * Returns the control record that marks the preceding terms as backdated: their rate applies from
  * their own, already closed day, although `today` was the open day.
  */
-export function backdatedEntry(today: Day): Entry {
+export function backdatedEntry(today: Day): ControlEntry {
   return { code: TransferCode.backdated, page: SET_UP_PAGE, userData32: today, userData128: 0n };
 }
 
 export function termsOf({
   userData32: from,
   userData128,
-}: Pick<Entry, 'userData32' | 'userData128'>): Terms {
+}: Pick<ControlEntry, 'userData32' | 'userData128'>): Terms {
   const bits = (at: number, count: number) =>
     Number(BigInt.asUintN(count, userData128 >> BigInt(at)));
   return {
@@ -221,7 +221,7 @@ export function termsOf({
  * Returns a control record with deliberately invalid terms for `GUARD_PRODUCT`, so that release
  * 0.2.0 fails instead of computing wrong interest.
  */
-export function guardEntry(from: Day): Entry {
+export function guardEntry(from: Day): ControlEntry {
   const userData128 = 0xff_ffff_ffffn << 64n;
   return { code: TransferCode.terms, page: SET_UP_PAGE, userData32: from, userData128 };
 }
@@ -230,7 +230,7 @@ export function guardEntry(from: Day): Entry {
  * Returns control records with an upgrade notice. Release 0.2.0 reads it as the end of the time
  * zone's name, so it refuses to close a day and prints the text.
  */
-export function noticeEntries(): Entry[] {
+export function noticeEntries(): ControlEntry[] {
   const text =
     ' (this release would overlook the numbered loans of this institution; upgrade evenkeel, and close the day again)';
   return timeZoneEntries(text).map((entry) => ({ ...entry, userData32: NOTICE }));
@@ -240,7 +240,7 @@ export function noticeEntries(): Entry[] {
  * Returns the control record that raises the version of an institution's stored data. From version
  * 2 on, `day` is the business day that was open at the time.
  */
-export function versionEntry(version: number, day: Day = 0): Entry {
+export function versionEntry(version: number, day: Day = 0): ControlEntry {
   const code = TransferCode.version;
   return { code, page: SET_UP_PAGE, userData32: version, userData128: BigInt(day) };
 }
@@ -249,7 +249,7 @@ export function versionEntry(version: number, day: Day = 0): Entry {
  * Returns the control record that closes a day, using the trial balance of `epoch`. The cut-off
  * timestamps and balances are stored with the records of `cutDay`.
  */
-export function closedEntry(day: Day, cutDay: Day, epoch: number): Entry {
+export function closedEntry(day: Day, cutDay: Day, epoch: number): ControlEntry {
   return {
     code: TransferCode.closed,
     page: day,
@@ -262,11 +262,11 @@ export function closingOf({ userData128 }: Transfer): { cutDay: Day; epoch: numb
   return { cutDay: Number(userData128 >> 32n), epoch: Number(BigInt.asUintN(32, userData128)) };
 }
 
-export function cutEntry(page: Day, { unit, timestamp }: Cut): Entry {
+export function cutEntry(page: Day, { unit, timestamp }: CutOff): ControlEntry {
   return { code: TransferCode.cut, page, userData32: unit, userData128: timestamp };
 }
 
-export function cutsOf(page: readonly Transfer[]): Cut[] {
+export function cutsOf(page: readonly Transfer[]): CutOff[] {
   const entries = page.filter(({ code }) => code === TransferCode.cut);
   return entries.map(({ userData32: unit, userData128: timestamp }) => ({ unit, timestamp }));
 }
@@ -275,7 +275,7 @@ export function cutsOf(page: readonly Transfer[]): Cut[] {
  * Returns the control record with one account code's closing balance on the day `page`, in two's
  * complement.
  */
-export function balanceEntry(page: Day, { code, balance }: ClosingBalance): Entry {
+export function balanceEntry(page: Day, { code, balance }: ClosingBalance): ControlEntry {
   return {
     code: TransferCode.closingBalance,
     page,
@@ -296,6 +296,6 @@ export function balancesOf(page: readonly Transfer[]): ClosingBalance[] {
  * Returns the control record that marks a day's end-of-day processing as complete: all interest
  * totals and charges are booked.
  */
-export function workedEntry(day: Day): Entry {
+export function workedEntry(day: Day): ControlEntry {
   return { code: TransferCode.worked, page: day, userData32: day, userData128: 0n };
 }

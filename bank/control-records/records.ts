@@ -37,7 +37,7 @@ export function recordsIn<Some extends Row>(rows: readonly Some[]): Some[] {
     // The transfers of a chain have consecutive timestamps.
     const isMember =
       last?.timestamp === row.timestamp - 1n && (last.flags & TransferFlag.linked) !== 0;
-    if (hasFormOfRecord(row) && (isMember || isHead(row))) records.push(row);
+    if (hasFormOfRecord(row) && (isMember || startsChain(row))) records.push(row);
   }
   return records;
 }
@@ -52,7 +52,7 @@ export function hasFormOfRecord(row: Row): boolean {
   );
 }
 
-function isHead({ id, code, ledger, userData32 }: Row): boolean {
+function startsChain({ id, code, ledger, userData32 }: Row): boolean {
   if (code === TransferCode.closed || code === TransferCode.worked)
     return id >= SHORT_ID_END && isDerivedFrom(id, userData32);
   if (id < SHORT_ID_END) return shortIdsOf(ledger).includes(id);

@@ -8,7 +8,7 @@ import type { Measured } from './estimate.ts';
  * Fetches the topology, with resource usage, from every server of the cluster. Rejects if a server
  * doesn't respond.
  */
-export type AskServers = () => Promise<readonly Topology[]>;
+export type FetchTopologies = () => Promise<readonly Topology[]>;
 
 const READING_MS = 1_000;
 const PAGE_ROWS = 2_048;
@@ -18,7 +18,7 @@ const PAGE_ROWS = 2_048;
  * end-of-day processing does. A server can't attribute its usage to callers, so the results include
  * all its other work.
  */
-export async function measure(loan: Loan, ask: AskServers): Promise<Measured> {
+export async function measure(loan: Loan, ask: FetchTopologies): Promise<Measured> {
   const before = await ask();
   const rates = ratesOf(before, loan.unit);
   const readings = await readLoans(loan);
@@ -37,7 +37,7 @@ export function ratesOf(
   unit: number,
 ): Omit<Measured, 'cpuSecondsPerReading'> {
   const units = views.flatMap((view) => view.units);
-  const copies = units.filter(({ id, hasCopy }) => id === unit && hasCopy).length;
+  const replicas = units.filter(({ id, hasCopy }) => id === unit && hasCopy).length;
   const booked = units.reduce((all, { transfersLed }) => all + transfersLed, 0);
   if (booked === 0)
     throw new BankError(
@@ -48,7 +48,7 @@ export function ratesOf(
   const machines = [...new Map(views.map((view) => [hostOf(view), view])).values()];
   return {
     cpuSecondsPerRow: sum(views, 'cpuUs') / 1e6 / booked,
-    bytesPerRow: (copies * sum(views, 'keptBytes')) / sum(views, 'rows'),
+    bytesPerRow: (replicas * sum(views, 'keptBytes')) / sum(views, 'rows'),
     cores: sum(machines, 'cores'),
     diskBytes: sum(machines, 'diskBytes'),
   };

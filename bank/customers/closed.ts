@@ -49,7 +49,10 @@ export async function closingOf(
  * Reopens an account by voiding the pending transfer that closes it. Returns false if that was no
  * longer pending.
  */
-export async function release({ client, clock }: Institution, closing: Transfer): Promise<boolean> {
+export async function voidClosing(
+  { client, clock }: Institution,
+  closing: Transfer,
+): Promise<boolean> {
   const result = await client.transfer(voidOf(closing, { id: clock.newId() }));
   if (result.ok || result.status.startsWith('pending_transfer_')) return result.ok;
   throw refused('opening the account again', [result]);

@@ -13,7 +13,7 @@ import type { Institution } from '../institution/institution.ts';
 import { assertClaimable, claimName } from '../names/claim.ts';
 import { namesOf } from '../names/claims.ts';
 import { parseName } from '../names/name.ts';
-import { assertOpen, closingOf, isClosed, release } from './closed.ts';
+import { assertOpen, closingOf, isClosed, voidClosing } from './closed.ts';
 
 export interface NewCurrentAccount {
   /**
@@ -54,10 +54,10 @@ export async function openAccount(
   assertParty('customer', party);
   const { client, ledger } = institution;
   const name = typed === undefined ? null : parseName('name', typed);
-  const known = await findCurrent(institution, party);
-  if (!reopen) assertOpen('customer', known);
+  const existing = await findCurrent(institution, party);
+  if (!reopen) assertOpen('customer', existing);
   if (name !== null) {
-    const names = known === undefined ? [] : await namesOf(client, known.id);
+    const names = existing === undefined ? [] : await namesOf(client, existing.id);
     if (names.some((one) => one.name !== null) && !names.some((one) => one.name === name))
       throw new BankError(
         'account_differs',
@@ -67,14 +67,14 @@ export async function openAccount(
       client,
       typed!,
       ledger.number,
-      known?.id ?? currentIdsOf(institution, party)[0],
+      existing?.id ?? currentIdsOf(institution, party)[0],
     );
   }
-  const accountId = known?.id ?? (await createCurrent(institution, party));
-  const closing = known && isClosed(known) ? await closingOf(institution, known) : null;
-  const isReopened = closing !== null && (await release(institution, closing));
+  const accountId = existing?.id ?? (await createCurrent(institution, party));
+  const closing = existing && isClosed(existing) ? await closingOf(institution, existing) : null;
+  const isReopened = closing !== null && (await voidClosing(institution, closing));
   const claim = name === null ? null : await claimName(client, { name: typed!, accountId });
-  return { accountId, name, isNew: known === undefined || isReopened || claim?.isNew === true };
+  return { accountId, name, isNew: existing === undefined || isReopened || claim?.isNew === true };
 }
 
 /**

@@ -63,7 +63,7 @@ export async function forAccountsAt(
               (own === (code ?? BorrowerCode.principal) && hasBankId(id, ledger.number, own));
             if (!isNeeded && archivedCodes.has(own)) return;
             try {
-              accounts.push(await workedBack(client, id, unit, at));
+              accounts.push(await rolledBack(client, id, unit, at));
             } catch (cause) {
               if (isNeeded || !(cause instanceof ArchivedError)) throw cause;
               archivedCodes.add(own);
@@ -93,7 +93,7 @@ export async function* accountPages(
  * Returns an account with its posted balances as of timestamp `at`, by undoing all later transfers.
  * Reads newest first, so that the pages are consistent with the balances that came with the first.
  */
-async function workedBack(
+async function rolledBack(
   client: EvenkeelClient,
   id: bigint,
   unit: number,

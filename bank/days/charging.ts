@@ -1,15 +1,15 @@
 import type { Day } from '../basics/dates.ts';
+import { isOfOneCustomer } from '../basics/error-scope.ts';
 import { inParallel } from '../basics/in-parallel.ts';
-import { isOfOneCustomer } from '../basics/own-fault.ts';
 import { Deposit } from '../deposits/deposit.ts';
 import { workDeposits } from '../deposits/work.ts';
-import type { Present } from '../institution/institution.ts';
+import type { BankState } from '../institution/institution.ts';
 import { chargeThrough } from '../loans/charge.ts';
 import type { Loan } from '../loans/loan.ts';
 import { unchargedOf } from '../loans/uncharged.ts';
 import { Overdraft } from '../overdrafts/overdraft.ts';
 import type { RateLimiter } from './pace.ts';
-import type { Strays } from './strays.ts';
+import type { StrayFilter } from './strays.ts';
 import { unpaidAmong } from './unpaid.ts';
 
 /**
@@ -43,7 +43,7 @@ export interface Refusals {
 /**
  * Tallies one day's end-of-day processing: loans and deposits seen, bookings made, and failures.
  */
-export class Outcomes {
+export class DayTally {
   loans = 0;
   deposits = 0;
   /**
@@ -52,9 +52,9 @@ export class Outcomes {
   charges = 0;
   postings = 0;
   readonly refusals: Refusals = { count: 0, first: '' };
-  readonly strays: Strays;
+  readonly strays: StrayFilter;
 
-  constructor(strays: Strays) {
+  constructor(strays: StrayFilter) {
     this.strays = strays;
   }
 
@@ -62,11 +62,11 @@ export class Outcomes {
    * Runs idempotent `work` on a batch. Isolates any loan or deposit that makes it fail, records the
    * failure, and completes the rest.
    */
-  apart<Item extends Loan | Deposit>(
+  isolate<Item extends Loan | Deposit>(
     batch: readonly Item[],
     work: (some: readonly Item[]) => Promise<void>,
   ): Promise<void> {
-    return this.strays.apart(batch, work, (item, error) => this.refuse(item, error));
+    return this.strays.isolate(batch, work, (item, error) => this.refuse(item, error));
   }
 
   refuse(of: Loan | Deposit | Overdraft, { message }: Error): void {
@@ -91,16 +91,16 @@ export class Outcomes {
  * Groups loans or deposits into batches by unit while a scan finds them, and processes each full
  * batch with bounded concurrency and an optional rate limit.
  */
-export class Batches<Item extends { readonly unit: number }> {
+export class UnitBatcher<Item extends { readonly unit: number }> {
   readonly #work: (batch: readonly Item[]) => Promise<void>;
-  readonly #turns: RateLimiter | undefined;
-  readonly #gathered = new Map<number, Item[]>();
-  readonly #underWay = new Set<Promise<void>>();
+  readonly #limiter: RateLimiter | undefined;
+  readonly #filling = new Map<number, Item[]>();
+  readonly #inFlight = new Set<Promise<void>>();
   readonly #errors: unknown[] = [];
 
-  constructor(work: (batch: readonly Item[]) => Promise<void>, turns?: RateLimiter) {
+  constructor(work: (batch: readonly Item[]) => Promise<void>, limiter?: RateLimiter) {
     this.#work = work;
-    this.#turns = turns;
+    this.#limiter = limiter;
   }
 
   /**
@@ -110,30 +110,30 @@ export class Batches<Item extends { readonly unit: number }> {
   async add(items: readonly Item[]): Promise<void> {
     for (const item of items) {
       const { unit } = item;
-      const batch = this.#gathered.get(unit) ?? [];
-      this.#gathered.set(unit, batch);
+      const batch = this.#filling.get(unit) ?? [];
+      this.#filling.set(unit, batch);
       if (batch.push(item) < LOANS_A_BATCH) continue;
-      this.#gathered.delete(unit);
+      this.#filling.delete(unit);
       await this.#begin(batch);
     }
   }
 
   /** Starts the partly filled batches, and resolves when all added items are processed. */
   async finish(): Promise<void> {
-    for (const batch of this.#gathered.values()) await this.#begin(batch);
-    this.#gathered.clear();
-    await Promise.all(this.#underWay);
+    for (const batch of this.#filling.values()) await this.#begin(batch);
+    this.#filling.clear();
+    await Promise.all(this.#inFlight);
     if (this.#errors.length > 0) throw this.#errors[0];
   }
 
   async #begin(batch: readonly Item[]): Promise<void> {
-    await this.#turns?.wait(batch.length);
-    while (this.#underWay.size >= BATCHES_AT_ONCE) await Promise.race(this.#underWay);
+    await this.#limiter?.wait(batch.length);
+    while (this.#inFlight.size >= BATCHES_AT_ONCE) await Promise.race(this.#inFlight);
     if (this.#errors.length > 0) throw this.#errors[0];
     const done: Promise<void> = this.#work(batch)
       .catch((error: unknown) => void this.#errors.push(error))
-      .finally(() => this.#underWay.delete(done));
-    this.#underWay.add(done);
+      .finally(() => this.#inFlight.delete(done));
+    this.#inFlight.add(done);
   }
 }
 
@@ -144,8 +144,8 @@ export class Batches<Item extends { readonly unit: number }> {
 export async function chargeLines(
   loans: readonly Loan[],
   day: Day,
-  present: Present,
-  outcomes: Outcomes,
+  present: BankState,
+  outcomes: DayTally,
 ): Promise<void> {
   const all = await unchargedOf(loans, present.today);
   await inParallel(all, all.length, async (uncharged) => {
@@ -166,8 +166,8 @@ export async function chargeLines(
 export async function postDeposits(
   deposits: readonly Deposit[],
   day: Day,
-  present: Present,
-  outcomes: Outcomes,
+  present: BankState,
+  outcomes: DayTally,
 ): Promise<void> {
   const all = await workDeposits(deposits, day, present);
   const worked = deposits.filter((_, i) => typeof all[i] === 'number');

@@ -3,15 +3,15 @@ import { CLEARING, debitBalance } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { readPricings } from '../instalments/accruals.ts';
 import { chartOf } from '../institution/chart.ts';
-import type { Institution, Present } from '../institution/institution.ts';
-import { chargedAtOnce, interestOf, UNIT_PARTS } from '../interest/accrual.ts';
+import type { BankState, Institution } from '../institution/institution.ts';
+import { chargedAtOnce, EXACT_UNIT, interestOf } from '../interest/accrual.ts';
 import { termsOn } from '../interest/terms.ts';
 import type { Loan } from '../loans/loan.ts';
 import { inBatches, principalsSince } from '../loans/uncharged.ts';
 import { forAccountsAt } from './accounts-at.ts';
 import { checkOverdrafts, overdraftsAmong } from './overdrafts.ts';
-import { type Accrued, Payable } from './payable.ts';
-import { chargedAt, type NamedStrays, Strays } from './strays.ts';
+import { type AccrualState, PayableCheck } from './payable.ts';
+import { chargedAt, type NamedStrays, StrayFilter } from './strays.ts';
 import { isInterestBooked, productsOn, totalsOf } from './totals.ts';
 
 /** The result of reconciling a closed business day. */
@@ -35,7 +35,7 @@ export interface DayCheck {
 }
 
 /** Maximum number of overdrafts reported whose recorded usage differs from their balance. */
-const MISNOTED_MAX = 20;
+const WRONG_USES_MAX = 20;
 
 /**
  * Reconciles a closed day. For each account code, the sum of the accounts must equal the stored
@@ -45,18 +45,18 @@ const MISNOTED_MAX = 20;
 export async function checkDay(
   institution: Institution,
   day: Day,
-  tell: (accounts: number) => void = () => {},
+  onProgress: (accounts: number) => void = () => {},
 ): Promise<DayCheck> {
   const { balances } = await institution.controlRecords.closed(day);
   const present = await institution.present();
   const accrued = await accruedAt(institution, present, day);
   const sums = new Map<number, bigint>();
   const spread = new Set<bigint>();
-  const seen = { accounts: 0, loans: 0, deposits: 0, owedParts: 0n, accrued: 0n };
+  const seen = { accounts: 0, loans: 0, deposits: 0, exactOwed: 0n, accrued: 0n };
   const accruedId = institution.own('accrued');
-  const strays = new Strays(institution, present, day);
-  const payable = new Payable(institution, present, day, accrued, strays);
-  const misnoted: string[] = [];
+  const strays = new StrayFilter(institution, present, day);
+  const payable = new PayableCheck(institution, present, day, accrued, strays);
+  const wrongUses: string[] = [];
   const archived = await forAccountsAt(institution, { day }, async (accounts) => {
     for (const account of accounts)
       sums.set(account.code, (sums.get(account.code) ?? 0n) + debitBalance(account));
@@ -65,15 +65,15 @@ export async function checkDay(
       if (account.id === accruedId) seen.accrued += debitBalance(account);
     const loans = (await strays.loansAmong(accounts)).map(([loan]) => loan);
     for (const some of inBatches(loans)) {
-      const parts = await unchargedParts(some, present, day, accrued, strays);
-      seen.owedParts += parts;
+      const parts = await exactUncharged(some, present, day, accrued, strays);
+      seen.exactOwed += parts;
     }
     seen.loans += loans.length;
     for await (const found of overdraftsAmong({ institution, present, day }, accounts, strays)) {
       const checked = await checkOverdrafts({ institution, present, day }, found, accrued);
-      seen.owedParts += checked.parts;
+      seen.exactOwed += checked.parts;
       seen.loans += found.length;
-      misnoted.push(...checked.wrong.slice(0, MISNOTED_MAX - misnoted.length));
+      wrongUses.push(...checked.wrong.slice(0, WRONG_USES_MAX - wrongUses.length));
     }
     const deposits = await payable.add(accounts);
     seen.deposits += deposits;
@@ -81,7 +81,7 @@ export async function checkDay(
     const isFirstSight = ({ id, flags }: Account) =>
       (flags & AccountFlag.spread) === 0 || (!spread.has(id) && spread.add(id));
     seen.accounts += accounts.filter(isFirstSight).length;
-    tell(seen.accounts);
+    onProgress(seen.accounts);
   });
   const amount = (minor: bigint) => formatAmount(minor, institution.ledger.scale);
   const kept = (code: number) => balances.find((one) => one.code === code)?.balance ?? 0n;
@@ -95,16 +95,16 @@ export async function checkDay(
     (code) =>
       `code ${code}: the cut kept ${amount(kept(code))}, and its accounts add up to ${amount(sums.get(code) ?? 0n)}${named(code)}`,
   );
-  const owedParts = [...accrued].reduce(
+  const exactOwed = [...accrued].reduce(
     (parts, [product, { carried }]) =>
       institution.depositRules(product) ? parts : parts - carried,
-    seen.owedParts,
+    seen.exactOwed,
   );
-  if (owedParts !== seen.accrued * UNIT_PARTS)
+  if (exactOwed !== seen.accrued * EXACT_UNIT)
     wrong.push(
-      `accrued interest is ${amount(seen.accrued)}, and the loans owe ${amount(owedParts / UNIT_PARTS)} of it`,
+      `accrued interest is ${amount(seen.accrued)}, and the loans owe ${amount(exactOwed / EXACT_UNIT)} of it`,
     );
-  wrong.push(...payable.differences(), ...misnoted);
+  wrong.push(...payable.differences(), ...wrongUses);
   const counted = present.terms.some(({ deposit }) => deposit) && { deposits: seen.deposits };
   const skipped = archived.size > 0 && { archivedCodes: [...archived].sort((a, b) => a - b) };
   await strays.addRecords();
@@ -116,7 +116,11 @@ export async function checkDay(
  * Returns, per product, the last interest total that was booked by `day`'s cut-off. Totals can be
  * booked long after their day, so it searches backwards.
  */
-async function accruedAt(institution: Institution, { terms }: Present, day: Day): Promise<Accrued> {
+async function accruedAt(
+  institution: Institution,
+  { terms }: BankState,
+  day: Day,
+): Promise<AccrualState> {
   const cut = await institution.controlRecords.cutOf(
     day,
     institution.unitOf(institution.own('accrued')),
@@ -142,12 +146,12 @@ async function accruedAt(institution: Institution, { terms }: Present, day: Day)
  * loans and that was not yet charged at the end of `day`. A loan charged ahead of the totals counts
  * as negative. The loans must all be in one unit.
  */
-async function unchargedParts(
+async function exactUncharged(
   loans: readonly Loan[],
-  { terms, today }: Present,
+  { terms, today }: BankState,
   day: Day,
-  accrued: Accrued,
-  strays: Strays,
+  accrued: AccrualState,
+  strays: StrayFilter,
 ): Promise<bigint> {
   const charges = await chargedAt(loans, day, strays);
   const totalled = loans.map(({ contract }) =>

@@ -2,30 +2,30 @@ import assert from 'node:assert/strict';
 import { ArchivedError, type TrialBalance } from '../../client/index.ts';
 import { type Day, dateIn, formatDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
+import { isOfOneInstitution } from '../basics/error-scope.ts';
 import { inParallel } from '../basics/in-parallel.ts';
-import { isOfOneInstitution } from '../basics/own-fault.ts';
 import type { ClosedDay } from '../control-records/control-records.ts';
 import {
   balanceEntry,
-  type Cut,
+  type ControlEntry,
+  type CutOff,
   closedEntry,
   cutEntry,
-  type Entry,
 } from '../control-records/entries.ts';
 import { isRehearsed, MS_NS } from '../institution/calendar.ts';
 import type { Institution } from '../institution/institution.ts';
-import { amendForTerms } from '../institution/version.ts';
+import { enterV3ForTerms } from '../institution/version.ts';
 import {
   assertShown,
   cutsOfDates,
-  type Dates,
+  type DatesToClose,
   type DayCut,
   needsArchived,
   sealUnits,
 } from './cuts.ts';
 
 /** A request to close a business day. */
-export interface Closing {
+export interface CloseRequest {
   readonly day: Day;
   /** Whether to also close all earlier dates that are still open. */
   readonly withMissed: boolean;
@@ -47,7 +47,7 @@ export interface Closed {
  * Progress callback of a day close. Receives the number of ledger events read so far to roll
  * balances back to midnight.
  */
-export type Tell = (events: number) => void;
+export type CloseProgress = (events: number) => void;
 
 /**
  * Receives the error that stops one institution's day close. The other institutions continue unless
@@ -59,7 +59,7 @@ type Refuse = (institution: Institution, error: unknown) => void;
  * The result of closing days for several institutions: the last closed day of each that had one to
  * close, and the error of each that failed.
  */
-export interface Closings {
+export interface CloseResults {
   readonly closed: Closed[];
   readonly refusals: Map<Institution, Error>;
 }
@@ -78,13 +78,13 @@ export const MISSED_DATES_MAX = 1_000;
  */
 export function closeDay(
   institutions: readonly Institution[],
-  closing: Closing,
-  tell?: Tell,
+  closing: CloseRequest,
+  onProgress?: CloseProgress,
 ): Promise<Closed[]> {
   const refuse: Refuse = (_, error) => {
     throw error;
   };
-  return closeDate(institutions, closing, refuse, tell);
+  return closeDate(institutions, closing, refuse, onProgress);
 }
 
 /**
@@ -93,21 +93,24 @@ export function closeDay(
  */
 export async function closeDayOfEach(
   institutions: readonly Institution[],
-  closing: Closing,
-  tell?: Tell,
-): Promise<Closings> {
-  const refusals: Closings['refusals'] = new Map();
-  return { closed: await closeDate(institutions, closing, noteIn(refusals), tell), refusals };
+  closing: CloseRequest,
+  onProgress?: CloseProgress,
+): Promise<CloseResults> {
+  const refusals: CloseResults['refusals'] = new Map();
+  return {
+    closed: await closeDate(institutions, closing, recordIn(refusals), onProgress),
+    refusals,
+  };
 }
 
 async function closeDate(
   institutions: readonly Institution[],
-  closing: Closing,
+  closing: CloseRequest,
   refuse: Refuse,
-  tell: Tell | undefined,
+  onProgress: CloseProgress | undefined,
 ): Promise<Closed[]> {
   const { day } = closing;
-  const due: Dates[] = [];
+  const due: DatesToClose[] = [];
   const closed: Closed[] = [];
   const all = institutions.map((institution) => ({ institution }));
   await forEach(all, refuse, async ({ institution }) => {
@@ -126,7 +129,7 @@ async function closeDate(
     const begun = await forEach(due, refuse, async ({ institution, first }) => {
       if (day > sealedDate(institution, balance)) throw inFuture(institution, day, first);
     });
-    closed.push(...(await closeDates(begun, balance, refuse, tell)));
+    closed.push(...(await closeDates(begun, balance, refuse, onProgress)));
   }
   const byInstitution = new Map(closed.map((one) => [one.institution, one]));
   return institutions.flatMap((institution) => byInstitution.get(institution) ?? []);
@@ -140,11 +143,11 @@ async function closeDate(
 export async function closeEndedDays(
   institutions: readonly Institution[],
   nowMs?: number,
-  tell?: Tell,
-): Promise<Closings> {
-  const due: Dates[] = [];
-  const refusals: Closings['refusals'] = new Map();
-  const refuse = noteIn(refusals);
+  onProgress?: CloseProgress,
+): Promise<CloseResults> {
+  const due: DatesToClose[] = [];
+  const refusals: CloseResults['refusals'] = new Map();
+  const refuse = recordIn(refusals);
   const all = institutions.map((institution) => ({ institution }));
   await forEach(all, refuse, async ({ institution }) => {
     const first = await institution.today();
@@ -158,7 +161,7 @@ export async function closeEndedDays(
   const ended = due
     .map((one) => ({ ...one, last: Math.min(one.last, sealedDate(one.institution, balance) - 1) }))
     .filter(({ first, last }) => last >= first);
-  return { closed: await closeDates(ended, balance, refuse, tell), refusals };
+  return { closed: await closeDates(ended, balance, refuse, onProgress), refusals };
 }
 
 function dateNow({ clock, timeZone }: Institution, nowMs = Number.POSITIVE_INFINITY): Day {
@@ -180,7 +183,7 @@ function inFuture({ ledger, timeZone }: Institution, day: Day, open: Day): BankE
   );
 }
 
-function noteIn(refusals: Closings['refusals']): Refuse {
+function recordIn(refusals: CloseResults['refusals']): Refuse {
   return (institution, error) => {
     if (!isOfOneInstitution(error)) throw error;
     refusals.set(institution, error);
@@ -191,7 +194,7 @@ function noteIn(refusals: Closings['refusals']): Refuse {
  * Runs one step of the day close for each institution, and returns the items that succeeded. Errors
  * go to `refuse`.
  */
-async function forEach<Item extends Pick<Dates, 'institution'>>(
+async function forEach<Item extends Pick<DatesToClose, 'institution'>>(
   items: readonly Item[],
   refuse: Refuse,
   step: (item: Item) => Promise<void>,
@@ -211,10 +214,10 @@ async function forEach<Item extends Pick<Dates, 'institution'>>(
 async function assertNext(
   institution: Institution,
   open: Day,
-  { day, withMissed, nowMs }: Closing,
+  { day, withMissed, nowMs }: CloseRequest,
 ): Promise<void> {
   const { client, ledger, firstDay } = institution;
-  const [asked, next] = [formatDay(day), `${formatDay(open)} for ${ledger.currency}`];
+  const [requested, next] = [formatDay(day), `${formatDay(open)} for ${ledger.currency}`];
   const date = dateNow(institution, nowMs);
   if (day > date) throw inFuture(institution, day, open);
   if (day < Math.max(firstDay, open - 1) || day > open + (withMissed ? MISSED_DATES_MAX : 0)) {
@@ -223,7 +226,7 @@ async function assertNext(
       : ', or close the dates between too (--with-missed)';
     throw new BankError(
       'day_not_next',
-      `day: ${asked} is not the next to close; take ${next}${day > open ? between : ''}`,
+      `day: ${requested} is not the next to close; take ${next}${day > open ? between : ''}`,
     );
   }
   // Don't let a scheduler charge real borrowers from a `firstDay` that was copied from an example.
@@ -249,7 +252,7 @@ async function assertNext(
  * none, or if it fails. A failure goes to `refuse`, because a caller without the right to take one
  * may still have other work to do.
  */
-async function sealFor(due: readonly Dates[], refuse: Refuse): Promise<TrialBalance | null> {
+async function sealFor(due: readonly DatesToClose[], refuse: Refuse): Promise<TrialBalance | null> {
   if (due.length === 0) return null;
   return sealUnits(due.map(({ institution }) => institution)).catch((error: unknown) => {
     for (const { institution } of due) refuse(institution, error);
@@ -258,21 +261,21 @@ async function sealFor(due: readonly Dates[], refuse: Refuse): Promise<TrialBala
 }
 
 async function closeDates(
-  due: readonly Dates[],
+  due: readonly DatesToClose[],
   balance: TrialBalance,
   refuse: Refuse,
-  tell: Tell | undefined,
+  onProgress: CloseProgress | undefined,
 ): Promise<Closed[]> {
   const fixed = await forEach(due, refuse, async ({ institution, first, last }) => {
     assert(first <= last && last <= sealedDate(institution, balance), 'a date has not begun');
     assertShown(institution, balance);
     await institution.fixOpening(first);
-    await amendForTerms(institution);
+    await enterV3ForTerms(institution);
   });
   const closed: Closed[] = [];
-  const cut = await withCuts(fixed, balance, refuse, tell);
+  const cut = await withCuts(fixed, balance, refuse, onProgress);
   await forEach(cut, refuse, async ({ institution, last, days }) => {
-    const isNew = await enter(institution, days, balance.epoch);
+    const isNew = await recordClose(institution, days, balance.epoch);
     closed.push({ institution, closed: await institution.controlRecords.closed(last), isNew });
   });
   return closed;
@@ -284,16 +287,16 @@ async function closeDates(
  * need archived events. Each restart has a later horizon, so there are few.
  */
 async function withCuts(
-  all: readonly Dates[],
+  all: readonly DatesToClose[],
   balance: TrialBalance,
   refuse: Refuse,
-  tell: Tell | undefined,
+  onProgress: CloseProgress | undefined,
   passed = 0n,
-): Promise<(Dates & { readonly days: DayCut[] })[]> {
+): Promise<(DatesToClose & { readonly days: DayCut[] })[]> {
   if (all.length === 0) return [];
   try {
     const { client } = all[0]!.institution;
-    const cuts = await cutsOfDates(all, balance, { client, horizon: passed, tell });
+    const cuts = await cutsOfDates(all, balance, { client, horizon: passed, onProgress });
     return all.map((dates, i) => ({ ...dates, days: cuts[i]! }));
   } catch (error) {
     if (!(error instanceof ArchivedError) || error.horizon <= passed) {
@@ -307,7 +310,7 @@ async function withCuts(
         `${dates.institution.ledger.currency} can't close ${formatDay(dates.first)}, because the transfers after that day's end are archived; restore the backup to a second cluster, and name it with 'evenkeel day close --restored' (docs/reference/backups.md#an-open-day-behind-the-horizon)`,
       );
     });
-    return withCuts(others, balance, refuse, tell, error.horizon);
+    return withCuts(others, balance, refuse, onProgress, error.horizon);
   }
 }
 
@@ -316,7 +319,7 @@ async function withCuts(
  * last one, because concurrent callers may close some. Every iteration advances by at least one
  * date or throws.
  */
-export async function enter(
+export async function recordClose(
   institution: Institution,
   days: readonly DayCut[],
   epoch: number,
@@ -346,7 +349,7 @@ function chainOf(
   days: readonly DayCut[],
   before: ClosedDay | null,
   epoch: number,
-): { entries: Entry[]; count: number } {
+): { entries: ControlEntry[]; count: number } {
   const { day, cuts, balances } = days[0]!;
   // Cut-offs must not go backwards, even if the previous day was cut after this day's midnight.
   const shared = before !== null && !isLater(cuts, before.cuts) ? before : null;
@@ -365,7 +368,7 @@ function chainOf(
  * Whether `cuts` is later than `than` in some unit, and earlier in none. Both must list the units
  * in the same order.
  */
-function isLater(cuts: readonly Cut[], than: readonly Cut[]): boolean {
+function isLater(cuts: readonly CutOff[], than: readonly CutOff[]): boolean {
   const gaps = cuts.map(({ timestamp }, i) => timestamp - than[i]!.timestamp);
   return gaps.some((gap) => gap > 0n) && gaps.every((gap) => gap >= 0n);
 }

@@ -9,24 +9,24 @@ import {
 import type { Day } from '../basics/dates.ts';
 import { inParallel } from '../basics/in-parallel.ts';
 import { readPricings } from '../instalments/accruals.ts';
-import { collect, collectTimely, withFunds } from '../instalments/collect.ts';
-import type { Institution, Present } from '../institution/institution.ts';
+import { collect, collectOnTime, withFunds } from '../instalments/collect.ts';
+import type { BankState, Institution } from '../institution/institution.ts';
 import type { Pricing } from '../interest/accrual.ts';
 import { dueDay, isDueOn } from '../interest/periods.ts';
 import { Loan } from '../loans/loan.ts';
 import { inBatches } from '../loans/uncharged.ts';
 import { forAccountsAt, lookUpAll } from './accounts-at.ts';
-import { BATCHES_AT_ONCE, LOANS_A_BATCH, type Outcomes } from './charging.ts';
+import { BATCHES_AT_ONCE, type DayTally, LOANS_A_BATCH } from './charging.ts';
 import type { WorkPace } from './pace.ts';
-import type { Found } from './strays.ts';
+import type { WithAccount } from './strays.ts';
 
 /**
  * Finds the instalment loans that need processing after a day's close, and then charges and
  * collects what is due on them.
  */
-export class Collecting {
+export class Collector {
   readonly #institution: Institution;
-  readonly #present: Present;
+  readonly #present: BankState;
   readonly #day: Day;
   readonly #pace: WorkPace | undefined;
   /** The loans queued for collection, by unit and then by borrower. */
@@ -48,7 +48,7 @@ export class Collecting {
   #behind: Map<bigint, Loan[]> | undefined;
 
   /** `day` is the closed business day that is being processed. */
-  constructor(institution: Institution, present: Present, day: Day, pace: WorkPace | undefined) {
+  constructor(institution: Institution, present: BankState, day: Day, pace: WorkPace | undefined) {
     this.#institution = institution;
     this.#present = present;
     this.#day = day;
@@ -74,7 +74,7 @@ export class Collecting {
    * Returns the current interest terms of those loans whose rate or due dates differ from their
    * original contract. The loans must all be in one unit.
    */
-  async pricingsOf(found: readonly Found<Loan>[]): Promise<Map<Loan, Pricing>> {
+  async pricingsOf(found: readonly WithAccount<Loan>[]): Promise<Map<Loan, Pricing>> {
     if (this.#ownTerms.size === 0) return new Map();
     const own = found.filter(([, { id }]) => this.#ownTerms.has(id)).map(([loan]) => loan);
     const pricings = new Map<Loan, Pricing>();
@@ -89,7 +89,7 @@ export class Collecting {
    * differ from its contract. `account` has the principal at the end of the day. A loan without
    * principal may still owe interest.
    */
-  addIfDue([loan, account]: Found<Loan>): void {
+  addIfDue([loan, account]: WithAccount<Loan>): void {
     const timing = loan.contract.instalments;
     if (timing === undefined) return;
     const mayOwe = debitBalance(account) > 0n || this.#day < dueDay(timing, timing.count);
@@ -150,7 +150,7 @@ export class Collecting {
    * Collects all queued loans. A borrower's loans share one current account, so they are served in
    * the order of their numbers.
    */
-  async finish(outcomes: Outcomes): Promise<void> {
+  async finish(outcomes: DayTally): Promise<void> {
     const batches = [...this.#loans.values()].flatMap((byParty) => {
       const borrowers = [...byParty.values()];
       return Array.from({ length: Math.ceil(borrowers.length / LOANS_A_BATCH) }, (_, i) =>
@@ -163,12 +163,12 @@ export class Collecting {
       const unpaid = borrowers.map((own) =>
         own.filter((loan) => this.#funded.has(loan.account('principal'))),
       );
-      await this.#inTurn(unpaid, outcomes, async (some) => {
+      await this.#inRounds(unpaid, outcomes, async (some) => {
         // The collection below meets the same refusals, and reports them.
-        for (const one of await collectTimely(some, this.#day))
+        for (const one of await collectOnTime(some, this.#day))
           outcomes.charges += Number(one === true);
       });
-      await this.#inTurn(borrowers, outcomes, async (some) => {
+      await this.#inRounds(borrowers, outcomes, async (some) => {
         for (const [i, collected] of (await collect(some, this.#day + 1)).entries()) {
           if (typeof collected === 'boolean') outcomes.charges += Number(collected);
           else outcomes.refuse(some[i]!, collected);
@@ -193,16 +193,16 @@ export class Collecting {
   }
 
   /** Calls `serve` with the first loan of each borrower, then with the second, and so on. */
-  async #inTurn(
+  async #inRounds(
     borrowers: readonly Loan[][],
-    outcomes: Outcomes,
+    outcomes: DayTally,
     serve: (loans: readonly Loan[]) => Promise<void>,
   ): Promise<void> {
-    for (let place = 0; ; place += 1) {
-      const loans = borrowers.flatMap((own) => own[place] ?? []);
+    for (let index = 0; ; index += 1) {
+      const loans = borrowers.flatMap((own) => own[index] ?? []);
       if (loans.length === 0) return;
       await this.#pace?.charges.wait(loans.length);
-      await outcomes.apart(loans, serve);
+      await outcomes.isolate(loans, serve);
     }
   }
 

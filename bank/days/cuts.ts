@@ -3,7 +3,7 @@ import { CLEARING, debitBalance } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { inParallel } from '../basics/in-parallel.ts';
-import type { ClosingBalance, Cut } from '../control-records/entries.ts';
+import type { ClosingBalance, CutOff } from '../control-records/entries.ts';
 import { isRehearsed, lastMomentOf } from '../institution/calendar.ts';
 import { assertUnitsAnswer, type Institution } from '../institution/institution.ts';
 
@@ -12,7 +12,7 @@ import { assertUnitsAnswer, type Institution } from '../institution/institution.
 // its midnight, and its balances are the trial balance minus what the units have booked since.
 
 /** The range of dates that an institution is to close, inclusive. */
-export interface Dates {
+export interface DatesToClose {
   readonly institution: Institution;
   readonly first: Day;
   readonly last: Day;
@@ -20,7 +20,7 @@ export interface Dates {
 
 export interface DayCut {
   readonly day: Day;
-  readonly cuts: readonly Cut[];
+  readonly cuts: readonly CutOff[];
   readonly balances: readonly ClosingBalance[];
 }
 
@@ -44,7 +44,7 @@ interface EventSource {
    */
   readonly horizon: bigint;
   /** Progress callback, which receives the number of events read so far. */
-  readonly tell: ((events: number) => void) | undefined;
+  readonly onProgress: ((events: number) => void) | undefined;
 }
 
 const UNITS_AT_ONCE = 8;
@@ -76,9 +76,9 @@ export async function sealUnits(
  * Rolls the trial balance back by the events booked after each cut-off.
  */
 export async function cutsOfDates(
-  all: readonly Dates[],
+  all: readonly DatesToClose[],
   balance: TrialBalance,
-  { client, horizon, tell }: EventSource,
+  { client, horizon, onProgress }: EventSource,
 ): Promise<DayCut[][]> {
   const sums = all.map(({ institution }) => sumsOf(institution, balance));
   const periods = all.map((dates) => periodsOf(dates, balance.cuts));
@@ -93,7 +93,7 @@ export async function cutsOfDates(
     for await (const batch of eventsUpTo(client, start > horizon ? start : horizon, cut)) {
       for (const event of batch) addEvent(byLedger, i, event);
       events += batch.length;
-      tell?.(events);
+      onProgress?.(events);
     }
   });
   return periods.map((ofOne, i) => rolledBack(sums[i]!, ofOne));
@@ -112,7 +112,7 @@ function isUnposted({ codes }: TrialBalance['ledgers'][number]): boolean {
  * timestamp `horizon`.
  */
 export async function needsArchived(
-  { institution, first }: Dates,
+  { institution, first }: DatesToClose,
   { ledgers }: TrialBalance,
   horizon: bigint,
 ): Promise<boolean> {
@@ -143,7 +143,10 @@ export function assertShown({ ledger }: Institution, { ledgers }: TrialBalance):
   );
 }
 
-function periodsOf({ institution, first, last }: Dates, sealed: readonly Cut[]): Period[] {
+function periodsOf(
+  { institution, first, last }: DatesToClose,
+  sealed: readonly CutOff[],
+): Period[] {
   // A rehearsed day is cut off at the trial balance, so no later date can end before that.
   const endsWithSeal = isRehearsed(institution, first);
   return Array.from({ length: last - first + 1 }, (_, i) => {
@@ -159,7 +162,7 @@ function periodsOf({ institution, first, last }: Dates, sealed: readonly Cut[]):
 async function* eventsUpTo(
   client: EvenkeelClient,
   after: bigint,
-  { unit, timestamp }: Cut,
+  { unit, timestamp }: CutOff,
 ): AsyncGenerator<readonly LedgerEvent[]> {
   if (after >= timestamp) return;
   for await (const { events, isCaughtUp } of client.watchBatches({ unit, after })) {

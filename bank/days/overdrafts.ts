@@ -9,34 +9,34 @@ import { debitBalance, hasIdEnd, OverdraftCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { bookOnce } from '../basics/derived-id.ts';
 import { BankError, refused } from '../basics/error.ts';
+import { isOfOneCustomer } from '../basics/error-scope.ts';
 import { inParallel } from '../basics/in-parallel.ts';
-import { isOfOneCustomer } from '../basics/own-fault.ts';
-import type { Institution, Present } from '../institution/institution.ts';
+import type { BankState, Institution } from '../institution/institution.ts';
 import { dueDatesOn, interestOf } from '../interest/accrual.ts';
 import { chargedSoFar } from '../loans/charged.ts';
 import { chargeOf, chargesOf, paymentOf } from '../overdrafts/interest.ts';
 import { Overdraft } from '../overdrafts/overdraft.ts';
 import {
-  notedUses,
-  noteOf,
   OVERDRAFTS_A_CALL,
   principalOf,
+  recordedUses,
   usedAtCut,
   usedOn,
+  useRecordOf,
   usesThrough,
 } from '../overdrafts/use.ts';
-import type { Outcomes } from './charging.ts';
+import type { DayTally } from './charging.ts';
 import type { WorkPace } from './pace.ts';
-import type { Accrued } from './payable.ts';
-import type { Strays } from './strays.ts';
+import type { AccrualState } from './payable.ts';
+import type { StrayFilter } from './strays.ts';
 import type { DayInterest } from './totals.ts';
 
 /**
  * The closed day that is being processed or reconciled, with its institution and current settings.
  */
-interface OfDay {
+interface DayScope {
   readonly institution: Institution;
-  readonly present: Present;
+  readonly present: BankState;
   readonly day: Day;
 }
 
@@ -44,7 +44,7 @@ interface OfDay {
  * An overdraft with its current account as it is now, and the interest that was `due` at the end of
  * the processed day.
  */
-interface Found {
+interface FoundOverdraft {
   readonly overdraft: Overdraft;
   readonly current: Account;
   readonly due: bigint;
@@ -59,10 +59,10 @@ interface Found {
  * Reports look-alikes to `strays`.
  */
 export async function* overdraftsAmong(
-  { institution, present, day }: OfDay,
+  { institution, present, day }: DayScope,
   accounts: readonly Account[],
-  strays: Strays,
-): AsyncGenerator<Found[]> {
+  strays: StrayFilter,
+): AsyncGenerator<FoundOverdraft[]> {
   const own = accounts.filter(({ id }) => hasIdEnd(id, OverdraftCode.overdraftInterest));
   for (let at = 0; at < own.length; at += OVERDRAFTS_A_CALL) {
     const some = own.slice(at, at + OVERDRAFTS_A_CALL);
@@ -89,20 +89,20 @@ export async function* overdraftsAmong(
  * interest, charges interest after a month's last day, and collects interest that is due.
  */
 export async function workOverdrafts(
-  work: OfDay & {
+  work: DayScope & {
     readonly interest: DayInterest;
-    readonly outcomes: Outcomes;
+    readonly outcomes: DayTally;
     readonly pace: WorkPace | undefined;
   },
-  found: readonly Found[],
+  found: readonly FoundOverdraft[],
 ): Promise<void> {
   const { institution, present, day, interest, outcomes } = work;
   const overdrafts = found.map(({ overdraft }) => overdraft);
   const isDue = dueDatesOn(day + 1).includes(1);
   const charged = isDue || found.some(({ due }) => due > 0n) ? await chargedSoFar(overdrafts) : [];
   const firsts = overdrafts.map((_, i) => Math.min(day, (charged[i]?.through ?? day) + 1));
-  const [noted, amounts] = await Promise.all([
-    notedUses(overdrafts, firsts, isDue ? undefined : 1),
+  const [recorded, amounts] = await Promise.all([
+    recordedUses(overdrafts, firsts, isDue ? undefined : 1),
     usedAtCut(overdrafts, day, present.today),
   ]);
   outcomes.loans += found.length;
@@ -112,11 +112,11 @@ export async function workOverdrafts(
     [...found.entries()],
     found.length,
     async ([i, { overdraft, current, isClosed }]) => {
-      const [uses, amount = null, sofar] = [noted[i]!, amounts[i], charged[i]];
-      if (amount === null || isClosed) outcomes.refuse(overdraft, unnoted(day, isClosed));
+      const [uses, amount = null, sofar] = [recorded[i]!, amounts[i], charged[i]];
+      if (amount === null || isClosed) outcomes.refuse(overdraft, unrecorded(day, isClosed));
       else if (amount !== usedOn(uses, day)) {
         // All later interest depends on this usage record, so a failure here fails the whole day.
-        await bookOnce(institution, ...noteOf(overdraft, { day, amount }));
+        await bookOnce(institution, ...useRecordOf(overdraft, { day, amount }));
         uses.push({ day, amount });
       }
       interest.addLoan(overdraft.contract, usedOn(uses, day));
@@ -159,7 +159,7 @@ async function take(overdraft: Overdraft, current: Account, amount: bigint): Pro
   if (!result.ok) throw refused(what, [result]);
 }
 
-function unnoted(day: Day, isClosed: boolean): Error {
+function unrecorded(day: Day, isClosed: boolean): Error {
   const why = isClosed
     ? 'another program has closed its account for interest'
     : `${formatDay(day)} was archived before its work`;
@@ -171,9 +171,9 @@ function unnoted(day: Day, isClosed: boolean): Error {
  * of a minor unit, and a message for each whose recorded usage differs from its balance.
  */
 export async function checkOverdrafts(
-  { institution, present: { terms, today }, day }: OfDay,
-  found: readonly Found[],
-  accrued: Accrued,
+  { institution, present: { terms, today }, day }: DayScope,
+  found: readonly FoundOverdraft[],
+  accrued: AccrualState,
 ): Promise<{ parts: bigint; wrong: string[] }> {
   const overdrafts = found.map(({ overdraft }) => overdraft);
   const cut = await institution.controlRecords.cutOf(day, overdrafts[0]!.unit);
@@ -188,10 +188,10 @@ export async function checkOverdrafts(
     const last = Math.max(through, totalled[i]!);
     const parts = interestOf(terms, contract, principalOf(uses[i]!), firsts[i]!, last);
     checked.parts += carried + dropped + (totalled[i]! > through ? parts : -parts);
-    const noted = usedOn(uses[i]!, day);
-    if (amounts[i] !== null && amounts[i] !== noted)
+    const recorded = usedOn(uses[i]!, day);
+    if (amounts[i] !== null && amounts[i] !== recorded)
       checked.wrong.push(
-        `customer ${party} has used ${institution.amountText(amounts[i]!)} of an overdraft, and bears interest on ${institution.amountText(noted)}`,
+        `customer ${party} has used ${institution.amountText(amounts[i]!)} of an overdraft, and bears interest on ${institution.amountText(recorded)}`,
       );
   }
   return checked;

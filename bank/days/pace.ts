@@ -35,9 +35,9 @@ export class RateLimiter {
    * them.
    */
   take(count: number, nowMs: number): number {
-    const turnMs = Math.max(this.#freeFromMs ?? nowMs, nowMs - CATCH_UP_MS);
-    this.#freeFromMs = turnMs + count / this.#perMs;
-    return Math.max(0, turnMs - nowMs);
+    const startMs = Math.max(this.#freeFromMs ?? nowMs, nowMs - CATCH_UP_MS);
+    this.#freeFromMs = startMs + count / this.#perMs;
+    return Math.max(0, startMs - nowMs);
   }
 
   async wait(count: number): Promise<void> {

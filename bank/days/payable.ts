@@ -2,34 +2,34 @@ import { type Account, formatAmount } from '../../client/index.ts';
 import { debitBalance, hasIdEnd, IdEnd } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import type { Deposit } from '../deposits/deposit.ts';
-import { balancesSince } from '../deposits/reading.ts';
+import { balancesSince } from '../deposits/state.ts';
 import { lacksLock } from '../deposits/work.ts';
-import type { Institution, Present } from '../institution/institution.ts';
-import { UNIT_PARTS } from '../interest/accrual.ts';
+import type { BankState, Institution } from '../institution/institution.ts';
+import { EXACT_UNIT } from '../interest/accrual.ts';
 import { accruedOver } from '../interest/deposit-interest.ts';
 import { inBatches } from '../loans/uncharged.ts';
-import { chargedAt, type Strays } from './strays.ts';
+import { chargedAt, type StrayFilter } from './strays.ts';
 
 /**
  * By product, the state of the daily interest totals at a cut-off: the last day accrued, and the
  * fraction of a minor unit carried forward.
  */
-export type Accrued = ReadonlyMap<number, { readonly through: Day; readonly carried: bigint }>;
+export type AccrualState = ReadonlyMap<number, { readonly through: Day; readonly carried: bigint }>;
 
 /**
  * Reconciles the accrued interest payable at a day's cut-off with the interest that the deposits
  * had earned and not been paid.
  */
-export class Payable {
+export class PayableCheck {
   readonly #institution: Institution;
-  readonly #present: Present;
+  readonly #present: BankState;
   readonly #day: Day;
-  readonly #accrued: Accrued;
-  readonly #strays: Strays;
+  readonly #accrued: AccrualState;
+  readonly #strays: StrayFilter;
   /** The balance of each account for accrued interest payable, in minor units, by account code. */
   readonly #booked = new Map<number, bigint>();
   /**
-   * The accrued interest payable as computed from the deposits, in 1/UNIT_PARTS of a minor unit, by
+   * The accrued interest payable as computed from the deposits, in 1/EXACT_UNIT of a minor unit, by
    * account code.
    */
   readonly #owed = new Map<number, bigint>();
@@ -41,10 +41,10 @@ export class Payable {
 
   constructor(
     institution: Institution,
-    present: Present,
+    present: BankState,
     day: Day,
-    accrued: Accrued,
-    strays: Strays,
+    accrued: AccrualState,
+    strays: StrayFilter,
   ) {
     this.#strays = strays;
     this.#institution = institution;
@@ -88,8 +88,8 @@ export class Payable {
     const amount = (minor: bigint) => formatAmount(minor, this.#institution.ledger.scale);
     const lines = [...this.#owed].flatMap(([code, parts]) => {
       const booked = this.#booked.get(code) ?? 0n;
-      if (parts === booked * UNIT_PARTS) return [];
-      return `accrued interest payable (code ${code}) is ${amount(booked)}, and the deposits have earned ${amount(parts / UNIT_PARTS)} of it`;
+      if (parts === booked * EXACT_UNIT) return [];
+      return `accrued interest payable (code ${code}) is ${amount(booked)}, and the deposits have earned ${amount(parts / EXACT_UNIT)} of it`;
     });
     const { count, first } = this.#unlocked;
     if (count === 0) return lines;

@@ -16,17 +16,17 @@ import { pack, unpack } from '../basics/bits.ts';
 import { TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { isDerivedFrom } from '../basics/derived-id.ts';
-import type { Entry } from '../control-records/entries.ts';
+import type { ControlEntry } from '../control-records/entries.ts';
 import type { Institution } from '../institution/institution.ts';
 import { forAccountsAt } from './accounts-at.ts';
-import { LOANS_A_BATCH, type Outcomes } from './charging.ts';
+import { type DayTally, LOANS_A_BATCH } from './charging.ts';
 import type { WorkPace } from './pace.ts';
 
 /**
  * The stages of end-of-day processing, in order. Within a stage, accounts are scanned by code and
  * then by unit. Checkpoints store these numbers.
  */
-export const Stage = {
+export const DayStage = {
   repricing: 0,
   loans: 1,
   deposits: 2,
@@ -40,7 +40,7 @@ export const Stage = {
  * day's page.
  */
 const PROGRESS_PAGE = 0xffff_fffd;
-const PLACE = { unit: 16, code: 16, stage: 4 } as const;
+const POSITION = { unit: 16, code: 16, stage: 4 } as const;
 const COUNTS = { loans: 40, deposits: 40, products: 16 } as const;
 /**
  * Bounds of the interval between checkpoints. Within them, the interval is half the time that the
@@ -53,20 +53,20 @@ const TEXT_MAX = 250;
  * Scans accounts for one day's end-of-day processing. After `resume`, it skips what earlier calls
  * completed, and saves checkpoints in the ledger as it goes.
  */
-export class Progress {
+export class DayProgress {
   readonly #institution: Institution;
   readonly #day: Day;
   readonly #pace: WorkPace | undefined;
   readonly #sums: Map<number, bigint>;
-  readonly #outcomes: Outcomes;
+  readonly #outcomes: DayTally;
   readonly #begunMs = performance.now();
-  #notedMs = this.#begunMs;
-  #takesNotes = false;
+  #savedMs = this.#begunMs;
+  #isSaving = false;
   /**
    * The checkpoint from which this call resumed: a packed stage, code and unit, and an account
    * timestamp. Null if it started from the beginning.
    */
-  #start: { readonly place: bigint; readonly from: bigint } | null = null;
+  #start: { readonly position: bigint; readonly from: bigint } | null = null;
 
   /**
    * `sums` (exact interest by product) and `outcomes` are saved in each checkpoint, and restored in
@@ -77,7 +77,7 @@ export class Progress {
     day: Day,
     pace: WorkPace | undefined,
     sums: Map<number, bigint>,
-    outcomes: Outcomes,
+    outcomes: DayTally,
   ) {
     this.#institution = institution;
     this.#day = day;
@@ -93,7 +93,7 @@ export class Progress {
   /** Turns checkpointing on, and restores the day's furthest checkpoint, if there is one. */
   async resume(): Promise<void> {
     const [{ controlRecords }, day, outcomes] = [this.#institution, this.#day, this.#outcomes];
-    this.#takesNotes = true;
+    this.#isSaving = true;
     const from = (await controlRecords.closed(day)).enteredTimestamp;
     const rows = await controlRecords.entries({ code: TransferCode.progress, from, notes: true });
     const heads = rows.filter(({ id, userData32 }) => userData32 === day && isDerivedFrom(id, day));
@@ -103,12 +103,13 @@ export class Progress {
     const [head, counts, refusals, strays, ...sums] = rows.slice(rows.indexOf(furthest));
     assert(head && counts && refusals && strays, 'a note is booked whole');
     const { products, ...seen } = unpack(COUNTS, counts.userData128);
-    this.#start = { place: head.userData128 >> 64n, from: BigInt.asUintN(64, head.userData128) };
+    this.#start = { position: head.userData128 >> 64n, from: BigInt.asUintN(64, head.userData128) };
     Object.assign(outcomes, seen);
     outcomes.refusals.count = refusals.userData32;
     outcomes.refusals.first = refusals.note?.text ?? '';
     const named = sums.slice(2 * products, 2 * products + Number(refusals.userData128));
-    if (named.length > 0) outcomes.refusals.named = named.map(({ note }) => note?.text ?? '');
+    if (named.length > 0)
+      outcomes.refusals.named = named.map(({ note: saveStage }) => saveStage?.text ?? '');
     outcomes.strays.count = strays.userData32;
     if (strays.note?.text) outcomes.strays.named.push(strays.note.text);
     for (let i = 0; i < 2 * products; i += 2) {
@@ -139,19 +140,19 @@ export class Progress {
       const archived = await forAccountsAt(...args);
       hasAny ||= archived.size > 0;
     };
-    if (!this.#takesNotes) await read(institution, { day, code }, takePaced);
+    if (!this.#isSaving) await read(institution, { day, code }, takePaced);
     // Read the units one after another, so that a single position describes what is done.
-    for (const unit of this.#takesNotes ? institution.units.sort((a, b) => a - b) : []) {
-      const place = pack(PLACE, { stage, code, unit });
-      if (place < (this.#start?.place ?? 0n)) continue;
-      const from = place === this.#start?.place ? this.#start.from : 0n;
+    for (const unit of this.#isSaving ? institution.units.sort((a, b) => a - b) : []) {
+      const position = pack(POSITION, { stage, code, unit });
+      if (position < (this.#start?.position ?? 0n)) continue;
+      const from = position === this.#start?.position ? this.#start.from : 0n;
       await read(institution, { day, code, only: { unit, from } }, async (page) => {
         for (let at = 0; at < page.length; at += LOANS_A_BATCH) {
           const accounts = page.slice(at, at + LOANS_A_BATCH);
           await takePaced(accounts);
-          if (!this.#isNoteDue()) continue;
+          if (!this.#isSaveDue()) continue;
           await finish();
-          await this.#note(place, accounts.at(-1)!.timestamp + 1n);
+          await this.#save(position, accounts.at(-1)!.timestamp + 1n);
         }
       });
     }
@@ -160,25 +161,25 @@ export class Progress {
   }
 
   /** Saves a checkpoint that marks all stages before `stage` as done, if checkpointing is on. */
-  async note(stage: number): Promise<void> {
-    if (this.#takesNotes) await this.#note(pack(PLACE, { stage, code: 0, unit: 0 }), 0n);
+  async saveStage(stage: number): Promise<void> {
+    if (this.#isSaving) await this.#save(pack(POSITION, { stage, code: 0, unit: 0 }), 0n);
   }
 
-  #isNoteDue(): boolean {
-    const gapMs = Math.max(GAP_MS.min, (this.#notedMs - this.#begunMs) / 2);
-    return performance.now() - this.#notedMs >= Math.min(gapMs, GAP_MS.max);
+  #isSaveDue(): boolean {
+    const gapMs = Math.max(GAP_MS.min, (this.#savedMs - this.#begunMs) / 2);
+    return performance.now() - this.#savedMs >= Math.min(gapMs, GAP_MS.max);
   }
 
-  async #note(place: bigint, from: bigint): Promise<void> {
-    assert(place >= (this.#start?.place ?? 0n), 'the work never goes back');
+  async #save(position: bigint, from: bigint): Promise<void> {
+    assert(position >= (this.#start?.position ?? 0n), 'the work never goes back');
     const { loans, deposits, refusals, strays } = this.#outcomes;
-    const entry = (userData32: number, userData128: bigint, text = ''): Entry => ({
+    const entry = (userData32: number, userData128: bigint, text = ''): ControlEntry => ({
       ...{ code: TransferCode.progress, page: PROGRESS_PAGE, userData32 },
       userData128: BigInt.asUintN(128, userData128),
       ...(text !== '' && { note: { text: text.replace(/[^ -~]/g, ' ').slice(0, TEXT_MAX) } }),
     });
-    await this.#institution.controlRecords.enter(this.#day, `the progress to ${place}/${from}`, [
-      entry(this.#day, (place << 64n) | from),
+    await this.#institution.controlRecords.enter(this.#day, `the progress to ${position}/${from}`, [
+      entry(this.#day, (position << 64n) | from),
       entry(0, pack(COUNTS, { loans, deposits, products: this.#sums.size })),
       entry(refusals.count, BigInt(refusals.named?.length ?? 0), refusals.first),
       entry(strays.count, 0n, strays.named[0]),
@@ -188,6 +189,6 @@ export class Progress {
       ]),
       ...(refusals.named ?? []).map((text) => entry(0, 0n, text)),
     ]);
-    this.#notedMs = performance.now();
+    this.#savedMs = performance.now();
   }
 }

@@ -4,14 +4,14 @@
 import type { Account } from '../../client/index.ts';
 import { BorrowerCode, TransferCode } from '../basics/chart.ts';
 import { inParallel } from '../basics/in-parallel.ts';
-import { repriceStep } from '../instalments/servicing.ts';
-import type { Institution, Present } from '../institution/institution.ts';
+import { repriceEvent } from '../instalments/servicing.ts';
+import type { BankState, Institution } from '../institution/institution.ts';
 import type { Loan } from '../loans/loan.ts';
 import { repriceLine } from '../loans/reprice.ts';
 import { accountPages, lookUpAll } from './accounts-at.ts';
-import { Outcomes } from './charging.ts';
+import { DayTally } from './charging.ts';
 import type { WorkPace } from './pace.ts';
-import { Strays } from './strays.ts';
+import { StrayFilter } from './strays.ts';
 
 export interface Repriced {
   /** Number of loans for which this call booked the interest difference of a backdated rate. */
@@ -46,7 +46,7 @@ export async function repriceLoans(
   { tell = () => {}, pace }: Options = {},
 ): Promise<Repriced> {
   const present = await institution.present();
-  const outcomes = new Outcomes(new Strays(institution, present));
+  const outcomes = new DayTally(new StrayFilter(institution, present));
   const { client, ledger, units } = institution;
   const counts = { seen: 0, loans: 0 };
   for (const unit of present.backdated.length === 0 ? [] : units) {
@@ -67,8 +67,8 @@ export async function repriceLoans(
  */
 export async function repriceAmong(
   accounts: readonly Account[],
-  present: Present,
-  outcomes: Outcomes,
+  present: BankState,
+  outcomes: DayTally,
   pace: WorkPace | undefined,
 ): Promise<{ done: Loan[]; booked: number }> {
   const products = new Set(present.backdated.map(({ product }) => product));
@@ -79,11 +79,11 @@ export async function repriceAmong(
   await pace?.charges.wait(loans.length);
   await inParallel(loans, LOANS_AT_ONCE, (loan) => {
     const reprice = async () => {
-      const isNew = await (loan.contract.instalments ? repriceStep : repriceLine)(loan, present);
+      const isNew = await (loan.contract.instalments ? repriceEvent : repriceLine)(loan, present);
       result.booked += Number(isNew);
       result.done.push(loan);
     };
-    return strays.apart([loan], reprice, (_, error) => {
+    return strays.isolate([loan], reprice, (_, error) => {
       outcomes.refuse(loan, error);
       return enter(loan, rateRefused, present);
     });
@@ -94,8 +94,8 @@ export async function repriceAmong(
 /** Retries the loans to which a backdated rate could not be applied earlier. */
 export async function repriceRefused(
   { client, controlRecords }: Institution,
-  present: Present,
-  outcomes: Outcomes,
+  present: BankState,
+  outcomes: DayTally,
   pace: WorkPace | undefined,
 ): Promise<void> {
   if (present.backdated.length === 0) return;
@@ -113,7 +113,7 @@ export async function repriceRefused(
   await inParallel(done, LOANS_AT_ONCE, (loan) => enter(loan, rateTaken, present));
 }
 
-async function enter(loan: Loan, code: number, { backdated }: Present): Promise<void> {
+async function enter(loan: Loan, code: number, { backdated }: BankState): Promise<void> {
   const [userData32, userData128] = [backdated.length, loan.account('principal')];
   const name = `record ${code} of rate ${userData32} for account ${userData128}`;
   const entry = { code, page: REFUSED_PAGE, userData32, userData128 };

@@ -4,7 +4,7 @@ import { BankError } from '../basics/error.ts';
 import { isRehearsed, MS_NS } from '../institution/calendar.ts';
 import type { Institution } from '../institution/institution.ts';
 import { accountPages } from './accounts-at.ts';
-import { enter } from './close.ts';
+import { recordClose } from './close.ts';
 import { assertShown, cutsOfDates, sealUnits } from './cuts.ts';
 
 /**
@@ -33,9 +33,9 @@ export async function closeArchivedDays(
   const balance = await sealUnits([institution], restored);
   assertShown(institution, balance);
   await institution.fixOpening(first);
-  const source = { client: restored, horizon: 0n, tell: undefined };
+  const source = { client: restored, horizon: 0n, onProgress: undefined };
   const [days] = await cutsOfDates([{ institution, first, last }], balance, source);
-  await enter(institution, days!, epoch);
+  await recordClose(institution, days!, epoch);
 }
 
 async function postedAt(

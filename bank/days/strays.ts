@@ -1,13 +1,13 @@
 import { type Account, AccountFlag, formatId } from '../../client/index.ts';
 import { BorrowerCode, hasBankId, hasIdEnd, IdEnd } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
-import { UnseenError, unseen } from '../basics/error.ts';
-import { isOfOneCustomer } from '../basics/own-fault.ts';
+import { HiddenCodeError, hiddenCode } from '../basics/error.ts';
+import { isOfOneCustomer } from '../basics/error-scope.ts';
 import { Deposit } from '../deposits/deposit.ts';
-import type { Institution, Present } from '../institution/institution.ts';
+import type { BankState, Institution } from '../institution/institution.ts';
 import { guardIdOf } from '../institution/version.ts';
 import { termsOn } from '../interest/terms.ts';
-import { type Charged, chargedSoFar, neverCharged } from '../loans/charged.ts';
+import { type ChargeState, chargedSoFar, neverCharged } from '../loans/charged.ts';
 import { Loan } from '../loans/loan.ts';
 
 /**
@@ -20,7 +20,7 @@ export interface NamedStrays {
 }
 
 /** A loan or deposit, paired with the principal account by which a scan found it. */
-export type Found<Item> = readonly [Item, Account];
+export type WithAccount<Item> = readonly [Item, Account];
 
 const NAMED_MAX = 20;
 
@@ -28,18 +28,18 @@ const NAMED_MAX = 20;
  * Separates the bank's loans and deposits from foreign accounts that only look like them (strays),
  * and counts and describes those.
  */
-export class Strays {
+export class StrayFilter {
   count = 0;
   readonly named: string[] = [];
   readonly #institution: Institution;
-  readonly #present: Present;
+  readonly #present: BankState;
   readonly #day: Day | undefined;
 
   /**
    * If a closed `day` is given, only accounts that existed at its end count, so that all runners
    * reach the same result.
    */
-  constructor(institution: Institution, present: Present, day?: Day) {
+  constructor(institution: Institution, present: BankState, day?: Day) {
     this.#institution = institution;
     this.#present = present;
     this.#day = day;
@@ -56,11 +56,11 @@ export class Strays {
    * A throwaway instance whose findings are not reported. For accounts that another scan already
    * reports.
    */
-  get silent(): Strays {
-    return new Strays(this.#institution, this.#present, this.#day);
+  get silent(): StrayFilter {
+    return new StrayFilter(this.#institution, this.#present, this.#day);
   }
 
-  loansAmong(accounts: readonly Account[]): Promise<Found<Loan>[]> {
+  loansAmong(accounts: readonly Account[]): Promise<WithAccount<Loan>[]> {
     const institution = this.#institution;
     const products = new Set(
       this.#present.terms.flatMap((one) => (one.deposit ? [] : one.product)),
@@ -73,7 +73,7 @@ export class Strays {
     });
   }
 
-  depositsAmong(accounts: readonly Account[]): Promise<Found<Deposit>[]> {
+  depositsAmong(accounts: readonly Account[]): Promise<WithAccount<Deposit>[]> {
     return this.#among(accounts, (account) => {
       const deposit = Deposit.of(this.#institution, account);
       if (deposit === null) return hasIdEnd(account.id, IdEnd.deposit) ? 'stray' : null;
@@ -87,7 +87,7 @@ export class Strays {
    * or deposits. One that is missing an account is recorded as foreign, and any other is passed to
    * `refuse`.
    */
-  async apart<Item extends Loan | Deposit>(
+  async isolate<Item extends Loan | Deposit>(
     batch: readonly Item[],
     work: (some: readonly Item[]) => Promise<void>,
     refuse: (item: Item, error: Error) => void | Promise<void>,
@@ -99,10 +99,10 @@ export class Strays {
       const half = batch.length >> 1;
       if (half > 0)
         for (const some of [batch.slice(0, half), batch.slice(half)])
-          await this.apart(some, work, refuse);
+          await this.isolate(some, work, refuse);
       else if (await this.#isWhole(batch[0]!)) {
         // The accounts exist, so the caller's grant must be hiding some.
-        if (error instanceof UnseenError) throw error;
+        if (error instanceof HiddenCodeError) throw error;
         await refuse(batch[0]!, error);
       }
     }
@@ -133,8 +133,8 @@ export class Strays {
   async #among<Item extends Loan | Deposit>(
     accounts: readonly Account[],
     itemOf: (account: Account) => Item | 'stray' | null,
-  ): Promise<Found<Item>[]> {
-    const found: Found<Item>[] = [];
+  ): Promise<WithAccount<Item>[]> {
+    const found: WithAccount<Item>[] = [];
     for (const account of accounts) {
       const item = itemOf(account);
       if (item === 'stray') this.addAccount(account.id, 'is no loan or deposit of the bank');
@@ -172,7 +172,7 @@ export class Strays {
     const last = this.#present.today - 1;
     if (rows.length > 0 || last < firstDay) return;
     if ((await controlRecords.closed(last)).balances.some((one) => one.code === code))
-      throw unseen(code);
+      throw hiddenCode(code);
   }
 }
 
@@ -194,13 +194,13 @@ function siblingsOf(item: Loan | Deposit): Map<bigint, number> {
 export async function chargedAt(
   items: readonly (Loan | Deposit)[],
   day: Day,
-  strays: Strays,
-): Promise<Charged[]> {
+  strays: StrayFilter,
+): Promise<ChargeState[]> {
   const cut = await items[0]!.institution.controlRecords.cutOf(day, items[0]!.unit);
-  const charges = new Map<Loan | Deposit, Charged>();
+  const charges = new Map<Loan | Deposit, ChargeState>();
   const read = async (some: typeof items) => {
     for (const [i, one] of (await chargedSoFar(some, cut)).entries()) charges.set(some[i]!, one);
   };
-  await strays.apart(items, read, (_, error) => Promise.reject(error));
+  await strays.isolate(items, read, (_, error) => Promise.reject(error));
   return items.map((item) => charges.get(item) ?? neverCharged(item));
 }

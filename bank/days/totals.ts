@@ -10,20 +10,20 @@ import type { Institution } from '../institution/institution.ts';
 import {
   costOfDays,
   DUE_DATE_MAX,
+  EXACT_UNIT,
   type Pricing,
   rounded,
-  UNIT_PARTS,
 } from '../interest/accrual.ts';
 import { accruedOn } from '../interest/deposit-interest.ts';
 import { type Terms, termsOn } from '../interest/terms.ts';
 import { movementOf } from '../loans/loan.ts';
-import type { Strays } from './strays.ts';
+import type { StrayFilter } from './strays.ts';
 
 /**
  * One day's interest on all loans or deposits of a product. `amount` is in minor units, and
  * `carried` is the remaining fraction of a minor unit, which goes into the next day.
  */
-export interface Total {
+export interface InterestTotal {
   readonly product: number;
   readonly amount: bigint;
   readonly carried: bigint;
@@ -33,8 +33,8 @@ export interface Total {
 export class DayInterest {
   readonly #terms: readonly Terms[];
   readonly #day: Day;
-  /** Unrounded interest so far, by product, in 1/UNIT_PARTS of a minor unit. */
-  readonly parts = new Map<number, bigint>();
+  /** Unrounded interest so far, by product, in 1/EXACT_UNIT of a minor unit. */
+  readonly exact = new Map<number, bigint>();
   /**
    * Cache of the day's interest on one minor unit of a credit line, by product and then by margin
    * and due date.
@@ -59,7 +59,7 @@ export class DayInterest {
    * Adds the interest difference that the day's backdated corrections make for earlier days. All
    * corrections pass through one account, whose statement is read.
    */
-  async addCorrections(institution: Institution, strays: Strays): Promise<void> {
+  async addCorrections(institution: Institution, strays: StrayFilter): Promise<void> {
     const { client, controlRecords, units } = institution;
     const day = this.#day;
     const { cutDay, cuts } = await controlRecords.closed(day);
@@ -96,20 +96,20 @@ export class DayInterest {
    * Books the day's interest accrual for each product with terms in force. The previous day's
    * totals must be booked, because their rounding remainders are carried in.
    */
-  async book(institution: Institution): Promise<Total[]> {
+  async book(institution: Institution): Promise<InterestTotal[]> {
     const before = await totalsOf(institution, this.#day - 1);
     const totals = productsOn(this.#terms, this.#day).map((product) => {
       const carriedIn = before.find((total) => total.product === product)?.carried ?? 0n;
-      const { amount, carried } = rounded((this.parts.get(product) ?? 0n) + carriedIn, 'carry');
-      assert(carried >= 0n && carried < UNIT_PARTS, 'less than a minor unit is carried');
+      const { amount, carried } = rounded((this.exact.get(product) ?? 0n) + carriedIn, 'carry');
+      assert(carried >= 0n && carried < EXACT_UNIT, 'less than a minor unit is carried');
       return { product, amount, carried };
     });
     await Promise.all(totals.map((total) => bookTotal(institution, this.#day, total)));
     return totals;
   }
 
-  #add(product: number, parts: bigint): void {
-    this.parts.set(product, (this.parts.get(product) ?? 0n) + parts);
+  #add(product: number, exact: bigint): void {
+    this.exact.set(product, (this.exact.get(product) ?? 0n) + exact);
   }
 
   #costOf(contract: Pricing): bigint {
@@ -177,7 +177,7 @@ export function resultAccountsOf(institution: Institution, terms: readonly Terms
 export function totalIn(
   institution: Institution,
   row: Transfer,
-): (Total & Pick<Transfer, 'timestamp'>) | null {
+): (InterestTotal & Pick<Transfer, 'timestamp'>) | null {
   const {
     userData32: product,
     userData64: carried,
@@ -198,7 +198,7 @@ export function totalIn(
 export async function totalsOf(
   institution: Institution,
   day: Day,
-): Promise<(Total & Pick<Transfer, 'timestamp'>)[]> {
+): Promise<(InterestTotal & Pick<Transfer, 'timestamp'>)[]> {
   const ledger = institution.ledger.number;
   const { client } = institution;
   const query = { code: TransferCode.total, userData128: pageKey(ledger, day) };
@@ -231,7 +231,7 @@ export async function isInterestBooked(institution: Institution, day: Day): Prom
 async function bookTotal(
   institution: Institution,
   day: Day,
-  { product, amount, carried }: Total,
+  { product, amount, carried }: InterestTotal,
 ): Promise<void> {
   const { number: ledger, scale, currency } = institution.ledger;
   const { result, debit, credit } = accountsOfTotals(institution, product);

@@ -2,7 +2,7 @@ import { AccountFlag, availableOf } from '../../client/index.ts';
 import type { Day } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import type { Deposit } from '../deposits/deposit.ts';
-import { BLOCKED } from '../deposits/reading.ts';
+import { BLOCKED } from '../deposits/state.ts';
 import { termOn } from '../interest/deposit-term.ts';
 
 const { closed, creditsBlocked, debitsBlocked } = AccountFlag;

@@ -8,31 +8,31 @@ import {
   TransferCode,
 } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
-import { unseen } from '../basics/error.ts';
+import { hiddenCode } from '../basics/error.ts';
 import { workedEntry } from '../control-records/entries.ts';
 import type { Deposit } from '../deposits/deposit.ts';
-import { closedByOthers } from '../deposits/reading.ts';
+import { closedByOthers } from '../deposits/state.ts';
 import { isDue, mayBeOwed } from '../deposits/work.ts';
-import type { Institution, Present } from '../institution/institution.ts';
+import type { BankState, Institution } from '../institution/institution.ts';
 import { dueDatesOn } from '../interest/accrual.ts';
 import { codesIn } from '../interest/deposit-product.ts';
 import type { Loan } from '../loans/loan.ts';
 import { forAccountsAt } from './accounts-at.ts';
 import {
-  Batches,
   chargeLines,
+  DayTally,
   LOANS_A_BATCH,
-  Outcomes,
   postDeposits,
   type Refusals,
+  UnitBatcher,
 } from './charging.ts';
-import { Collecting } from './collecting.ts';
+import { Collector } from './collecting.ts';
 import { overdraftsAmong, workOverdrafts } from './overdrafts.ts';
 import type { WorkPace } from './pace.ts';
-import { Progress, Stage } from './progress.ts';
+import { DayProgress, DayStage } from './progress.ts';
 import { repriceAmong, repriceRefused } from './repricing.ts';
-import { type NamedStrays, Strays } from './strays.ts';
-import { DayInterest, type Total } from './totals.ts';
+import { type NamedStrays, StrayFilter } from './strays.ts';
+import { DayInterest, type InterestTotal } from './totals.ts';
 
 /** The result of one day's end-of-day processing. */
 export interface WorkedDay {
@@ -43,7 +43,7 @@ export interface WorkedDay {
    * others.
    */
   readonly charges: number;
-  readonly totals: readonly Total[];
+  readonly totals: readonly InterestTotal[];
   /**
    * Bookings that were refused, for example because an account is closed. A later day's processing
    * retries them.
@@ -56,7 +56,7 @@ export interface WorkedDay {
   readonly deposits?: {
     readonly count: number;
     readonly postings: number;
-    readonly totals: readonly Total[];
+    readonly totals: readonly InterestTotal[];
   };
   /**
    * What was skipped because another program made it: accounts, and control records booked between
@@ -66,17 +66,17 @@ export interface WorkedDay {
 }
 
 /** The state that all stages of one day's end-of-day processing share. */
-interface Work {
+interface DayWork {
   readonly institution: Institution;
-  readonly present: Present;
+  readonly present: BankState;
   readonly day: Day;
   readonly pace: WorkPace | undefined;
   readonly interest: DayInterest;
-  readonly outcomes: Outcomes;
-  readonly progress: Progress;
-  readonly collecting: Collecting;
+  readonly outcomes: DayTally;
+  readonly progress: DayProgress;
+  readonly collector: Collector;
   /** Reports progress, after more loans or deposits are done. */
-  readonly tell: () => void;
+  readonly onProgress: () => void;
 }
 
 /**
@@ -98,31 +98,31 @@ export async function firstUnworkedDay(institution: Institution): Promise<Day> {
  */
 export async function* workDays(
   institution: Institution,
-  tell: (day: Day, loans: number) => void = () => {},
+  onProgress: (day: Day, loans: number) => void = () => {},
   pace?: WorkPace,
   { resumes = false }: { readonly resumes?: boolean } = {},
 ): AsyncGenerator<WorkedDay> {
   const present = await institution.present();
   for (let day = await firstUnworkedDay(institution); day < present.today; day += 1) {
     const interest = new DayInterest(present.terms, day);
-    const outcomes = new Outcomes(new Strays(institution, present, day));
-    const progress = new Progress(institution, day, pace, interest.parts, outcomes);
+    const outcomes = new DayTally(new StrayFilter(institution, present, day));
+    const progress = new DayProgress(institution, day, pace, interest.exact, outcomes);
     if (resumes) await progress.resume();
     const worked = await workDay({
       ...{ institution, present, day, pace, interest, outcomes, progress },
-      collecting: new Collecting(institution, present, day, pace),
-      tell: () => tell(day, outcomes.loans + outcomes.deposits),
+      collector: new Collector(institution, present, day, pace),
+      onProgress: () => onProgress(day, outcomes.loans + outcomes.deposits),
     });
     await institution.controlRecords.enter(day, 'the work', [workedEntry(day)]);
     yield worked;
   }
 }
 
-async function workDay(work: Work): Promise<WorkedDay> {
+async function workDay(work: DayWork): Promise<WorkedDay> {
   const { institution, present, day, interest, outcomes, progress } = work;
   assert(institution.hasClosed(day), 'only a closed day is worked');
   if (present.backdated.some(({ enteredOn }) => enteredOn === day))
-    await progress.scan(Stage.repricing, BorrowerCode.principal, async (accounts) => {
+    await progress.scan(DayStage.repricing, BorrowerCode.principal, async (accounts) => {
       await repriceAmong(accounts, present, outcomes, work.pace);
     });
   else if (!progress.isResumed) await repriceRefused(institution, present, outcomes, work.pace);
@@ -137,7 +137,8 @@ async function workDay(work: Work): Promise<WorkedDay> {
   await outcomes.strays.addRecords(day);
   const { loans, deposits: count, charges, postings, refusals, strays } = outcomes;
   const all = await interest.book(institution);
-  const isOfDeposits = ({ product }: Total) => institution.depositRules(product) !== undefined;
+  const isOfDeposits = ({ product }: InterestTotal) =>
+    institution.depositRules(product) !== undefined;
   const deposits = codes.length > 0 && {
     deposits: { count, postings, totals: all.filter(isOfDeposits) },
   };
@@ -149,31 +150,31 @@ async function workDay(work: Work): Promise<WorkedDay> {
  * Scans all loans: sums their interest for the day, charges the credit lines that are due, and
  * queues the instalment loans that are due.
  */
-async function workLoans(work: Work): Promise<void> {
-  const { present, day, interest, outcomes, progress, collecting } = work;
+async function workLoans(work: DayWork): Promise<void> {
+  const { present, day, interest, outcomes, progress, collector } = work;
   const dueDates = dueDatesOn(day + 1);
-  const charging = new Batches<Loan>(
-    (loans) => outcomes.apart(loans, (some) => chargeLines(some, day, present, outcomes)),
+  const charging = new UnitBatcher<Loan>(
+    (loans) => outcomes.isolate(loans, (some) => chargeLines(some, day, present, outcomes)),
     work.pace?.charges,
   );
-  await collecting.findOwnTerms();
+  await collector.findOwnTerms();
   const take = async (accounts: readonly Account[]) => {
     const found = await outcomes.strays.loansAmong(accounts);
-    const pricings = await collecting.pricingsOf(found);
+    const pricings = await collector.pricingsOf(found);
     const due: Loan[] = [];
     for (const one of found) {
       const [loan, account] = one;
       const { contract } = loan;
       interest.addLoan(pricings.get(loan) ?? contract, debitBalance(account));
       if (dueDates.includes(contract.dueDate)) due.push(loan);
-      else if (!progress.isResumed) collecting.addIfDue(one);
+      else if (!progress.isResumed) collector.addIfDue(one);
     }
     outcomes.loans += found.length;
     await charging.add(due);
-    work.tell();
+    work.onProgress();
   };
   const code = BorrowerCode.principal;
-  if (!(await progress.scan(Stage.loans, code, take, () => charging.finish())))
+  if (!(await progress.scan(DayStage.loans, code, take, () => charging.finish())))
     await assertNone(work, code);
 }
 
@@ -181,12 +182,12 @@ async function workLoans(work: Work): Promise<void> {
  * Scans the deposits with one account code: sums their interest for the day, and posts interest to
  * those that are due.
  */
-async function workDeposits(work: Work, code: number): Promise<void> {
+async function workDeposits(work: DayWork, code: number): Promise<void> {
   const { present, day, interest, outcomes, progress } = work;
   const post = (deposits: readonly Deposit[]) =>
-    outcomes.apart(deposits, (some) => postDeposits(some, day, present, outcomes));
-  const posting = new Batches<Deposit>(post, work.pace?.charges);
-  const closed = new Batches<Deposit>(
+    outcomes.isolate(deposits, (some) => postDeposits(some, day, present, outcomes));
+  const posting = new UnitBatcher<Deposit>(post, work.pace?.charges);
+  const closed = new UnitBatcher<Deposit>(
     async (deposits) => post(await closedByOthers(deposits)),
     work.pace?.charges,
   );
@@ -200,35 +201,35 @@ async function workDeposits(work: Work, code: number): Promise<void> {
     }
     await posting.add(due);
     await closed.add(owed);
-    work.tell();
+    work.onProgress();
   };
   const finish = () => posting.finish().then(() => closed.finish());
-  if (!(await progress.scan(Stage.deposits, code, take, finish))) await assertNone(work, code);
+  if (!(await progress.scan(DayStage.deposits, code, take, finish))) await assertNone(work, code);
 }
 
-async function collectInstalments(work: Work): Promise<void> {
-  const { institution, day, outcomes, progress, collecting } = work;
+async function collectInstalments(work: DayWork): Promise<void> {
+  const { institution, day, outcomes, progress, collector } = work;
   const { overdue } = LaterBorrowerCode;
   if (institution.version === 0) return;
-  const hasArrears = await collecting.hasAny(overdue);
+  const hasArrears = await collector.hasAny(overdue);
   if (!progress.isResumed) {
-    if (outcomes.loans > LOANS_A_BATCH) await progress.note(Stage.instalments);
+    if (outcomes.loans > LOANS_A_BATCH) await progress.saveStage(DayStage.instalments);
     if (hasArrears)
       await forAccountsAt(institution, { day, code: overdue }, async (accounts) => {
-        await collecting.addArrears(accounts);
+        await collector.addArrears(accounts);
         await work.pace?.reads.wait(accounts.length);
       });
-    return collecting.finish(outcomes);
+    return collector.finish(outcomes);
   }
   // The earlier call's queue is lost, so scan the loans again and collect them batch by batch.
-  const collect = () => collecting.addLowerNumbers().then(() => collecting.finish(outcomes));
-  await progress.scan(Stage.instalments, BorrowerCode.principal, async (accounts) => {
-    for (const one of await outcomes.strays.silent.loansAmong(accounts)) collecting.addIfDue(one);
+  const collect = () => collector.addLowerNumbers().then(() => collector.finish(outcomes));
+  await progress.scan(DayStage.instalments, BorrowerCode.principal, async (accounts) => {
+    for (const one of await outcomes.strays.silent.loansAmong(accounts)) collector.addIfDue(one);
     await collect();
   });
   if (hasArrears)
-    await progress.scan(Stage.arrears, overdue, (some) =>
-      collecting.addArrears(some).then(collect),
+    await progress.scan(DayStage.arrears, overdue, (some) =>
+      collector.addArrears(some).then(collect),
     );
 }
 
@@ -236,18 +237,18 @@ async function collectInstalments(work: Work): Promise<void> {
  * Runs end-of-day processing for overdrafts. They are found by their interest accounts, so only
  * current accounts that were ever given an overdraft are read.
  */
-async function chargeOverdrafts(work: Work): Promise<void> {
+async function chargeOverdrafts(work: DayWork): Promise<void> {
   const code = OverdraftCode.overdraftInterest;
   const { balances } = await work.institution.controlRecords.closed(work.day);
   if (work.institution.version < 3 || !balances.some((one) => one.code === code)) return;
-  const hasAny = await work.progress.scan(Stage.overdrafts, code, async (accounts) => {
+  const hasAny = await work.progress.scan(DayStage.overdrafts, code, async (accounts) => {
     for await (const found of overdraftsAmong(work, accounts, work.outcomes.strays))
       await workOverdrafts(work, found);
-    work.tell();
+    work.onProgress();
   });
   // These accounts are usually empty, so their sum would not reveal that the caller's grant hides
   // them.
-  if (!hasAny) throw unseen(code);
+  if (!hasAny) throw hiddenCode(code);
 }
 
 /**
@@ -255,9 +256,9 @@ async function chargeOverdrafts(work: Work): Promise<void> {
  * The caller's grant then hides the code, and it would permanently book an interest total of 0.
  */
 async function assertNone(
-  { institution: { controlRecords }, day }: Work,
+  { institution: { controlRecords }, day }: DayWork,
   code: number,
 ): Promise<void> {
   const { balances } = await controlRecords.closed(day);
-  if (balances.some((one) => one.code === code && one.balance !== 0n)) throw unseen(code);
+  if (balances.some((one) => one.code === code && one.balance !== 0n)) throw hiddenCode(code);
 }

@@ -5,24 +5,24 @@ import { derivedId } from '../basics/derived-id.ts';
 import { BankError, refused } from '../basics/error.ts';
 import { assertOpen } from '../customers/closed.ts';
 import { dayOfBooking, staleDay } from '../institution/calendar.ts';
-import type { Present } from '../institution/institution.ts';
+import type { BankState } from '../institution/institution.ts';
 import { untilBooked } from '../loans/version.ts';
 import { endOfLimit } from '../overdrafts/limit.ts';
 import type { Deposit } from './deposit.ts';
-import { differs } from './open.ts';
+import { mismatch } from './open.ts';
 import {
   closingOf,
-  onceOf,
-  type Posting,
+  type DepositPosting,
+  postingKey,
   postingsUpTo,
   sweepOf,
   transfersOfPosting,
   unlockOf,
 } from './posting.ts';
 import { type ClosingPreview, obstacleToClosing, quoteOf, termsOfTerm } from './quote.ts';
-import { type Reading, readDeposit } from './reading.ts';
 import { type Ending, endingOf, postingsOf } from './standing.ts';
-import { send, workAlone } from './work.ts';
+import { type DepositState, readDeposit } from './state.ts';
+import { sendChain, workAlone } from './work.ts';
 
 const WHAT = 'closing the deposit';
 
@@ -71,12 +71,12 @@ export async function closeDeposit(
       await workAlone(deposit, posting.renews ? last : posting.first - 1, present);
       return null;
     }
-    const once = posting && onceOf(deposit, posting.first);
+    const once = posting && postingKey(deposit, posting.first);
     // The derived id lets a salvage recognize a repeated closing. Another program may have taken
     // the first attempt's id.
     const closingId = derivedId(today, `the closing of account ${reading.account.id}`, attempts++);
     const transfers = chainOf(reading, posting, quote, closingId);
-    if (!(await send(deposit, WHAT, { transfers, once }))) return null;
+    if (!(await sendChain(deposit, WHAT, { transfers, once }))) return null;
     return { ...(await endingOf(deposit))!, isNew: true };
   });
 }
@@ -88,19 +88,19 @@ export async function closeDeposit(
 async function endedWith(
   deposit: Deposit,
   penalty: bigint | undefined,
-  { terms }: Present,
+  { terms }: BankState,
 ): Promise<Ending | null> {
   const ending = await endingOf(deposit);
   if (ending === null) return null;
   const hasRule = termsOfTerm(deposit, terms, ending.day).deposit!.penalty !== undefined;
   if (ending.penalty === (penalty ?? (hasRule ? ending.penalty : 0n))) return ending;
-  throw differs(deposit, 'penalty');
+  throw mismatch(deposit, 'penalty');
 }
 
 async function checkedQuoteOf(
-  reading: Reading,
+  reading: DepositState,
   penalty: bigint | undefined,
-  present: Present,
+  present: BankState,
 ): Promise<ClosingPreview> {
   const { deposit, account, hasEnded } = reading;
   const { institution, contract } = deposit;
@@ -140,8 +140,8 @@ async function assertPayable(deposit: Deposit): Promise<void> {
  * Pays the outstanding interest of a deposit whose account another program has emptied and closed.
  */
 async function payWhatIsOwed(
-  { deposit, account }: Reading,
-  present: Present,
+  { deposit, account }: DepositState,
+  present: BankState,
 ): Promise<Ending & { readonly isNew: boolean }> {
   const { institution, unit } = deposit;
   const isNew = (await workAlone(deposit, present.today - 1, present)) > 0;
@@ -159,8 +159,8 @@ async function payWhatIsOwed(
  * has left since the read, and a final sweep moves any that has arrived.
  */
 function chainOf(
-  reading: Reading,
-  posting: Posting | null,
+  reading: DepositState,
+  posting: DepositPosting | null,
   { penalty, paidOut }: ClosingPreview,
   closingId: bigint,
 ): NewTransfer[] {

@@ -12,25 +12,25 @@ import { assertOpen } from '../customers/closed.ts';
 import { createCurrent, currentIdsOf } from '../customers/current.ts';
 import { dayOfImport, enterImport } from '../instalments/import-day.ts';
 import { staleDay } from '../institution/calendar.ts';
-import type { Institution, Present } from '../institution/institution.ts';
+import type { BankState, Institution } from '../institution/institution.ts';
 import { assertAgainst, presentOn } from '../institution/migration.ts';
 import { createCoded } from '../institution/own-accounts.ts';
 import { needVersion3 } from '../institution/version.ts';
-import { UNIT_PARTS } from '../interest/accrual.ts';
+import { EXACT_UNIT } from '../interest/accrual.ts';
 import { userDataOf } from '../loans/charged.ts';
 import { termsToOpenWith } from '../loans/open.ts';
 import { isWithin, refuse } from '../schedule/agreement.ts';
 import { assertDepositNumber, Deposit, depositIdOf } from './deposit.ts';
 import {
   assertEnds,
+  assertRequest,
   assertSame,
-  assertValid,
   createDeposit,
-  differs,
+  mismatch,
   type NewDeposit,
   payIn,
 } from './open.ts';
-import { openingsOf } from './reading.ts';
+import { openingsOf } from './state.ts';
 import { workDeposits } from './work.ts';
 
 /**
@@ -85,10 +85,10 @@ const ACCRUED_MAX = 10n ** 16n;
 /** Imports one deposit like `importDeposits`, but throws its error instead of returning it. */
 export async function importDeposit(
   institution: Institution,
-  asked: RunningDeposit,
+  request: RunningDeposit,
   options: DepositImportOptions,
 ): Promise<ImportedDeposit> {
-  const [result] = await importDeposits(institution, [asked], options);
+  const [result] = await importDeposits(institution, [request], options);
   if (result instanceof BankError) throw result;
   return result!;
 }
@@ -107,17 +107,17 @@ export async function importDeposits(
   const begunOn = key === undefined ? undefined : await dayOfImport(institution, key);
   const accounts = await accountsOf(institution, deposits);
   const results: (ImportedDeposit | BankError)[] = [];
-  const forEach = (work: (asked: RunningDeposit, i: number) => Promise<ImportedDeposit>) =>
-    inParallel([...deposits.entries()], DEPOSITS_AT_ONCE, async ([i, asked]) => {
+  const forEach = (work: (request: RunningDeposit, i: number) => Promise<ImportedDeposit>) =>
+    inParallel([...deposits.entries()], DEPOSITS_AT_ONCE, async ([i, request]) => {
       if (results[i] instanceof BankError) return;
-      results[i] = await work(asked, i).catch((error: unknown) => {
+      results[i] = await work(request, i).catch((error: unknown) => {
         if (error instanceof BankError) return error;
         throw error;
       });
     });
   const asOf = key === undefined ? undefined : (begunOn ?? present.today);
-  await forEach((asked) =>
-    check(institution, { ...asked, asOf: asked.asOf ?? asOf }, present, accounts),
+  await forEach((request) =>
+    check(institution, { ...request, asOf: request.asOf ?? asOf }, present, accounts),
   );
   const first = deposits.find((_, i) => !(results[i] instanceof BankError));
   if (isDryRun || first === undefined) return results;
@@ -127,10 +127,10 @@ export async function importDeposits(
   await createCoded(institution, [['migration', against]]);
   if (key !== undefined && begunOn === undefined)
     await enterImport(institution, key, first.asOf ?? present.today);
-  await forEach(async (asked, i) => {
+  await forEach(async (request, i) => {
     const { deposit: planned, isNew } = results[i] as ImportedDeposit;
-    const deposit = await create(planned, asked, accounts);
-    const booked = isNew && (await book(deposit, asked, institution.coded('migration', against)));
+    const deposit = await create(planned, request, accounts);
+    const booked = isNew && (await book(deposit, request, institution.coded('migration', against)));
     // End-of-day processing may have passed the days since the as-of day, so catch up here. Its
     // next run reports a posting that is refused.
     if (deposit.contract.firstDay < present.today)
@@ -161,29 +161,30 @@ async function accountsOf(
  */
 async function check(
   institution: Institution,
-  asked: RunningDeposit,
-  present: Present,
+  request: RunningDeposit,
+  present: BankState,
   accounts: ReadonlyMap<bigint, Account>,
 ): Promise<ImportedDeposit> {
-  const { party, number, product, start, maturity = null, fixedRate = null, renew } = asked;
-  assertFigures(asked);
+  const { party, number, product, start, maturity = null, fixedRate = null, renew } = request;
+  assertAmounts(request);
   const account = accounts.get(depositIdOf(institution, party, number));
-  const known = account && Deposit.of(institution, account);
-  if (known) {
-    assertSame(known, asked, start);
-    const opening = (await openingsOf([known])).get(known);
-    if (opening && opening.userData32 !== fingerprintOf(asked)) throw differs(known, 'amount');
-    if (opening) return { deposit: known, isNew: false };
+  const existing = account && Deposit.of(institution, account);
+  if (existing) {
+    assertSame(existing, request, start);
+    const opening = (await openingsOf([existing])).get(existing);
+    if (opening && opening.userData32 !== fingerprintOf(request))
+      throw mismatch(existing, 'amount');
+    if (opening) return { deposit: existing, isNew: false };
   }
   for (const id of currentIdsOf(institution, party)) assertOpen('customer', accounts.get(id));
-  if (known) {
+  if (existing) {
     // It earns from its first day, so amounts as of a later day would count some interest twice.
-    const day = formatDay(known.contract.firstDay);
-    if (asked.asOf !== undefined && asked.asOf !== known.contract.firstDay)
+    const day = formatDay(existing.contract.firstDay);
+    if (request.asOf !== undefined && request.asOf !== existing.contract.firstDay)
       refuse('as-of', `an import as of ${day} has begun this deposit; repeat that one first`);
-    return { deposit: known, isNew: true };
+    return { deposit: existing, isNew: true };
   }
-  const firstDay = asked.asOf ?? present.today;
+  const firstDay = request.asOf ?? present.today;
   const then = presentOn(institution, present, firstDay);
   const day = `${formatDay(firstDay)}, the day of the import`;
   if (!isWithin(start, 1, firstDay)) refuse('start', `must be from 1970-01-02 to ${day}`);
@@ -197,10 +198,10 @@ async function check(
   return { deposit, isNew: true };
 }
 
-function assertFigures(asked: RunningDeposit): void {
-  const { amount, accrued = 0n, principal = amount, maturity, fixedRate, isVariable } = asked;
-  assertValid(asked);
-  assertDepositNumber(asked.number);
+function assertAmounts(request: RunningDeposit): void {
+  const { amount, accrued = 0n, principal = amount, maturity, fixedRate, isVariable } = request;
+  assertRequest(request);
+  assertDepositNumber(request.number);
   if (accrued < 0n || accrued > ACCRUED_MAX) refuse('accrued', 'must be 0 to 10^16 minor units');
   if (principal > amount || (principal <= 0n && principal !== amount))
     refuse('principal', 'must be more than 0, and at most the amount, of which it is a part');
@@ -211,7 +212,7 @@ function assertFigures(asked: RunningDeposit): void {
 /** Creates any missing accounts of an imported deposit, and returns the deposit as it is stored. */
 async function create(
   planned: Deposit,
-  asked: RunningDeposit,
+  request: RunningDeposit,
   accounts: ReadonlyMap<bigint, Account>,
 ): Promise<Deposit> {
   const { institution, party, contract } = planned;
@@ -220,7 +221,7 @@ async function create(
   const current = ids.find((id) => accounts.has(id)) ?? (await createCurrent(institution, party));
   const hasSpareCurrent = current !== ids[0];
   const deposit = new Deposit(institution, party, { ...contract, hasSpareCurrent });
-  return createDeposit(deposit, asked, asked.start);
+  return createDeposit(deposit, request, request.start);
 }
 
 /**
@@ -228,27 +229,27 @@ async function create(
  * already has. Everything passes through the deposit's transit account, so that it is booked in one
  * unit and on one side of a day's cut-off.
  */
-function book(deposit: Deposit, asked: RunningDeposit, migration: bigint): Promise<boolean> {
-  const { amount, accrued = 0n, principal = amount } = asked;
+function book(deposit: Deposit, request: RunningDeposit, migration: bigint): Promise<boolean> {
+  const { amount, accrued = 0n, principal = amount } = request;
   const { institution, contract, rules } = deposit;
-  const [passage, through] = [deposit.account('interestDue'), contract.firstDay - 1];
+  const [transit, through] = [deposit.account('interestDue'), contract.firstDay - 1];
   const payable = institution.coded('accrued', rules.codes.accrued);
   const move = (from: bigint, to: bigint, minor: bigint): NewTransfer => ({
     ...deposit.transfer(TransferCode.depositImported, from, to, minor),
     userData32: contract.firstDay,
   });
   const posted = (): NewTransfer => ({
-    ...deposit.transfer(TransferCode.charge, payable, passage, 0n),
-    ...userDataOf(through, { through, carried: 0n, dropped: accrued * UNIT_PARTS }),
+    ...deposit.transfer(TransferCode.charge, payable, transit, 0n),
+    ...userDataOf(through, { through, carried: 0n, dropped: accrued * EXACT_UNIT }),
     id: withDay(institution.clock.newId(), through),
   });
   const moves = () => [
-    move(migration, passage, amount + accrued),
-    move(passage, payable, accrued),
-    move(passage, deposit.account('principal'), amount),
+    move(migration, transit, amount + accrued),
+    move(transit, payable, accrued),
+    move(transit, deposit.account('principal'), amount),
   ];
-  const figures = { userData128: principal, userData32: fingerprintOf(asked) };
-  return payIn(deposit, figures, () => [posted(), ...moves().filter((one) => one.amount > 0n)]);
+  const userData = { userData128: principal, userData32: fingerprintOf(request) };
+  return payIn(deposit, userData, () => [posted(), ...moves().filter((one) => one.amount > 0n)]);
 }
 
 /**

@@ -15,12 +15,12 @@ import { RATE_MAX, type Terms, termsOn } from '../interest/terms.ts';
 import { assertAmount } from '../loans/loan.ts';
 import { termsToOpenWith } from '../loans/open.ts';
 import { untilBooked } from '../loans/version.ts';
-import { type Funds, fromOwnMoney, readFunds } from '../overdrafts/limit.ts';
+import { type AccountFunds, fromOwnMoney, readFunds } from '../overdrafts/limit.ts';
 import { Deposit } from './deposit.ts';
 import { assertTerm } from './plan.ts';
-import { lockOf, shutOf, unlockOf } from './posting.ts';
-import { BLOCKED, openingsOf, readDeposit } from './reading.ts';
-import { send } from './work.ts';
+import { lockOf, unlockOf, unopenedLock } from './posting.ts';
+import { BLOCKED, openingsOf, readDeposit } from './state.ts';
+import { sendChain } from './work.ts';
 
 export interface NewDeposit {
   /**
@@ -58,42 +58,42 @@ export interface NewDeposit {
  */
 export async function openDeposit(
   institution: Institution,
-  asked: NewDeposit,
+  request: NewDeposit,
 ): Promise<{ deposit: Deposit; isNew: boolean }> {
-  const { party, number, amount = 0n } = asked;
-  assertValid(asked);
+  const { party, number, amount = 0n } = request;
+  assertRequest(request);
   const current = await loadCurrent(institution, party);
-  const known = await Deposit.find(institution, party, number);
-  if (known !== null) {
-    assertSame(known, asked);
-    const opened = (await openingsOf([known])).get(known);
-    if (opened?.userData128 === amount) return { deposit: known, isNew: false };
-    if (opened !== undefined) throw differs(known, 'amount');
+  const existing = await Deposit.find(institution, party, number);
+  if (existing !== null) {
+    assertSame(existing, request);
+    const opened = (await openingsOf([existing])).get(existing);
+    if (opened?.userData128 === amount) return { deposit: existing, isNew: false };
+    if (opened !== undefined) throw mismatch(existing, 'amount');
   }
   assertOpen('customer', current);
   // An interrupted call left the account unlocked. Money paid in since then must not earn the
   // term's rate.
-  if (known !== null && known.contract.maturity !== null) await shut(known);
+  if (existing !== null && existing.contract.maturity !== null) await lockUnopened(existing);
   const hasSpareCurrent = current.id !== currentIdsOf(institution, party)[0];
   const made =
-    known ??
+    existing ??
     new Deposit(institution, party, {
-      ...(await contractOf(institution, asked)),
+      ...(await contractOf(institution, request)),
       number,
       hasSpareCurrent,
     });
   if (amount > 0n && current.flags & AccountFlag.debitsBlocked)
     throw refused('the deposit', [{ status: 'debit_account_blocked' }]);
   const funds = (await readFunds(institution, [current.id]))[0]!;
-  if (amount > freeOf(funds)) throw lacks(institution, funds);
+  if (amount > freeOf(funds)) throw noFunds(institution, funds);
   const { maturity } = made.contract;
   if (maturity !== null && maturity <= businessDay(institution, await institution.today()))
     throw new BankError(
       'bad_input',
       `until: ${formatDay(maturity)} has come, and nothing was paid in; open another deposit`,
     );
-  await (asked.renew ? needVersion3(institution) : institution.fixFirstDay());
-  const deposit = await createDeposit(made, asked);
+  await (request.renew ? needVersion3(institution) : institution.fixFirstDay());
+  const deposit = await createDeposit(made, request);
   const [from, to] = [deposit.account('current'), deposit.account('principal')];
   const paid = () =>
     amount > 0n
@@ -102,12 +102,12 @@ export async function openDeposit(
         ])
       : [];
   try {
-    await assertTier(deposit, asked);
+    await assertTier(deposit, request);
     // The current account's closing may have begun before the deposit's accounts existed.
     assertOpen('customer', await loadCurrent(institution, party));
     return { deposit, isNew: await payIn(deposit, { userData128: amount }, paid) };
   } catch (error) {
-    if (error instanceof BankError) await shut(deposit);
+    if (error instanceof BankError) await lockUnopened(deposit);
     throw error;
   }
 }
@@ -118,7 +118,7 @@ export async function openDeposit(
  */
 export async function createDeposit(
   made: Deposit,
-  asked: NewDeposit,
+  request: NewDeposit,
   start?: Day,
 ): Promise<Deposit> {
   const { institution, party, number } = made;
@@ -127,12 +127,12 @@ export async function createDeposit(
     return made;
   // Another call may have created them first.
   const deposit = (await Deposit.find(institution, party, number)) ?? idsTaken(party);
-  assertSame(deposit, asked, start);
+  assertSame(deposit, request, start);
   return deposit;
 }
 
-export function assertValid(asked: NewDeposit): void {
-  const { party, amount = 0n, maturity, fixedRate, isVariable, renew } = asked;
+export function assertRequest(request: NewDeposit): void {
+  const { party, amount = 0n, maturity, fixedRate, isVariable, renew } = request;
   assertParty('customer', party);
   if (amount !== 0n || maturity !== undefined) assertAmount('amount', amount);
   if (renew !== undefined && !RENEWALS.includes(renew))
@@ -152,13 +152,13 @@ export function assertValid(asked: NewDeposit): void {
     throw new BankError('bad_input', 'rate: must be 0% to 1000%');
 }
 
-async function contractOf(institution: Institution, asked: NewDeposit) {
-  const { product, maturity = null, renew } = asked;
+async function contractOf(institution: Institution, request: NewDeposit) {
+  const { product, maturity = null, renew } = request;
   const present = await institution.present();
   const terms = termsToOpenWith(institution, present, product, 'deposit');
   const firstDay = businessDay(institution, present.today);
   assertEnds(terms, firstDay, maturity);
-  const fixedRate = asked.fixedRate ?? fixedRateOf(terms, asked);
+  const fixedRate = request.fixedRate ?? fixedRateOf(terms, request);
   return { product, firstDay, maturity, fixedRate, ...(renew && { renew }) };
 }
 
@@ -195,26 +195,27 @@ export function assertSame(
       'deposit_differs',
       `deposit: customer ${formatId(deposit.party)} has a deposit ${deposit.number} that was ${start ? 'opened here' : 'imported'}; give this one another number`,
     );
-  if (contract.start !== start) throw differs(deposit, 'start');
-  if (contract.renew !== renew) throw differs(deposit, 'renew');
-  if (contract.product !== product) throw differs(deposit, 'product');
-  if (contract.maturity !== (maturity ?? null)) throw differs(deposit, 'until');
+  if (contract.start !== start) throw mismatch(deposit, 'start');
+  if (contract.renew !== renew) throw mismatch(deposit, 'renew');
+  if (contract.product !== product) throw mismatch(deposit, 'product');
+  if (contract.maturity !== (maturity ?? null)) throw mismatch(deposit, 'until');
   const isFixed = fixedRate !== undefined || (maturity !== undefined && !isVariable);
   if (
     isFixed !== (contract.fixedRate !== null) ||
     (fixedRate ?? contract.fixedRate) !== contract.fixedRate
   )
-    throw differs(deposit, 'rate');
+    throw mismatch(deposit, 'rate');
 }
 
 /**
  * Throws if the deposit's stored rate is not the one that this request would get. An earlier,
  * failed call with another amount may have fixed a different tier's rate.
  */
-async function assertTier(deposit: Deposit, asked: NewDeposit): Promise<void> {
+async function assertTier(deposit: Deposit, request: NewDeposit): Promise<void> {
   const { product, firstDay, fixedRate } = deposit.contract;
   const terms = termsOn((await deposit.institution.present()).terms, product, firstDay)!;
-  if (fixedRate !== (asked.fixedRate ?? fixedRateOf(terms, asked))) throw differs(deposit, 'rate');
+  if (fixedRate !== (request.fixedRate ?? fixedRateOf(terms, request)))
+    throw mismatch(deposit, 'rate');
 }
 
 /**
@@ -224,7 +225,7 @@ async function assertTier(deposit: Deposit, asked: NewDeposit): Promise<void> {
  */
 export function payIn(
   deposit: Deposit,
-  figures: Pick<NewTransfer, 'userData128' | 'userData32'>,
+  userData: Pick<NewTransfer, 'userData128' | 'userData32'>,
   paid: () => readonly NewTransfer[],
 ): Promise<boolean> {
   const { institution, contract, rules } = deposit;
@@ -232,23 +233,23 @@ export function payIn(
   const accrued = institution.coded('accrued', rules.codes.accrued);
   const head = {
     ...deposit.transfer(TransferCode.depositOpened, accrued, account, 0n),
-    ...figures,
+    ...userData,
   };
   const once = { day: contract.firstDay, name: `the opening of account ${account}`, account };
   return untilBooked('the opening', async (isFirst) => {
     // A refused opening, or end-of-day processing, may have locked the account.
-    const reading = isFirst ? null : await readDeposit(deposit);
-    if (reading?.hasEnded && reading.opened === null)
+    const state = isFirst ? null : await readDeposit(deposit);
+    if (state?.hasEnded && state.opened === null)
       throw new BankError('deposit_differs', 'deposit: it was closed; take another number');
-    const transfers = [head, ...(reading ? unlockOf(reading) : []), ...paid()];
+    const transfers = [head, ...(state ? unlockOf(state) : []), ...paid()];
     if (contract.maturity !== null) transfers.push(lockOf(deposit));
     const results = await sendOnce(institution, once, transfers, 0);
     const reason = reasonOf(results);
     if (reason === 'created' || reason === 'exists') return reason === 'created';
-    if (reason.startsWith('exists')) throw differs(deposit, 'amount');
+    if (reason.startsWith('exists')) throw mismatch(deposit, 'amount');
     if (/^(credit_account_already_closed|pending_transfer_already)/.test(reason)) return null;
     if (reason !== 'exceeds_credits') throw refused('the deposit', results);
-    throw lacks(institution, (await readFunds(institution, [deposit.account('current')]))[0]!);
+    throw noFunds(institution, (await readFunds(institution, [deposit.account('current')]))[0]!);
   });
 }
 
@@ -256,12 +257,13 @@ export function payIn(
  * Locks the account of a deposit whose opening failed, so that it takes no money until a retry
  * opens it.
  */
-async function shut(deposit: Deposit): Promise<void> {
+async function lockUnopened(deposit: Deposit): Promise<void> {
   const isOpened = async () => (await openingsOf([deposit])).has(deposit);
-  const book = (transfers: NewTransfer[]) => send(deposit, 'the lock', { transfers, once: null });
-  const reading = await readDeposit(deposit);
-  if (reading.account.flags & (AccountFlag.closed | BLOCKED) || (await isOpened())) return;
-  if (!(await book(shutOf(reading))) || deposit.contract.maturity !== null) return;
+  const book = (transfers: NewTransfer[]) =>
+    sendChain(deposit, 'the lock', { transfers, once: null });
+  const state = await readDeposit(deposit);
+  if (state.account.flags & (AccountFlag.closed | BLOCKED) || (await isOpened())) return;
+  if (!(await book(unopenedLock(state))) || deposit.contract.maturity !== null) return;
   // Another call may have opened the savings account just before the lock.
   if (await isOpened()) await book(unlockOf(await readDeposit(deposit)));
 }
@@ -270,18 +272,18 @@ async function shut(deposit: Deposit): Promise<void> {
  * Returns a current account's available balance without its overdraft limit, which must not fund a
  * deposit.
  */
-function freeOf({ account, limit }: Funds): bigint {
+function freeOf({ account, limit }: AccountFunds): bigint {
   return availableOf({ ...account, debitsPending: account.debitsPending + limit });
 }
 
-function lacks(institution: Institution, funds: Funds): BankError {
+function noFunds(institution: Institution, funds: AccountFunds): BankError {
   return new BankError(
     'insufficient_funds',
     `amount: more than the ${institution.amountText(freeOf(funds))} that are available on the current account${funds.limit > 0n ? ' without its overdraft limit' : ''}; pay it in first`,
   );
 }
 
-export function differs({ party, number }: Deposit, field: string): BankError {
+export function mismatch({ party, number }: Deposit, field: string): BankError {
   return new BankError(
     'deposit_differs',
     `${field}: deposit ${number} of customer ${formatId(party)} has a different value; 'evenkeel deposit show' shows it`,

@@ -51,14 +51,14 @@ export function planDeposit(request: DepositPlanRequest): DepositPlan {
     maturity,
     dayCount = 'ACT/365',
     rounding = 'even',
-    ...asked
+    ...chosen
   } = request;
   if (amount <= 0n || amount > 10n ** 30n)
     throw new BankError('bad_input', 'amount: must be more than 0, and at most 10^30 minor units');
   assertTerm(start, maturity);
   const rules = {
     ...DEFAULTS,
-    ...asked,
+    ...chosen,
     payOut: false,
     codes: { deposit: 1, accrued: 2, expense: 3, tax: 4 },
   };

@@ -10,7 +10,7 @@ import {
 import { max, min } from '../basics/bigint.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
-import { derivedId, type Once } from '../basics/derived-id.ts';
+import { derivedId, type OnceKey } from '../basics/derived-id.ts';
 import { rounded } from '../interest/accrual.ts';
 import {
   accruedOver,
@@ -21,10 +21,10 @@ import {
 } from '../interest/deposit-interest.ts';
 import { termOn } from '../interest/deposit-term.ts';
 import { type Terms, termsOn } from '../interest/terms.ts';
-import { type Charged, userDataOf } from '../loans/charged.ts';
+import { type ChargeState, userDataOf } from '../loans/charged.ts';
 import { balanceOf } from '../loans/uncharged.ts';
 import type { Deposit } from './deposit.ts';
-import { amountOfTerm, balanceOn, type Reading } from './reading.ts';
+import { amountOfTerm, balanceOn, type DepositState } from './state.ts';
 
 const { pending, balancingDebit, closingDebit } = TransferFlag;
 
@@ -32,7 +32,7 @@ const { pending, balancingDebit, closingDebit } = TransferFlag;
  * A computed interest posting of a deposit. It covers the days from `first` to `next.through`: one
  * interest period, or the start of one.
  */
-export interface Posting {
+export interface DepositPosting {
   readonly first: Day;
   readonly gross: bigint;
   /** The withholding tax, followed by each of its surcharges, in minor units. */
@@ -50,18 +50,22 @@ export interface Posting {
    * Otherwise 0.
    */
   readonly taken: bigint;
-  readonly next: Charged;
+  readonly next: ChargeState;
 }
 
 /**
  * Computes a deposit's next interest posting, covering days up to `last` at most. Returns null if
  * no such day is left to post.
  */
-export function postingAfter(reading: Reading, last: Day, terms: readonly Terms[]): Posting | null {
-  const { deposit, posted, principal, hasEnded } = reading;
+export function postingAfter(
+  state: DepositState,
+  last: Day,
+  terms: readonly Terms[],
+): DepositPosting | null {
+  const { deposit, posted, principal, hasEnded } = state;
   const { contract, rules } = deposit;
   // An interrupted import has not booked the amounts that the first posting depends on.
-  if (reading.opened === null && contract.start !== undefined) return null;
+  if (state.opened === null && contract.start !== undefined) return null;
   const first = posted.through + 1;
   const through = Math.min(last, postingDayAfter(contract, rules, first) - 1);
   // Imported accrued interest is due even if the deposit is closed before its first day here has
@@ -70,14 +74,14 @@ export function postingAfter(reading: Reading, last: Day, terms: readonly Terms[
   if (through < (brought > 0n ? first - 1 : first)) return null;
   const termsThen = termsOn(terms, contract.product, Math.max(first, through))!;
   const { rounding, deposit: rulesThen } = termsThen;
-  const term = contractOn(terms, contract, amountOfTerm(reading, first), first);
+  const term = contractOn(terms, contract, amountOfTerm(state, first), first);
   const earned = posted.carried + earnedOver(terms, term, principal, first, through, brought);
   const { amount: gross, carried } = rounded(earned, rounding);
   // The daily totals also accrue on an overdraft limit, so the posting's adjustment takes that
   // interest out again.
   const booked = {
-    opening: principal.opening + reading.limit.opening,
-    movements: [...principal.movements, ...reading.limit.movements],
+    opening: principal.opening + state.limit.opening,
+    movements: [...principal.movements, ...state.limit.movements],
   };
   const accrued = rounded(
     posted.dropped + accruedOver(terms, contract, booked, first, through),
@@ -94,7 +98,7 @@ export function postingAfter(reading: Reading, last: Day, terms: readonly Terms[
     net,
     accrued: accrued.amount,
     renews,
-    taken: renews ? takenOf(reading, through, rules.payOut ? 0n : net) : 0n,
+    taken: renews ? takenOf(state, through, rules.payOut ? 0n : net) : 0n,
     next: { through, carried, dropped: accrued.carried },
   };
 }
@@ -103,12 +107,12 @@ export function postingAfter(reading: Reading, last: Day, terms: readonly Terms[
  * Returns the amount above the principal that is paid out when a deposit renews with its principal
  * only. Blocked money is renewed instead. `added` is what the last posting credits.
  */
-function takenOf(reading: Reading, through: Day, added: bigint): bigint {
-  const { deposit, principal, account, lock, opened } = reading;
+function takenOf(state: DepositState, through: Day, added: bigint): bigint {
+  const { deposit, principal, account, lock, opened } = state;
   if (deposit.contract.renew !== 'principal' || account.flags & AccountFlag.debitsBlocked)
     return 0n;
   // A seizure by a creditor lowers the principal, and is not made up from the interest.
-  const kept = min(opened ?? 0n, amountOfTerm(reading, through));
+  const kept = min(opened ?? 0n, amountOfTerm(state, through));
   const beyond = max(balanceOn(principal, through) - kept, 0n) + added;
   const free = balanceOf(principal) + added - account.debitsPending + (lock?.amount ?? 0n);
   return max(min(beyond, free), 0n);
@@ -119,13 +123,13 @@ function takenOf(reading: Reading, through: Day, added: bigint): bigint {
  * nothing.
  */
 export function postingsUpTo(
-  reading: Reading,
+  state: DepositState,
   last: Day,
   terms: readonly Terms[],
-): { postings: Posting[]; after: Reading } {
-  const postings: Posting[] = [];
-  const isPaidOut = reading.deposit.rules.payOut || reading.hasEnded;
-  for (let after = reading; ; ) {
+): { postings: DepositPosting[]; after: DepositState } {
+  const postings: DepositPosting[] = [];
+  const isPaidOut = state.deposit.rules.payOut || state.hasEnded;
+  for (let after = state; ; ) {
     const posting = postingAfter(after, last, terms);
     if (posting === null) return { postings, after };
     postings.push(posting);
@@ -140,7 +144,7 @@ export function postingsUpTo(
  * Returns the idempotency key of the interest posting that starts on `first`, so that no day is
  * posted twice or skipped. Stored ids derive from this name, so it must never change.
  */
-export function onceOf(deposit: Deposit, first: Day): Once {
+export function postingKey(deposit: Deposit, first: Day): OnceKey {
   const account = deposit.account('interestDue');
   return { day: first, name: `the posting of account ${account}`, account };
 }
@@ -150,31 +154,35 @@ export function onceOf(deposit: Deposit, first: Day): Once {
  * posting's derived id. If money moves on a locked term deposit, the caller must insert the unlock
  * after that first transfer.
  */
-export function transfersOfPosting(deposit: Deposit, posting: Posting, to: bigint): NewTransfer[] {
+export function transfersOfPosting(
+  deposit: Deposit,
+  posting: DepositPosting,
+  to: bigint,
+): NewTransfer[] {
   const { first, gross, taxes, net, accrued, taken, next } = posting;
   const { institution, contract } = deposit;
   // The product may have been given its tax account code since the deposit was loaded.
   const { codes } = institution.depositRules(contract.product)!;
   const own = (name: 'accrued' | 'expense' | 'tax') => institution.coded(name, codes[name]);
-  const passage = deposit.account('interestDue');
+  const transit = deposit.account('interestDue');
   const money = (minor: bigint) => formatAmount(minor, institution.ledger.scale);
   const text = `${money(gross)} for ${formatDay(first)} to ${formatDay(next.through)}, less ${money(gross - net)} of tax`;
   const head = {
-    ...deposit.transfer(TransferCode.charge, own('accrued'), passage, accrued),
+    ...deposit.transfer(TransferCode.charge, own('accrued'), transit, accrued),
     ...userDataOf(first, next),
-    id: derivedId(first, onceOf(deposit, first).name, 0),
+    id: derivedId(first, postingKey(deposit, first).name, 0),
   };
   const others = [
-    deposit.transfer(TransferCode.adjustment, own('expense'), passage, gross - accrued),
-    ...taxes.map((tax) => deposit.transfer(TransferCode.tax, passage, own('tax'), tax)),
+    deposit.transfer(TransferCode.adjustment, own('expense'), transit, gross - accrued),
+    ...taxes.map((tax) => deposit.transfer(TransferCode.tax, transit, own('tax'), tax)),
     {
-      ...deposit.transfer(TransferCode.interest, passage, to, net),
+      ...deposit.transfer(TransferCode.interest, transit, to, net),
       userData32: next.through + 1,
       ...(net < gross && { note: { text } }),
     },
     ...[
-      deposit.transfer(TransferCode.interestTaken, deposit.account('principal'), passage, taken),
-      deposit.transfer(TransferCode.interestPaidOut, passage, deposit.account('current'), taken),
+      deposit.transfer(TransferCode.interestTaken, deposit.account('principal'), transit, taken),
+      deposit.transfer(TransferCode.interestPaidOut, transit, deposit.account('current'), taken),
     ].map((one) => ({ ...one, userData32: next.through + 1 })),
   ];
   return [head, ...others.filter(({ amount }) => amount > 0n)];
@@ -199,12 +207,12 @@ export function lockOf(deposit: Deposit, isBlocked = false): NewTransfer {
  * Builds the transfers that lock a deposit whose opening is not booked, after returning any money
  * on it to the current account.
  */
-export function shutOf({ deposit, account }: Reading): NewTransfer[] {
+export function unopenedLock({ deposit, account }: DepositState): NewTransfer[] {
   const hasMoney = account.creditsPosted > account.debitsPosted;
   return [...(hasMoney ? [sweepOf(deposit)] : []), lockOf(deposit)];
 }
 
-export function unlockOf({ deposit, lock }: Reading): NewTransfer[] {
+export function unlockOf({ deposit, lock }: DepositState): NewTransfer[] {
   return lock === null ? [] : [voidOf(lock, { id: deposit.institution.clock.newId() })];
 }
 

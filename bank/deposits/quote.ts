@@ -1,7 +1,7 @@
 import { formatId } from '../../client/index.ts';
 import type { Day } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
-import type { Present } from '../institution/institution.ts';
+import type { BankState } from '../institution/institution.ts';
 import { divide } from '../interest/accrual.ts';
 import { contractOn, rateOf } from '../interest/deposit-interest.ts';
 import { termOn } from '../interest/deposit-term.ts';
@@ -9,8 +9,8 @@ import { type Terms, termsOn } from '../interest/terms.ts';
 import { balanceOf } from '../loans/uncharged.ts';
 import type { Deposit } from './deposit.ts';
 import { postingsUpTo } from './posting.ts';
-import { amountOfTerm, BLOCKED, type Reading } from './reading.ts';
 import type { Ending, PostedInterest } from './standing.ts';
+import { amountOfTerm, BLOCKED, type DepositState } from './state.ts';
 
 /** What closing a deposit on the open business day would book. */
 export interface ClosingPreview extends Ending {
@@ -32,12 +32,12 @@ const MILLION = 1_000_000n;
  * doesn't cover the penalty.
  */
 export function quoteOf(
-  reading: Reading,
+  state: DepositState,
   posted: readonly PostedInterest[],
-  { terms, today }: Present,
+  { terms, today }: BankState,
   penalty?: bigint,
 ): ClosingPreview {
-  const { postings, after } = postingsUpTo(reading, today - 1, terms);
+  const { postings, after } = postingsUpTo(state, today - 1, terms);
   const coming = postings.map(({ first, next, gross, net }) => ({
     from: first,
     to: next.through,
@@ -54,7 +54,7 @@ export function quoteOf(
  * Returns the error for closing a deposit that is blocked or has pending transfers, or null if
  * nothing prevents it.
  */
-export function obstacleToClosing({ deposit, account, lock }: Reading): BankError | null {
+export function obstacleToClosing({ deposit, account, lock }: DepositState): BankError | null {
   const name = `deposit ${deposit.number} of customer ${formatId(deposit.party)}`;
   if (account.flags & BLOCKED)
     return new BankError(
@@ -91,19 +91,19 @@ export function termsOfTerm({ contract }: Deposit, terms: readonly Terms[], day:
  * closed days posted, and `postings` must list all of the deposit's.
  */
 function penaltyOf(
-  reading: Reading,
+  state: DepositState,
   postings: readonly PostedInterest[],
   terms: readonly Terms[],
   today: Day,
 ): bigint {
-  const { deposit } = reading;
+  const { deposit } = state;
   const { contract } = deposit;
   const { start, maturity } = termOn(contract, today);
   const { dayCount, deposit: rules } = termsOfTerm(deposit, terms, today);
-  const [rule, balance] = [rules!.penalty, balanceOf(reading.principal)];
+  const [rule, balance] = [rules!.penalty, balanceOf(state.principal)];
   const isEarly = today < (maturity ?? 0) && today > (endOfGrace(deposit, terms, today) ?? 0);
   if (rule === undefined || !isEarly || balance <= 0n) return 0n;
-  const amount = amountOfTerm(reading, today);
+  const amount = amountOfTerm(state, today);
   const rate =
     contractOn(terms, contract, amount, today).fixedRate ??
     rateOf(terms, contract.product, amount, Math.max(today, contract.firstDay));

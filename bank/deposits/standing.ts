@@ -10,7 +10,7 @@ import { balanceOf } from '../loans/uncharged.ts';
 import type { Deposit } from './deposit.ts';
 import { postingsUpTo } from './posting.ts';
 import { type ClosingPreview, endOfGrace, obstacleToClosing, quoteOf } from './quote.ts';
-import { amountOfTerm, isClosing, readDeposit } from './reading.ts';
+import { amountOfTerm, isClosing, readDeposit } from './state.ts';
 
 const POSTING_MEMBERS_MAX = 16n;
 
@@ -75,16 +75,16 @@ export async function depositStandingOf(deposit: Deposit): Promise<DepositStandi
   const { institution, contract, rules } = deposit;
   const present = await institution.present();
   const { terms, today } = present;
-  const reading = await readDeposit(deposit, today);
-  const { account, posted, hasEnded } = reading;
+  const state = await readDeposit(deposit, today);
+  const { account, posted, hasEnded } = state;
   const [postings, ending] = [await postingsOf(deposit), hasEnded ? await endingOf(deposit) : null];
-  const closing = quoteOf(reading, postings, present);
+  const closing = quoteOf(state, postings, present);
   // A deposit that was closed on its maturity day has not renewed.
   const day = hasEnded ? posted.through : today;
   const term = termOn(contract, day);
-  const amount = amountOfTerm(postingsUpTo(reading, today - 1, terms).after, day);
+  const amount = amountOfTerm(postingsUpTo(state, today - 1, terms).after, day);
   const { fixedRate } = contractOn(terms, contract, amount, day);
-  const balance = balanceOf(reading.principal);
+  const balance = balanceOf(state.principal);
   const { rate, deposit: rulesNow } = termsOn(
     terms,
     contract.product,
@@ -93,7 +93,7 @@ export async function depositStandingOf(deposit: Deposit): Promise<DepositStandi
   const next = postingDayAfter(contract, rules, posted.through + 1);
   return {
     today,
-    isUnopened: reading.opened === null && !hasEnded,
+    isUnopened: state.opened === null && !hasEnded,
     balance,
     available: availableOf(account),
     rate: fixedRate ?? tierOf([{ above: 0n, rate }, ...rulesNow!.tiers], balance).rate,
@@ -104,15 +104,15 @@ export async function depositStandingOf(deposit: Deposit): Promise<DepositStandi
     maturity: term.maturity,
     renewedOn: term.isRenewed ? term.start : null,
     graceUntil: endOfGrace(deposit, terms, day),
-    closing: hasEnded || obstacleToClosing(reading) !== null ? null : closing,
+    closing: hasEnded || obstacleToClosing(state) !== null ? null : closing,
   };
 }
 
 export async function postingsOf(deposit: Deposit): Promise<PostedInterest[]> {
   const postings: { -readonly [Field in keyof PostedInterest]: PostedInterest[Field] }[] = [];
-  const passage = deposit.account('interestDue');
+  const transit = deposit.account('interestDue');
   let postedAt = 0n;
-  for await (const row of deposit.institution.client.statement(passage)) {
+  for await (const row of deposit.institution.client.statement(transit)) {
     const last = postings.at(-1);
     // Count only the transfers in a posting's chain. They are few, and have consecutive timestamps.
     if (isCharge(row)) postedAt = row.timestamp;

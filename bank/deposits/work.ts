@@ -6,9 +6,9 @@ import {
   type NewTransfer,
 } from '../../client/index.ts';
 import { type Day, partsOf } from '../basics/dates.ts';
-import { type Once, sendOnce } from '../basics/derived-id.ts';
+import { type OnceKey, sendOnce } from '../basics/derived-id.ts';
 import { type BankError, reasonOf, refused } from '../basics/error.ts';
-import type { Present } from '../institution/institution.ts';
+import type { BankState } from '../institution/institution.ts';
 import { isPostingDay } from '../interest/deposit-interest.ts';
 import type { Terms } from '../interest/terms.ts';
 import { isRefusal } from '../loans/charge.ts';
@@ -16,24 +16,24 @@ import { untilBooked } from '../loans/version.ts';
 import type { Deposit } from './deposit.ts';
 import {
   closingOf,
+  type DepositPosting,
   lockOf,
-  onceOf,
-  type Posting,
+  postingKey,
   postingsUpTo,
-  shutOf,
   sweepOf,
   transfersOfPosting,
   unlockOf,
+  unopenedLock,
 } from './posting.ts';
-import { BLOCKED, type Reading, readDeposits } from './reading.ts';
+import { BLOCKED, type DepositState, readDeposits } from './state.ts';
 
 /**
  * The linked transfers that a deposit needs next. `once` is their idempotency key if they post
  * interest, and otherwise null.
  */
-export interface Work {
+export interface DepositChain {
   readonly transfers: NewTransfer[];
-  readonly once: Once | null;
+  readonly once: OnceKey | null;
   /** Whether nothing more is due on the deposit after these transfers. */
   readonly isLast: boolean;
 }
@@ -86,9 +86,9 @@ export function mayBeOwed({ contract, rules }: Deposit, day: Day): boolean {
 export async function workDeposits(
   deposits: readonly Deposit[],
   last: Day,
-  present: Present,
+  present: BankState,
 ): Promise<(number | BankError)[]> {
-  const works = await worksOf(await readDeposits(deposits, present.today), last, present);
+  const works = await nextChains(await readDeposits(deposits, present.today), last, present);
   const all = works.flatMap((work) => (work === null ? [] : chain(work.transfers)));
   const results =
     all.length === 0 ? [] : await deposits[0]!.institution.client.createTransfers(all);
@@ -114,12 +114,12 @@ export async function workDeposits(
  * Books all that is due on one deposit up to `last`, one period at a time, retrying on conflicts.
  * Returns the number of chains booked.
  */
-export async function workAlone(deposit: Deposit, last: Day, present: Present): Promise<number> {
+export async function workAlone(deposit: Deposit, last: Day, present: BankState): Promise<number> {
   for (let count = 0; ; count += 1) {
     const work = await untilBooked('the posting', async () => {
-      const [next] = await worksOf(await readDeposits([deposit], present.today), last, present);
+      const [next] = await nextChains(await readDeposits([deposit], present.today), last, present);
       if (next === null) return 'none';
-      return (await send(deposit, 'the posting', next!)) ? next! : null;
+      return (await sendChain(deposit, 'the posting', next!)) ? next! : null;
     });
     if (work === 'none') return count;
     if (work.isLast) return count + 1;
@@ -130,10 +130,10 @@ export async function workAlone(deposit: Deposit, last: Day, present: Present): 
  * Books a deposit's linked transfers. Returns false if a concurrent change got in the way, so that
  * the caller should read again.
  */
-export async function send(
+export async function sendChain(
   { institution }: Deposit,
   what: string,
-  { transfers, once }: Omit<Work, 'isLast'>,
+  { transfers, once }: Omit<DepositChain, 'isLast'>,
 ): Promise<boolean> {
   const results = await (once === null
     ? institution.client.createTransfers(chain(transfers))
@@ -145,49 +145,49 @@ export async function send(
   throw refused(what, results);
 }
 
-async function worksOf(
-  readings: readonly Reading[],
+async function nextChains(
+  states: readonly DepositState[],
   last: Day,
-  present: Present,
-): Promise<(Work | null)[]> {
-  const hasMatured = ({ deposit }: Reading) =>
+  present: BankState,
+): Promise<(DepositChain | null)[]> {
+  const hasMatured = ({ deposit }: DepositState) =>
     !deposit.contract.renew && (deposit.contract.maturity ?? Number.POSITIVE_INFINITY) <= last + 1;
-  const ids = readings.filter(hasMatured).map(({ deposit }) => deposit.account('current'));
+  const ids = states.filter(hasMatured).map(({ deposit }) => deposit.account('current'));
   const currents =
-    ids.length === 0 ? [] : await readings[0]!.deposit.institution.client.lookupAccounts(ids);
-  return readings.map((reading) => {
-    const { deposit, hasEnded, account } = reading;
-    if (reading.opened === null && !hasEnded) {
+    ids.length === 0 ? [] : await states[0]!.deposit.institution.client.lookupAccounts(ids);
+  return states.map((state) => {
+    const { deposit, hasEnded, account } = state;
+    if (state.opened === null && !hasEnded) {
       if (!(account.flags & closed))
-        return { transfers: shutOf(reading), once: null, isLast: false };
+        return { transfers: unopenedLock(state), once: null, isLast: false };
       // Leave it locked for a retry, which gives an import the interest of all days since its as-of
       // day.
-      if (deposit.contract.start !== undefined || !hasEarnings(reading)) return null;
+      if (deposit.contract.start !== undefined || !hasEarnings(state)) return null;
     }
-    const due = duePostingsOf(reading, last, present.terms);
+    const due = duePostingsOf(state, last, present.terms);
     const [posting = null] = due;
     const isLast = due.length <= 1;
     const isPaidOut = hasEnded || deposit.rules.payOut;
     const to = deposit.account(isPaidOut ? 'current' : 'principal');
     const transfers = posting === null ? [] : transfersOfPosting(deposit, posting, to);
     const added = posting === null || isPaidOut ? 0n : posting.net;
-    const unlock = () => transfers.splice(posting === null ? 0 : 1, 0, ...unlockOf(reading));
-    if (hasMatured(reading) && !hasEnded) {
+    const unlock = () => transfers.splice(posting === null ? 0 : 1, 0, ...unlockOf(state));
+    if (hasMatured(state) && !hasEnded) {
       unlock();
       const current = currents.find(({ id }) => id === deposit.account('current'));
-      if (isLast) transfers.push(...payOutOf(reading, current, added));
-    } else if (deposit.contract.maturity === null && reading.opened !== null) {
+      if (isLast) transfers.push(...payOutOf(state, current, added));
+    } else if (deposit.contract.maturity === null && state.opened !== null) {
       // A savings account may have been opened just before it was locked as unopened.
       unlock();
-    } else if (!hasEnded && (deposit.contract.maturity !== null || reading.lock !== null)) {
-      const step = lockingOf(reading, due, added, present.today);
+    } else if (!hasEnded && (deposit.contract.maturity !== null || state.lock !== null)) {
+      const step = lockingOf(state, due, added, present.today);
       if (step === 'wait') return null;
       if (step !== 'none') unlock();
       if (step === 'lock' || step === 'hold') transfers.push(lockOf(deposit, step === 'hold'));
     }
     return transfers.length === 0
       ? null
-      : { transfers, once: posting && onceOf(deposit, posting.first), isLast };
+      : { transfers, once: posting && postingKey(deposit, posting.first), isLast };
   });
 }
 
@@ -195,10 +195,10 @@ async function worksOf(
  * Returns the interest postings that are due up to `last`. An open deposit gets only whole periods.
  * A closed one gets the rest, if it still had money at the end of an unposted day.
  */
-function duePostingsOf(reading: Reading, last: Day, terms: readonly Terms[]): Posting[] {
-  const { deposit, hasEnded } = reading;
-  if (hasEnded && !hasEarnings(reading)) return [];
-  return postingsUpTo(reading, last, terms).postings.filter(
+function duePostingsOf(state: DepositState, last: Day, terms: readonly Terms[]): DepositPosting[] {
+  const { deposit, hasEnded } = state;
+  if (hasEnded && !hasEarnings(state)) return [];
+  return postingsUpTo(state, last, terms).postings.filter(
     ({ next }) => hasEnded || isPostingDay(deposit.contract, deposit.rules, next.through + 1),
   );
 }
@@ -209,8 +209,8 @@ function duePostingsOf(reading: Reading, last: Day, terms: readonly Terms[]): Po
  * (`hold`). `added` is the interest that the booking credits.
  */
 function lockingOf(
-  { deposit, account }: Reading,
-  due: readonly Posting[],
+  { deposit, account }: DepositState,
+  due: readonly DepositPosting[],
   added: bigint,
   today: Day,
 ): 'none' | 'wait' | 'lock' | 'hold' {
@@ -230,7 +230,7 @@ function lockingOf(
 }
 
 /** Whether the deposit had money at the end of a day whose interest is not posted. */
-function hasEarnings({ posted, principal: { opening, movements } }: Reading): boolean {
+function hasEarnings({ posted, principal: { opening, movements } }: DepositState): boolean {
   const first = posted.through + 1;
   const balance = movements.reduce(
     (sum, one) => (one.day <= first ? sum + one.amount : sum),
@@ -244,7 +244,7 @@ function hasEarnings({ posted, principal: { opening, movements } }: Reading): bo
  * on it, and the account stays open for the creditor. End-of-day processing retries daily.
  */
 function payOutOf(
-  { deposit, account, lock }: Reading,
+  { deposit, account, lock }: DepositState,
   current: Account | undefined,
   added: bigint,
 ): NewTransfer[] {

@@ -13,7 +13,7 @@ import { recordOf } from '../loans/order.ts';
  * The yearly rate, in millionths, at which the daily interest totals accrue a loan from the
  * business day of `timestamp` on. Null means the contract's rate.
  */
-export interface Accrual {
+export interface AccrualRate {
   readonly timestamp: bigint;
   readonly rate: number | null;
 }
@@ -33,7 +33,7 @@ export function accrualTransfer(loan: Loan, rate: number | null): NewTransfer {
  * Decodes a loan's recorded accrual rates from `rows`, the transfers of its account for undrawn
  * credit.
  */
-export function accrualsIn(rows: readonly AccountTransfer[]): Accrual[] {
+export function accrualsIn(rows: readonly AccountTransfer[]): AccrualRate[] {
   return rows
     .filter((row) => row.code === TransferCode.accrual && row.amount === 0n)
     .filter((row) => hasOwnId(row.debitAccountId, row.ledger, OwnCode.granted))
@@ -49,7 +49,7 @@ export function accrualsIn(rows: readonly AccountTransfer[]): Accrual[] {
  */
 export async function pricingOf(
   loan: Loan,
-  accruals: readonly Accrual[],
+  accruals: readonly AccrualRate[],
   today: Day,
 ): Promise<Pricing> {
   const { contract, institution } = loan;
@@ -74,7 +74,7 @@ export async function readPricings(loans: readonly Loan[], today: Day): Promise<
     version >= 2 && loan.contract.instalments ? loan.account('undrawn') : [],
   );
   const query = { code: TransferCode.accrual };
-  const accruals = new Map<bigint, Accrual[]>();
+  const accruals = new Map<bigint, AccrualRate[]>();
   for (const { account, transfers, nextPageToken } of ids.length === 0
     ? []
     : await client.statementPages(ids, query)) {

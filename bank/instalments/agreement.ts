@@ -1,11 +1,11 @@
 import { pack, unpack } from '../basics/bits.ts';
-import type { Present } from '../institution/institution.ts';
+import type { BankState } from '../institution/institution.ts';
 import { type Pricing, rateOf } from '../interest/accrual.ts';
 import { DEBTS, EARLY, ROUNDINGS, withBackdated } from '../interest/terms.ts';
 import type { UserData } from '../loans/contract.ts';
 import type { Loan } from '../loans/loan.ts';
-import { type Agreement, METHODS, type Rate } from '../schedule/agreement.ts';
-import type { LoanEvent } from './steps.ts';
+import { type Agreement, type DatedRate, METHODS } from '../schedule/agreement.ts';
+import type { LoanEvent } from './events.ts';
 
 /**
  * Bit layout of the agreement's fields that the daily interest totals do not need. They are stored
@@ -75,9 +75,9 @@ export function agreementOf({ contract }: Loan, { userData64, userData128 }: Use
  */
 export function ratesOf(
   { contract }: Loan,
-  present: Pick<Present, 'terms' | 'backdated'>,
+  present: Pick<BankState, 'terms' | 'backdated'>,
   events: readonly LoanEvent[],
-): Rate[] {
+): DatedRate[] {
   const repriced = Number(events.findLast(({ kind }) => kind === 'repricing')?.amount ?? 0n);
   // Backdated rates do not apply to the days before an import, which another system has charged.
   const first = contract.isImported ? contract.firstDay : 0;

@@ -1,10 +1,10 @@
 import { type Day, formatDay } from '../basics/dates.ts';
-import type { Present } from '../institution/institution.ts';
+import type { BankState } from '../institution/institution.ts';
 import { formatRate } from '../interest/rate.ts';
 import type { Loan } from '../loans/loan.ts';
 import { type Change, describeChange } from '../schedule/change.ts';
-import type { History } from './history.ts';
-import { eventsInForce, type LoanEvent } from './steps.ts';
+import { eventsInForce, type LoanEvent } from './events.ts';
+import type { LoanHistory } from './history.ts';
 
 /**
  * An action of the lender on an instalment loan, such as new terms or a waiver, as the loan's
@@ -47,7 +47,7 @@ const KINDS: Partial<Record<LoanEvent['kind'], readonly [LoanChange['kind'], str
  * Lists the lender's actions in a loan's history. Each `reason` is null until `withReasons` reads
  * it.
  */
-export function changesIn({ loan, events }: History, { backdated }: Present): LoanChange[] {
+export function changesIn({ loan, events }: LoanHistory, { backdated }: BankState): LoanChange[] {
   const inForce = new Set(eventsInForce(events));
   let repriced = 0;
   return events.flatMap((event): LoanChange | LoanChange[] => {

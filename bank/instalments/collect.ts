@@ -9,34 +9,40 @@ import { min } from '../basics/bigint.ts';
 import { BorrowerCode } from '../basics/chart.ts';
 import { createSpare } from '../basics/create-accounts.ts';
 import type { Day } from '../basics/dates.ts';
-import { BankError, reasonOf, refused, unseen } from '../basics/error.ts';
+import { BankError, hiddenCode, reasonOf, refused } from '../basics/error.ts';
 import { inParallel } from '../basics/in-parallel.ts';
-import type { Present } from '../institution/institution.ts';
-import { enterVersion3, termsNeedAmendment } from '../institution/version.ts';
+import type { BankState } from '../institution/institution.ts';
+import { enterVersion3, termsNeedV3 } from '../institution/version.ts';
 import { isRefusal } from '../loans/charge.ts';
 import { createMemoAccounts, missingMemoAccounts } from '../loans/claim.ts';
 import type { Loan } from '../loans/loan.ts';
 import { balanceOf, unchargedOf } from '../loans/uncharged.ts';
-import { firstIdOfVersion, markOf, READ_AGAIN, sendMark, untilBooked } from '../loans/version.ts';
+import {
+  firstIdOfVersion,
+  READ_AGAIN,
+  sendRecord,
+  untilBooked,
+  versionRecord,
+} from '../loans/version.ts';
 import { hasRulesV3 } from '../schedule/rule-versions.ts';
 import { pricingOf } from './accruals.ts';
-import { funded } from './book-step.ts';
-import { completed, lastDayOf, readNewestSteps } from './history.ts';
+import { funded } from './book-event.ts';
+import { collectionLimit } from './collection-limit.ts';
+import { EVENT_AMOUNT_MAX, eventsInForce, userDataOfEvent } from './events.ts';
+import { completeHistories, lastDayOf, readNewestEvents } from './history.ts';
 import { accountIn, amortizationOn, isCurrent, type LoanState, readLoan } from './loan-state.ts';
+import { ACCOUNTS_AT_ONCE, onTimeMoneyOf } from './on-time.ts';
 import { memoTransfer } from './postings.ts';
 import { type Settlement, settle } from './settle.ts';
-import { mostBesideOthers } from './spare.ts';
-import { eventsInForce, STEP_AMOUNT_MAX, userDataOfStep } from './steps.ts';
-import { ACCOUNTS_AT_ONCE, onTimeMoneyOf } from './timely.ts';
 
 /**
  * Outcome of collecting one loan: true if an event was booked, false if there was nothing to book,
  * or the refusal.
  */
-export type Collected = boolean | BankError;
+export type CollectResult = boolean | BankError;
 
 type Planned = Settlement | BankError | null;
-type Plan = (state: LoanState) => Promise<Planned>;
+type PlanFn = (state: LoanState) => Promise<Planned>;
 
 const WHAT = 'the collection';
 
@@ -48,12 +54,12 @@ const WHAT = 'the collection';
  *
  * The loans must be in one unit, belong to different borrowers, and fit one request.
  */
-export async function collect(loans: readonly Loan[], day: Day): Promise<Collected[]> {
+export async function collect(loans: readonly Loan[], day: Day): Promise<CollectResult[]> {
   const states = await readLoans(loans);
-  if (states.some(needsAmendment) && (await enterVersion3(loans[0]!.institution)))
+  if (states.some(needsRulesV3) && (await enterVersion3(loans[0]!.institution)))
     return collect(loans, day);
   const collected = await book(states, async (state) =>
-    collectionOf(state, day, await mostBesideOthers(state, day)),
+    collectionOf(state, day, await collectionLimit(state, day)),
   );
   return collected.map((outcome, i) => uncollectable(states[i]!) ?? outcome);
 }
@@ -62,12 +68,12 @@ export async function collect(loans: readonly Loan[], day: Day): Promise<Collect
  * Collects instalments that fell due on the closed `day` from money that arrived during that day,
  * so that they count as paid on time. Must run before the next day's `collect`.
  */
-export async function collectTimely(loans: readonly Loan[], day: Day): Promise<Collected[]> {
+export async function collectOnTime(loans: readonly Loan[], day: Day): Promise<CollectResult[]> {
   const states = await readLoans(loans);
   const money = await onTimeMoneyOf(states, day);
   const isV3 = hasRulesV3(states[0]!);
   if (money.size > 0 && !isV3 && (await enterVersion3(loans[0]!.institution)))
-    return collectTimely(loans, day);
+    return collectOnTime(loans, day);
   return book(states, async (state) => {
     // After a conflict, another process or a repayment may have taken the money.
     const left = states.includes(state) ? money : await onTimeMoneyOf([state], day);
@@ -80,20 +86,20 @@ export async function collectTimely(loans: readonly Loan[], day: Day): Promise<C
  * Whether the institution lacks loan rules version 3, and they could affect this loan even without
  * a new order.
  */
-function needsAmendment(state: LoanState): boolean {
+function needsRulesV3(state: LoanState): boolean {
   const { history, today } = state;
   if (hasRulesV3(state)) return false;
   const hasComingTerms = eventsInForce(history.events).some(
     ({ change, day }) => change && day > today,
   );
-  return hasComingTerms || termsNeedAmendment(state);
+  return hasComingTerms || termsNeedV3(state);
 }
 
 /**
  * Books the planned collections of all loans in one request, and retries those that fail one by
  * one.
  */
-async function book(states: readonly LoanState[], plan: Plan): Promise<Collected[]> {
+async function book(states: readonly LoanState[], plan: PlanFn): Promise<CollectResult[]> {
   const loans = states.map(({ history }) => history.loan);
   const settlements: Planned[] = [];
   await inParallel([...states.keys()], ACCOUNTS_AT_ONCE, async (i) => {
@@ -116,7 +122,7 @@ async function book(states: readonly LoanState[], plan: Plan): Promise<Collected
     if (!created[i]!.ok) await createSpare(client, `the borrower's account ${memo.code}`, [memo]);
   const all = chains.flat();
   const results = all.length === 0 ? [] : await client.createTransfers(all);
-  const collected: Collected[] = [];
+  const collected: CollectResult[] = [];
   let at = 0;
   for (const [i, { length }] of chains.entries()) {
     const isBooked = length > 0 && results[at]!.status === 'created';
@@ -162,8 +168,8 @@ function uncollectable(state: LoanState): BankError | null {
  * Collects one loan with retries, after its collection in a batch was refused or met a concurrent
  * booking.
  */
-function collectAlone(loan: Loan, plan: Plan): Promise<Collected> {
-  return untilBooked<Collected>(WHAT, async () => {
+function collectAlone(loan: Loan, plan: PlanFn): Promise<CollectResult> {
+  return untilBooked<CollectResult>(WHAT, async () => {
     const state = await readLoan(loan);
     const settled = await plan(state);
     if (settled === null) return false;
@@ -171,7 +177,7 @@ function collectAlone(loan: Loan, plan: Plan): Promise<Collected> {
       return (await isCurrent(state)) ? postponed(state, settled) : READ_AGAIN;
     await createMemoAccounts(loan, settled.transfers, state.accounts);
     const transfers = [settled.record, ...settled.transfers];
-    const results = await sendMark(loan, state.history.version, transfers, 0);
+    const results = await sendRecord(loan, state.history.version, transfers, 0);
     const reason = reasonOf(results);
     if (reason === 'created') return true;
     const mayPass = /^(exists|exceeds_)|_blocked$/.test(reason);
@@ -193,16 +199,16 @@ async function postponed(state: LoanState, refusal: BankError): Promise<BankErro
   const memo = memoTransfer(state, 'overdue', amortizationOn(state, today).payable);
   if (memo.amount === 0n || memo.debitAccountId !== loan.account('overdue')) return refusal;
   const day = lastDayOf(history);
-  const event = userDataOfStep({ kind: 'collection', day, amount: 0n, bookedOn: day });
+  const event = userDataOfEvent({ kind: 'collection', day, amount: 0n, bookedOn: day });
   await createMemoAccounts(loan, [memo], accounts);
-  await sendMark(loan, version, [{ ...markOf(loan, version), ...event }, memo], 0);
+  await sendRecord(loan, version, [{ ...versionRecord(loan, version), ...event }, memo], 0);
   return refusal;
 }
 
 async function readLoans(loans: readonly Loan[]): Promise<LoanState[]> {
   const { institution } = loans[0]!;
-  const newest = await readNewestSteps(loans);
-  const present: Present = await institution.present();
+  const newest = await readNewestEvents(loans);
+  const present: BankState = await institution.present();
   const later = institution.version < 2 ? [] : (['suspense', 'ownTerms'] as const);
   const names = ['current', 'feesDue', 'overdue', ...later] as const;
   const ids = loans.map((loan) => names.map((name) => loan.account(name)));
@@ -210,7 +216,7 @@ async function readLoans(loans: readonly Loan[]): Promise<LoanState[]> {
     unchargedOf(loans, present.today),
     institution.client.lookupAccounts(ids.flat()),
   ]);
-  const histories = await completed(
+  const histories = await completeHistories(
     newest,
     uncharged.map(({ principal }) => balanceOf(principal)),
   );
@@ -220,7 +226,7 @@ async function readLoans(loans: readonly Loan[]): Promise<LoanState[]> {
   );
   return histories.map((history, i) => {
     const [current, fees, ...memos] = ids[i]!.map((id) => byId.get(id));
-    if (!current || !fees) throw unseen(current ? BorrowerCode.feesDue : BorrowerCode.current);
+    if (!current || !fees) throw hiddenCode(current ? BorrowerCode.feesDue : BorrowerCode.current);
     const accounts = [
       current,
       fees,
@@ -240,14 +246,14 @@ async function readLoans(loans: readonly Loan[]): Promise<LoanState[]> {
   });
 }
 
-function collectionOf(state: LoanState, day: Day, most = STEP_AMOUNT_MAX): Planned {
+function collectionOf(state: LoanState, day: Day, most = EVENT_AMOUNT_MAX): Planned {
   const { history, today } = state;
   // A checkpoint implies that nothing was payable after it.
   if (history.principal !== undefined && lastDayOf(history) >= day) return null;
   const available = availableOf(accountIn(state, 'current')!);
   const settled = settle(state, ({ payable }, isBehind) => {
     const then = day === today ? payable : amortizationOn(state, day).payable;
-    const amount = [then, payable, most, STEP_AMOUNT_MAX].reduce(min, available);
+    const amount = [then, payable, most, EVENT_AMOUNT_MAX].reduce(min, available);
     return amount > 0n || isBehind ? { kind: 'collection', day, amount } : null;
   });
   return settled === null || settled instanceof BankError ? settled : funded(WHAT, state, settled);

@@ -3,34 +3,34 @@ import type { AccountTransfers } from '../../client/index.ts';
 import { min } from '../basics/bigint.ts';
 import { BorrowerCode, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
-import { unseen } from '../basics/error.ts';
-import type { Present } from '../institution/institution.ts';
+import { hiddenCode } from '../basics/error.ts';
+import type { BankState } from '../institution/institution.ts';
 import { dueDay, indexOn } from '../interest/periods.ts';
 import type { Debts } from '../interest/terms.ts';
 import type { Loan } from '../loans/loan.ts';
-import type { Version } from '../loans/version.ts';
+import type { LoanVersion } from '../loans/version.ts';
 import type { Agreement } from '../schedule/agreement.ts';
 import { Amortization } from '../schedule/amortization.ts';
-import type { TakenOver } from '../schedule/beginning.ts';
 import { chargeLateFees } from '../schedule/late-charges.ts';
-import { type Accrual, accrualsIn } from './accruals.ts';
+import type { TakenOver } from '../schedule/start-options.ts';
+import { type AccrualRate, accrualsIn } from './accruals.ts';
 import { agreementOf, ratesOf } from './agreement.ts';
 import {
   eventsIn,
   eventsInForce,
-  type Imported,
+  type ImportDetails,
   isPayment,
   type LoanEvent,
   payoutIn,
   principalCheckOf,
-} from './steps.ts';
+} from './events.ts';
 
 /** An instalment loan's agreement and booked events, from which `replay` computes its state. */
-export interface History {
+export interface LoanHistory {
   readonly loan: Loan;
   readonly agreement: Agreement;
   /** The version number that the loan's next event must claim (optimistic concurrency). */
-  readonly version: Version;
+  readonly version: LoanVersion;
   /** The loan's events in the order of booking, including reversed ones. */
   readonly events: readonly LoanEvent[];
   /**
@@ -42,16 +42,16 @@ export interface History {
    * Recorded changes of the rate at which the daily interest totals accrue the loan. A loan with
    * any gets no checkpoints.
    */
-  readonly accruals: readonly Accrual[];
+  readonly accruals: readonly AccrualRate[];
 }
 
 /**
  * A repayment or collection that is not reversed, with the amounts that the current replay
  * allocates to each debt.
  */
-export interface Payment extends LoanEvent, Debts {}
+export interface LoanPayment extends LoanEvent, Debts {}
 
-export async function readHistory(loan: Loan): Promise<History> {
+export async function readHistory(loan: Loan): Promise<LoanHistory> {
   const page = await loan.institution.client.accountTransfers(loan.account('undrawn'));
   return wholeHistory(loan, page);
 }
@@ -60,11 +60,11 @@ export async function readHistory(loan: Loan): Promise<History> {
  * Reads only the newest event of each instalment loan. The loans must be in one unit, and fit one
  * request.
  */
-export async function readNewestSteps(loans: readonly Loan[]): Promise<History[]> {
+export async function readNewestEvents(loans: readonly Loan[]): Promise<LoanHistory[]> {
   const query = { code: TransferCode.turn, reversed: true, limit: 1 };
   const ids = loans.map((loan) => loan.account('undrawn'));
   const pages = await loans[0]!.institution.client.statementPages(ids, query);
-  if (pages.length < ids.length) throw unseen(BorrowerCode.undrawn);
+  if (pages.length < ids.length) throw hiddenCode(BorrowerCode.undrawn);
   return loans.map((loan, i) => historyIn(loan, pages[i]!));
 }
 
@@ -73,11 +73,11 @@ export async function readNewestSteps(loans: readonly Loan[]): Promise<History[]
  * what is due. It reads the full history unless that event is the initial draw, or a checkpoint
  * that matches the loan's entry in `principals`.
  */
-export async function completed(
-  newest: readonly History[],
+export async function completeHistories(
+  newest: readonly LoanHistory[],
   principals: readonly bigint[],
-): Promise<History[]> {
-  const short = newest.map((history, i): History | null => {
+): Promise<LoanHistory[]> {
+  const short = newest.map((history, i): LoanHistory | null => {
     const [event, principal] = [history.events[0], principals[i]!];
     if (event?.kind === 'draw' && event.version === 0) return history;
     const fits = event?.checkpoint?.principalCheck === principalCheckOf(principal);
@@ -86,13 +86,13 @@ export async function completed(
   const others = newest.filter((_, i) => short[i] === null).map(({ loan }) => loan);
   const ids = others.map((loan) => loan.account('undrawn'));
   const pages = ids.length === 0 ? [] : await others[0]!.institution.client.statementPages(ids, {});
-  const whole: History[] = [];
+  const whole: LoanHistory[] = [];
   for (const [i, loan] of others.entries()) whole.push(await wholeHistory(loan, pages[i]!));
   return short.map((history) => history ?? whole.shift()!);
 }
 
 /** Returns the business day on which the loan's newest event was booked, or 0 if there is none. */
-export function lastDayOf({ events }: History): Day {
+export function lastDayOf({ events }: LoanHistory): Day {
   return events.at(-1)?.bookedOn ?? 0;
 }
 
@@ -101,11 +101,11 @@ export function lastDayOf({ events }: History): Day {
  * value dates. Reversed and later events are skipped. Also returns each payment's allocation.
  */
 export function replay(
-  { loan, agreement, principal }: History,
-  present: Present,
+  { loan, agreement, principal }: LoanHistory,
+  present: BankState,
   events: readonly LoanEvent[],
   day: Day,
-): { amortization: Amortization; payments: Payment[] } {
+): { amortization: Amortization; payments: LoanPayment[] } {
   const inForce = eventsInForce(events);
   const rates = ratesOf(loan, present, inForce);
   const resumed = principal === undefined ? undefined : events[0]!;
@@ -125,9 +125,9 @@ export function replay(
   const opening = principal ?? draw?.amount ?? 0n;
   const amortization = new Amortization(agreement, rates, first, opening, beginning);
   const counting = inForce
-    .flatMap(partsOf)
+    .flatMap(splitByDay)
     .filter((one) => one !== resumed && one.day <= day && !(one.change && isAhead(one)));
-  const payments: Payment[] = [];
+  const payments: LoanPayment[] = [];
   for (const event of counting.sort((a, b) => a.day - b.day)) {
     amortization.advanceTo(event.day);
     // A repayment that came before the payout could pay only fees.
@@ -145,7 +145,7 @@ export function replay(
  * Splits a repayment into two if part of its money had arrived by an earlier due day, and counts
  * from then. Returns other events unchanged.
  */
-function partsOf(event: LoanEvent): LoanEvent[] {
+function splitByDay(event: LoanEvent): LoanEvent[] {
   const onTime = isPayment(event) ? event.shares?.[0] : undefined;
   if (onTime === undefined) return [event];
   const { change: _, ...payment } = event;
@@ -185,7 +185,7 @@ export function applyEvent(amortization: Amortization, event: LoanEvent): Debts 
  * Returns an imported loan's opening state. Its arrears are divided evenly among the due days since
  * the oldest unpaid one.
  */
-function takenOverOf(agreement: Agreement, imported: Imported, day: Day): TakenOver {
+function takenOverOf(agreement: Agreement, imported: ImportDetails, day: Day): TakenOver {
   const { instalment: size, arrears: all, arrearsInterest, fees } = imported;
   const since = Number(imported.arrearsSince);
   const dues = all === 0n ? [] : [since];
@@ -201,7 +201,7 @@ function takenOverOf(agreement: Agreement, imported: Imported, day: Day): TakenO
   return { day, arrears, fees, size };
 }
 
-async function wholeHistory(loan: Loan, first: AccountTransfers): Promise<History> {
+async function wholeHistory(loan: Loan, first: AccountTransfers): Promise<LoanHistory> {
   const { client } = loan.institution;
   const transfers = [...first.transfers];
   for (let pageToken = first.nextPageToken; pageToken !== null; ) {
@@ -212,7 +212,7 @@ async function wholeHistory(loan: Loan, first: AccountTransfers): Promise<Histor
   return historyIn(loan, { ...first, transfers });
 }
 
-function historyIn(loan: Loan, { account, transfers }: AccountTransfers): History {
+function historyIn(loan: Loan, { account, transfers }: AccountTransfers): LoanHistory {
   const events = eventsIn(loan, transfers);
   const version = { number: (events.at(-1)?.version ?? -1) + 1, undrawn: account };
   const agreement = agreementOf(loan, account);

@@ -27,7 +27,7 @@ import { inParallel } from '../basics/in-parallel.ts';
 import { assertOpen } from '../customers/closed.ts';
 import { assertParty, createCurrent, currentIdsOf, principalIdsOf } from '../customers/current.ts';
 import { staleDay } from '../institution/calendar.ts';
-import type { Institution, Present } from '../institution/institution.ts';
+import type { BankState, Institution } from '../institution/institution.ts';
 import { assertAgainst, presentOn } from '../institution/migration.ts';
 import { createCoded } from '../institution/own-accounts.ts';
 import { needVersion2 } from '../institution/version.ts';
@@ -36,19 +36,19 @@ import { createMemoAccounts } from '../loans/claim.ts';
 import { assertNumber, Loan } from '../loans/loan.ts';
 import { ownAccountsOf } from '../loans/open.ts';
 import { recordOf } from '../loans/order.ts';
-import { sendMark, type Version } from '../loans/version.ts';
+import { type LoanVersion, sendRecord } from '../loans/version.ts';
 import { isWithin } from '../schedule/agreement.ts';
 import { agreementOf, userDataOfAgreement } from './agreement.ts';
 import { collect } from './collect.ts';
+import { type NewLoanEvent, payoutIn, rowsOfImport } from './events.ts';
 import { readHistory } from './history.ts';
 import { dayOfImport, enterImport } from './import-day.ts';
 import { amortizationWith, type LoanState } from './loan-state.ts';
 import { assertValid } from './open.ts';
 import { nonZero } from './postings.ts';
 import { agreementFor, onDueDay, pricingFor, type RunningLoan } from './running-loan.ts';
-import { repriceStep } from './servicing.ts';
+import { repriceEvent } from './servicing.ts';
 import { type Settlement, settle } from './settle.ts';
-import { type NewLoanEvent, payoutIn, rowsOfImport } from './steps.ts';
 
 /** Preview of how one running loan would be imported. */
 export interface ImportPlan {
@@ -216,7 +216,7 @@ export class LoanImport {
    */
   #prepare(
     input: RunningLoan,
-    present: Present,
+    present: BankState,
     found: ReadonlyMap<bigint, Account>,
     currentId?: bigint,
   ): Prepared {
@@ -231,22 +231,22 @@ export class LoanImport {
       found.get(principalId),
       found.get(siblingId(principalId, BorrowerCode.undrawn)),
     ];
-    const known = stored && Loan.of(institution, stored);
+    const existing = stored && Loan.of(institution, stored);
     const fingerprint = fingerprintOf(input);
-    if (known && !known.contract.isImported)
+    if (existing && !existing.contract.isImported)
       throw new BankError(
         'loan_differs',
         `loan: borrower ${formatId(party)} has a loan ${number} that was opened here; give this one another number`,
       );
-    if (known && undrawn!.userData32 !== fingerprint) throw importedBefore(known);
-    const asOf = known?.contract.firstDay ?? input.asOf ?? this.#begunOn ?? present.today;
-    const agreement = known
-      ? agreementOf(known, undrawn!)
+    if (existing && undrawn!.userData32 !== fingerprint) throw importedBefore(existing);
+    const asOf = existing?.contract.firstDay ?? input.asOf ?? this.#begunOn ?? present.today;
+    const agreement = existing
+      ? agreementOf(existing, undrawn!)
       : agreementFor(institution, onDueDay(input), presentOn(institution, present, asOf));
     const [usual, spare] = currentIdsOf(institution, party);
-    if (!known) assertOpen('borrower', found.get(usual) ?? found.get(spare));
+    if (!existing) assertOpen('borrower', found.get(usual) ?? found.get(spare));
     const loan =
-      known ??
+      existing ??
       new Loan(institution, party, {
         ...pricingFor(input, agreement),
         ...{ firstDay: asOf, number, isImported: true },
@@ -280,7 +280,7 @@ export class LoanImport {
       arrearsSince: BigInt(input.arrearsSince ?? 0),
     };
     const event = { kind: 'import', day: asOf, amount: principal, imported } as const;
-    return { state, event, isKnown: Boolean(known), accounts };
+    return { state, event, isKnown: Boolean(existing), accounts };
   }
 }
 
@@ -301,8 +301,8 @@ const LOANS_AT_ONCE = 128;
  */
 async function sendImport(
   loan: Loan,
-  version: Version,
-  mark: NewTransfer,
+  version: LoanVersion,
+  record: NewTransfer,
   rest: readonly NewTransfer[],
 ): Promise<boolean> {
   const { secret, clock } = loan.institution;
@@ -311,7 +311,7 @@ async function sendImport(
   const ids = [name, `${secret}/${name}`].map((one) => derivedId(loan.contract.firstDay, one, 0));
   for (let tries = 0; ; tries += 1) {
     const head = recordOf(loan, TransferCode.imported, ids[tries] ?? clock.newId(), 0n);
-    const results = await sendMark(loan, version, [head, mark, ...rest], 1);
+    const results = await sendRecord(loan, version, [head, record, ...rest], 1);
     if (reasonOf(results) === 'created') return true;
     if (results[1]!.status.startsWith('exists')) return false;
     const isTaken = /^(exists|id_already_failed)/.test(results[0]!.status);
@@ -360,7 +360,7 @@ async function catchUp({ state, event }: Prepared, isNew: boolean): Promise<void
   if (days.length === 0 && !lacksRate) return;
   // A loan imported on an earlier day has had its end-of-day processing.
   if (!isNew && payoutIn((await readHistory(loan)).events)?.bookedOn !== today) return;
-  if (lacksRate) await repriceStep(loan, state);
+  if (lacksRate) await repriceEvent(loan, state);
   for (const day of days) await collect([loan], day);
 }
 
@@ -380,8 +380,8 @@ function hasValidName({ party, number }: RunningLoan): boolean {
  * import with other values.
  */
 function fingerprintOf(input: RunningLoan): number {
-  const figures = Object.entries(input).filter(([name]) => name !== 'asOf');
-  const given = figures.filter(([name, value]) =>
+  const fields = Object.entries(input).filter(([name]) => name !== 'asOf');
+  const given = fields.filter(([name, value]) =>
     name === 'fixedRate' || name === 'margin' ? value !== undefined : Boolean(value),
   );
   const text = given

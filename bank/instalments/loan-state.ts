@@ -1,24 +1,24 @@
 import type { Account } from '../../client/index.ts';
 import type { Day } from '../basics/dates.ts';
-import type { Present } from '../institution/institution.ts';
+import type { BankState } from '../institution/institution.ts';
 import type { Pricing } from '../interest/accrual.ts';
 import type { Loan } from '../loans/loan.ts';
 import { readRecent } from '../loans/recent.ts';
 import type { Uncharged } from '../loans/uncharged.ts';
 import { nextVersion } from '../loans/version.ts';
 import type { Amortization } from '../schedule/amortization.ts';
-import type { Share } from '../schedule/fees.ts';
+import type { FeeShare } from '../schedule/fees.ts';
 import { hasRulesV3 } from '../schedule/rule-versions.ts';
 import { pricingOf } from './accruals.ts';
-import { type History, readHistory, replay } from './history.ts';
-import type { LoanEvent, NewLoanEvent } from './steps.ts';
+import type { LoanEvent, NewLoanEvent } from './events.ts';
+import { type LoanHistory, readHistory, replay } from './history.ts';
 
 /**
  * The read set from which an instalment loan's next event is computed. The history is read first,
  * so the booking fails on its version number if the loan changed during or after the reads.
  */
-export interface LoanState extends Present {
-  readonly history: History;
+export interface LoanState extends BankState {
+  readonly history: LoanHistory;
   readonly uncharged: Uncharged;
   /** The rates at which the institution's daily interest totals have accrued this loan. */
   readonly pricing: Pricing;
@@ -31,7 +31,7 @@ export interface LoanState extends Present {
    * Money that reached the current account by the end of a due day (`key`), and is not collected
    * yet. Read only for an order with `takesOnTime`.
    */
-  readonly onTime?: Share | undefined;
+  readonly onTime?: FeeShare | undefined;
 }
 
 /** Reads the state from which an instalment loan's next event is computed. */

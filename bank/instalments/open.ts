@@ -36,35 +36,35 @@ const NAMES = {
  */
 export async function openInstalmentLoan(
   institution: Institution,
-  asked: NewInstalmentLoan,
+  request: NewInstalmentLoan,
 ): Promise<{ loan: Loan; isNew: boolean }> {
-  const { party, number, product, principal, fixedRate } = asked;
-  assertValid(asked);
+  const { party, number, product, principal, fixedRate } = request;
+  assertValid(request);
   const present = await institution.present();
   const terms = termsToOpenWith(institution, present, product);
   const today = businessDay(institution, present.today);
-  const known = await Loan.find(institution, party, number);
-  const start = asked.start ?? known?.contract.instalments?.start ?? today;
+  const existing = await Loan.find(institution, party, number);
+  const start = request.start ?? existing?.contract.instalments?.start ?? today;
   const agreement: Agreement = {
-    ...scheduleOf(asked, start),
-    dayCount: known?.contract.instalments?.dayCount ?? terms.dayCount,
+    ...scheduleOf(request, start),
+    dayCount: existing?.contract.instalments?.dayCount ?? terms.dayCount,
     rounding: terms.rounding,
     repayment: terms.repayment,
     early: terms.early ?? 'next',
   };
   assertAgreement(agreement, principal);
-  if (known === null && start < today)
+  if (existing === null && start < today)
     throw new BankError(
       'bad_input',
       `start: lies in the past; take ${formatDay(today)} or a later day`,
     );
-  if (asked.firstDue !== undefined) await needVersion2(institution);
+  if (request.firstDue !== undefined) await needVersion2(institution);
   const instalments = timingIn(agreement, fixedRate !== undefined);
-  const pricing = { product, margin: fixedRate ?? asked.margin ?? 0, dueDate: 0, instalments };
+  const pricing = { product, margin: fixedRate ?? request.margin ?? 0, dueDate: 0, instalments };
   const assertSame = async (loan: Loan) => {
     const [undrawn] = await institution.client.lookupAccounts([loan.account('undrawn')]);
     const stored = agreementOf(loan, undrawn!);
-    const fields = [...Object.keys(scheduleOf(asked, start)), 'firstDue'] as (keyof Agreement)[];
+    const fields = [...Object.keys(scheduleOf(request, start)), 'firstDue'] as (keyof Agreement)[];
     const field = fields.find((one) => stored[one] !== agreement[one]);
     if (field !== undefined)
       throw differs(

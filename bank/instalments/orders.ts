@@ -15,19 +15,25 @@ import {
   transfersOfBounce,
   transfersOfRecovery,
 } from '../loans/claim.ts';
+import type { Repayment } from '../loans/draft.ts';
 import { feeOf, transfersOfDraw } from '../loans/draw.ts';
 import { type Loan, nameOf, unreservedOf } from '../loans/loan.ts';
-import type { Repayment } from '../loans/offer.ts';
 import type { AmountReceipt } from '../loans/order.ts';
 import { type BookedOrder, type Order, type Receipt, recordOf } from '../loans/order.ts';
 import { alreadyReversed, type Reversal, repaymentUnknown } from '../loans/reverse.ts';
 import { headOfWriteOff, type WriteOff } from '../loans/write-off.ts';
 import { assertAgreement } from '../schedule/agreement.ts';
 import type { Amortization } from '../schedule/amortization.ts';
-import { bookStep, type StepOrder } from './book-step.ts';
+import { bookEvent, type EventOrder } from './book-event.ts';
+import {
+  EVENT_AMOUNT_MAX,
+  isPayment,
+  type NewLoanEvent,
+  payoutIn,
+  RepaymentFlag,
+} from './events.ts';
 import { readHistory } from './history.ts';
 import type { LoanState } from './loan-state.ts';
-import { isPayment, type NewLoanEvent, payoutIn, RepaymentFlag, STEP_AMOUNT_MAX } from './steps.ts';
 
 /**
  * Pays out an instalment loan, which is possible only once. Undrawn credit lapses. `day` backdates
@@ -70,20 +76,20 @@ export async function drawOnce(loan: Loan, order: Order, day?: Day): Promise<Rec
     ];
   };
   const head = { ...granted, id, userData32: day ?? 0 };
-  return bookStep(loan, { what: 'the draw', head, note, decide, before });
+  return bookEvent(loan, { what: 'the draw', head, note, decide, before });
 }
 
-export function chargeFeeStep(loan: Loan, order: Order): Promise<BookedOrder> {
+export function bookFeeEvent(loan: Loan, order: Order): Promise<BookedOrder> {
   const { amount, note } = order;
   const decide = ({ today }: LoanState): NewLoanEvent => ({ kind: 'fee', day: today, amount });
-  return bookStep(loan, { what: 'the fee', head: feeOf(loan, order), note, decide });
+  return bookEvent(loan, { what: 'the fee', head: feeOf(loan, order), note, decide });
 }
 
 /**
  * Describes a repayment of an instalment loan for `bookEvent`. `day` backdates it. On a written-off
  * loan it becomes a recovery.
  */
-export function repaymentOrder(loan: Loan, repayment: Repayment, day?: Day): StepOrder {
+export function repaymentOrder(loan: Loan, repayment: Repayment, day?: Day): EventOrder {
   const { id, amount, note, paysIn = false, lowersInstalment = false } = repayment;
   assert(amount > 0n, 'the amount of a repayment has been checked');
   const [cash, current] = [loan.institution.own('cash'), loan.account('current')];
@@ -135,7 +141,7 @@ export function repaymentOrder(loan: Loan, repayment: Repayment, day?: Day): Ste
  * Reverses a repayment, recovery or collection of an instalment loan. A collection's id is listed
  * in the loan's schedule.
  */
-export async function reverseStep(
+export async function reverseEvent(
   loan: Loan,
   { id, repaymentId, note }: Reversal,
 ): Promise<AmountReceipt> {
@@ -161,7 +167,7 @@ export async function reverseStep(
   const head = recordOf(loan, TransferCode.instalmentReversal, id, repaymentId);
   const mayFollowWriteOff = recovery !== null;
   const order = { what: 'the reversal', head, note, graceMs: 0, mayFollowWriteOff, decide, after };
-  return { isNew: (await bookStep(loan, order)).isNew, day, amount };
+  return { isNew: (await bookEvent(loan, order)).isNew, day, amount };
 }
 
 /**
@@ -181,18 +187,18 @@ async function readRecovery(
   };
 }
 
-export async function writeOffStep(
+export async function writeOffEvent(
   loan: Loan,
   { id, note }: WriteOff,
 ): Promise<BookedOrder & Receipt> {
   const decide = ({ today }: LoanState, { payOff }: Amortization): NewLoanEvent | BankError =>
     payOff === 0n
       ? nothingOwed(loan)
-      : { kind: 'write-off', day: today, amount: min(payOff, STEP_AMOUNT_MAX) };
+      : { kind: 'write-off', day: today, amount: min(payOff, EVENT_AMOUNT_MAX) };
   const reopening = await reopeningOfClaim(loan);
   const before = (state: LoanState) => [...reopening, ...lapseOf(state)];
   const head = headOfWriteOff(loan, id);
-  return bookStep(loan, { what: 'the write-off', head, note, graceMs: 0, decide, before });
+  return bookEvent(loan, { what: 'the write-off', head, note, graceMs: 0, decide, before });
 }
 
 /** Returns the transfer that cancels the loan's undrawn credit, or none if there is none. */

@@ -4,7 +4,7 @@ import { max, sum } from '../basics/bigint.ts';
 import { debitBalance, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { withDay } from '../basics/derived-id.ts';
-import { chargeableOf, UNIT_PARTS } from '../interest/accrual.ts';
+import { chargeableOf, EXACT_UNIT } from '../interest/accrual.ts';
 import { DEBTS, type Debt, type Debts } from '../interest/terms.ts';
 import { userDataOf } from '../loans/charged.ts';
 import { claimTransfer } from '../loans/claim.ts';
@@ -132,13 +132,13 @@ function interestPostings(state: LoanState, amount: bigint, running: bigint, inc
   const [{ loan }, { charged, principal }] = [history, uncharged];
   const first = charged.through + 1;
   const accrued = charged.dropped + chargeableOf(terms, pricing, principal, first, today - 1);
-  const rest = accrued - amount * UNIT_PARTS;
-  const excess = (rest - (running < UNCHARGED_MAX ? running : 0n) * UNIT_PARTS) / UNIT_PARTS;
+  const rest = accrued - amount * EXACT_UNIT;
+  const excess = (rest - (running < UNCHARGED_MAX ? running : 0n) * EXACT_UNIT) / EXACT_UNIT;
   if (first === today && amount === 0n && excess === 0n) return [];
   const [due, cleared] = [loan.account('interestDue'), amount + excess];
   const accruedId = loan.institution.own('accrued');
   const charge = loan.transfer(TransferCode.charge, due, accruedId, max(0n, cleared));
-  const next = { through: today - 1, carried: 0n, dropped: rest - excess * UNIT_PARTS };
+  const next = { through: today - 1, carried: 0n, dropped: rest - excess * EXACT_UNIT };
   return [
     { ...charge, ...userDataOf(first, next), id: withDay(charge.id, first) },
     ...(cleared < 0n ? [loan.transfer(TransferCode.adjustment, due, accruedId, cleared)] : []),

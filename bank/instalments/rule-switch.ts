@@ -5,12 +5,12 @@ import {
   enterVersion3,
   needVersion2,
   needVersion3,
-  reviseSchedules,
-  termsNeedAmendment,
+  switchToRulesV2,
+  termsNeedV3,
 } from '../institution/version.ts';
 import { hasRulesV3, type RuleDates } from '../schedule/rule-versions.ts';
+import type { NewLoanEvent } from './events.ts';
 import { amortizationWith, eventsWith, type LoanState } from './loan-state.ts';
-import type { NewLoanEvent } from './steps.ts';
 
 /**
  * The versions of the institution's stored format (books) without which a loan order can't be
@@ -37,7 +37,7 @@ export async function switchRules(state: LoanState, order: NeededVersions, event
   const { institution } = state.history.loan;
   if (order.needsVersion3 && !hasRulesV3(state)) await needVersion3(institution);
   else if (order.needsVersion2 && institution.version < 2) await needVersion2(institution);
-  else if (v2Matters(state, event)) await reviseSchedules(institution);
+  else if (v2Matters(state, event)) await switchToRulesV2(institution);
   else return v3Matters(state, event) && enterVersion3(institution);
   return true;
 }
@@ -53,7 +53,7 @@ function v2Matters(state: LoanState, event: NewLoanEvent): boolean {
 /** Whether the institution lacks rules version 3, and they would affect the loan after `event`. */
 function v3Matters(state: LoanState, event: NewLoanEvent): boolean {
   if (hasRulesV3(state)) return false;
-  if (event.kind === 'waiver of fees' || event.shares || termsNeedAmendment(state)) return true;
+  if (event.kind === 'waiver of fees' || event.shares || termsNeedV3(state)) return true;
   const hasNewTerms = eventsWith(state, event).some(({ change }) => change !== undefined);
   return hasNewTerms && changesSchedule(state, event, { rulesV3From: state.today });
 }

@@ -1,6 +1,6 @@
 import { type Day, formatDay } from '../basics/dates.ts';
-import type { Institution, Present } from '../institution/institution.ts';
-import { costOfDays, type Pricing, UNIT_PARTS } from '../interest/accrual.ts';
+import type { BankState, Institution } from '../institution/institution.ts';
+import { costOfDays, EXACT_UNIT, type Pricing } from '../interest/accrual.ts';
 import { dueDay } from '../interest/periods.ts';
 import { RATE_MAX, termsOn } from '../interest/terms.ts';
 import { assertAmount } from '../loans/loan.ts';
@@ -96,7 +96,7 @@ export function pricingFor(
 export function agreementFor(
   institution: Institution,
   loan: RunningLoan,
-  present: Present,
+  present: BankState,
 ): Agreement {
   const { today } = present;
   const { principal, nextDue, instalment, arrears = 0n, arrearsInterest = 0n } = loan;
@@ -156,7 +156,7 @@ function countFor(
   agreement: Agreement,
   loan: RunningLoan,
   principal: bigint,
-  { terms, today }: Present,
+  { terms, today }: BankState,
 ): number {
   if (agreement.method !== 'equal-instalments')
     refuse('count', 'missing; a loan with equal principal needs it');
@@ -170,7 +170,7 @@ function countFor(
     dueDay(agreement, 1),
     dueDay(agreement, 1 + periods) - 1,
   );
-  const rate = Number(cost) / Number(UNIT_PARTS) / periods;
+  const rate = Number(cost) / Number(EXACT_UNIT) / periods;
   const [size, balloon] = [Number(loan.instalment), Number(agreement.balloon)];
   const exact =
     rate === 0

@@ -1,8 +1,8 @@
 import { TransferCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
-import type { Present } from '../institution/institution.ts';
-import { asAmended } from '../institution/version.ts';
+import type { BankState } from '../institution/institution.ts';
+import { asIfV3 } from '../institution/version.ts';
 import type { Debts } from '../interest/terms.ts';
 import type { Loan } from '../loans/loan.ts';
 import type { Agreement } from '../schedule/agreement.ts';
@@ -11,8 +11,8 @@ import type { Fee } from '../schedule/fees.ts';
 import type { Instalment } from '../schedule/rows.ts';
 import { ratesOf } from './agreement.ts';
 import { changesIn, type LoanChange, withReasons } from './changes.ts';
-import { type History, lastDayOf, type Payment, readHistory, replay } from './history.ts';
-import { eventsInForce, type LoanEvent, payoutIn } from './steps.ts';
+import { eventsInForce, type LoanEvent, payoutIn } from './events.ts';
+import { type LoanHistory, type LoanPayment, lastDayOf, readHistory, replay } from './history.ts';
 
 /**
  * An instalment loan's schedule and position on `day`, after that day's payments. Amounts are in
@@ -43,7 +43,7 @@ export interface LoanSchedule {
    * The payments that are not reversed, ordered by value date, each with its allocation to the
    * debts.
    */
-  readonly payments: readonly Pick<Payment, 'id' | 'kind' | 'day' | 'amount' | keyof Debts>[];
+  readonly payments: readonly Pick<LoanPayment, 'id' | 'kind' | 'day' | 'amount' | keyof Debts>[];
   /** The fees and late charges charged up to `day`, oldest first. */
   readonly fees: readonly Fee[];
   /**
@@ -105,14 +105,14 @@ export async function readSchedule(loan: Loan, on?: Day): Promise<LoanSchedule> 
     );
   const history = await readHistory(loan);
   const now = await institution.present();
-  const present = (on ?? 0) > now.today ? await asAmended(institution, now) : now;
+  const present = (on ?? 0) > now.today ? await asIfV3(institution, now) : now;
   const schedule = await scheduleFrom(history, present, on);
   return { ...schedule, changes: await withReasons(loan, schedule.changes) };
 }
 
 export async function scheduleFrom(
-  history: History,
-  present: Present,
+  history: LoanHistory,
+  present: BankState,
   on?: Day,
 ): Promise<LoanSchedule> {
   const { today } = present;
@@ -132,7 +132,7 @@ export async function scheduleFrom(
   amortization.advanceUnpaidTo(day);
   const { owed, running, due, payOff, unpaidSince, lateness } = amortization;
   const suspended = amortization.suspended.fees + amortization.suspended.interest;
-  const figures = {
+  const amounts = {
     owed: { ...owed, running },
     due,
     payOff:
@@ -151,7 +151,7 @@ export async function scheduleFrom(
   )?.change;
   const isFixed = own === undefined ? contract.instalments!.isFixed : own.rate !== undefined;
   return {
-    ...figures,
+    ...amounts,
     day,
     agreement,
     principal: limit,

@@ -6,7 +6,7 @@ import { TransferCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { derivedId } from '../basics/derived-id.ts';
 import { BankError, BusyError } from '../basics/error.ts';
-import type { Present } from '../institution/institution.ts';
+import type { BankState } from '../institution/institution.ts';
 import { claimIn, closingOfClaim, refusalToUndo, writtenOff } from '../loans/claim.ts';
 import { readCredit } from '../loans/credit.ts';
 import type { Loan } from '../loans/loan.ts';
@@ -24,19 +24,19 @@ import {
 import { LAST_DAY, refuse } from '../schedule/agreement.ts';
 import type { Amortization } from '../schedule/amortization.ts';
 import { assertChange, type Change } from '../schedule/change.ts';
-import type { Relief } from '../schedule/fees.ts';
+import type { FeeRelief } from '../schedule/fees.ts';
 import { hasRulesV3 } from '../schedule/rule-versions.ts';
-import { bookStep, repricingOf, type StepOrder } from './book-step.ts';
-import { readHistory } from './history.ts';
-import { amortizationOn, amortizationWith, type LoanState } from './loan-state.ts';
-import { lapseOf } from './orders.ts';
+import { bookEvent, type EventOrder, repricingOf } from './book-event.ts';
 import {
   eventsInForce,
   type LoanEvent,
   type NewLoanEvent,
   payoutIn,
   userDataOfChange,
-} from './steps.ts';
+} from './events.ts';
+import { readHistory } from './history.ts';
+import { amortizationOn, amortizationWith, type LoanState } from './loan-state.ts';
+import { lapseOf } from './orders.ts';
 
 /** A loan order that gives an instalment loan new terms. `id` makes it idempotent. */
 export interface NewTerms extends Omit<Change, 'day'> {
@@ -68,7 +68,7 @@ const UNDOABLE: readonly LoanEvent['kind'][] = [
  */
 const SHARES_MAX = 4_000;
 
-export function changeOrder(loan: Loan, { id, from, note, ...terms }: NewTerms): StepOrder {
+export function changeOrder(loan: Loan, { id, from, note, ...terms }: NewTerms): EventOrder {
   // Validate all that does not depend on the business day now, because the terms must fit their
   // bits to be packed.
   const earliest = Math.min((terms.nextDue ?? LAST_DAY) - 1, terms.pauseUntil ?? LAST_DAY);
@@ -108,7 +108,7 @@ export function changeOrder(loan: Loan, { id, from, note, ...terms }: NewTerms):
   return { what: 'the change', head, note, graceMs: 0, needsVersion2: true, decide };
 }
 
-export function waiveStep(loan: Loan, waiver: Waiver): Promise<AmountReceipt> {
+export function waiveEvent(loan: Loan, waiver: Waiver): Promise<AmountReceipt> {
   const { debt, fee, note } = waiver;
   const decide = (state: LoanState, amortization: Amortization): NewLoanEvent | BankError => {
     const { today } = state;
@@ -125,7 +125,7 @@ export function waiveStep(loan: Loan, waiver: Waiver): Promise<AmountReceipt> {
   return bookRelief(loan, { what: 'the waiver', head, note, ...versions, decide });
 }
 
-export function refundStep(loan: Loan, refund: FeeRefund): Promise<AmountReceipt> {
+export function refundEvent(loan: Loan, refund: FeeRefund): Promise<AmountReceipt> {
   const { fee, note } = refund;
   const decide = ({ today }: LoanState, amortization: Amortization) =>
     reliefEvent('refunded', today, amortization, fee, (paid) => amountToRefund(loan, refund, paid));
@@ -138,7 +138,7 @@ export function refundStep(loan: Loan, refund: FeeRefund): Promise<AmountReceipt
  * possible, of all fees or of the one called `name`, and returns the amount to take.
  */
 function reliefEvent(
-  relief: Relief,
+  relief: FeeRelief,
   day: Day,
   { fees }: Amortization,
   name: string | undefined,
@@ -161,13 +161,13 @@ function reliefEvent(
   return { kind: relief === 'waived' ? 'waiver of fees' : 'refund', day, amount, shares };
 }
 
-async function bookRelief(loan: Loan, order: StepOrder): Promise<AmountReceipt> {
-  const { isNew, day } = await bookStep(loan, { ...order, graceMs: 0 });
+async function bookRelief(loan: Loan, order: EventOrder): Promise<AmountReceipt> {
+  const { isNew, day } = await bookEvent(loan, { ...order, graceMs: 0 });
   const { amount } = (await readHistory(loan)).events.find(({ id }) => id === order.head.id)!;
   return { isNew, day, amount };
 }
 
-export function cancelStep(loan: Loan, { id, note }: Omit<Undoing, 'orderId'>): Promise<Receipt> {
+export function cancelEvent(loan: Loan, { id, note }: Omit<Undoing, 'orderId'>): Promise<Receipt> {
   const decide = ({ history: { events }, today }: LoanState): NewLoanEvent | BankError => {
     if (payoutIn(events) !== undefined) return paidOut(loan);
     if (!events.some(({ kind }) => kind === 'cancellation'))
@@ -179,7 +179,7 @@ export function cancelStep(loan: Loan, { id, note }: Omit<Undoing, 'orderId'>): 
   };
   const head = recordOf(loan, TransferCode.cancelled, id, 0n);
   const what = 'the cancellation';
-  return bookStep(loan, { what, head, note, needsVersion2: true, decide, before: lapseOf });
+  return bookEvent(loan, { what, head, note, needsVersion2: true, decide, before: lapseOf });
 }
 
 export function paidOut(loan: Loan): BankError {
@@ -193,7 +193,7 @@ export function paidOut(loan: Loan): BankError {
  * Undoes new terms, a waiver, a refund or a write-off of an instalment loan, as if it had never
  * been booked. So the days since an undone write-off accrue interest.
  */
-export async function undoStep(loan: Loan, { id, orderId = 0n, note }: Undoing): Promise<Receipt> {
+export async function undoEvent(loan: Loan, { id, orderId = 0n, note }: Undoing): Promise<Receipt> {
   const { claim } = await readCredit(loan);
   const refusal = await refusalToUndo(loan, claim);
   const isMeant = (event: LoanEvent) =>
@@ -222,23 +222,23 @@ export async function undoStep(loan: Loan, { id, orderId = 0n, note }: Undoing):
   const after = () => (claim === null ? [] : [closingOfClaim(loan)]);
   const head = recordOf(loan, TransferCode.undo, id, orderId);
   const rules = { graceMs: 0, mayFollowWriteOff: true, needsVersion2: true };
-  return bookStep(loan, { what: 'the undoing', head, note, ...rules, decide, after });
+  return bookEvent(loan, { what: 'the undoing', head, note, ...rules, decide, after });
 }
 
 /**
  * Applies the product's backdated rates to an instalment loan that is still missing some. Returns
  * whether this call booked that.
  */
-export async function repriceStep(loan: Loan, { backdated, today }: Present): Promise<boolean> {
+export async function repriceEvent(loan: Loan, { backdated, today }: BankState): Promise<boolean> {
   const { product, instalments } = loan.contract;
   const { events } = await readHistory(loan);
   const inForce = eventsInForce(events);
-  const known = Number(events.findLast(({ kind }) => kind === 'repricing')?.amount ?? 0n);
+  const applied = Number(events.findLast(({ kind }) => kind === 'repricing')?.amount ?? 0n);
   const follows =
     !instalments!.isFixed || inForce.some(({ change }) => change?.margin !== undefined);
   const first = payoutIn(events) === undefined ? Number.POSITIVE_INFINITY : instalments!.start;
   const isAffected = backdated
-    .slice(known)
+    .slice(applied)
     .some((rate) => rate.product === product && rate.to > first);
   if (!follows || !isAffected || inForce.some(({ kind }) => kind === 'write-off')) return false;
   // The derived id lets a salvage after a disaster recognise a repeated repricing. Never change
@@ -246,6 +246,11 @@ export async function repriceStep(loan: Loan, { backdated, today }: Present): Pr
   const name = `the backdated rate ${backdated.length} of account ${loan.account('undrawn')}`;
   const head = recordOf(loan, TransferCode.repriced, derivedId(today, name, 0), 0n);
   return (
-    await bookStep(loan, { what: 'the backdated rate', head, note: undefined, decide: repricingOf })
+    await bookEvent(loan, {
+      what: 'the backdated rate',
+      head,
+      note: undefined,
+      decide: repricingOf,
+    })
   ).isNew;
 }

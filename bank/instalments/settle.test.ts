@@ -5,18 +5,18 @@ import { id } from '../../client/id.ts';
 import type { Account, NewTransfer } from '../../client/index.ts';
 import { OwnCode, TransferCode } from '../basics/chart.ts';
 import { BankError } from '../basics/error.ts';
-import type { Institution, Present } from '../institution/institution.ts';
-import { costOfDays, type Movement, UNIT_PARTS } from '../interest/accrual.ts';
+import type { BankState, Institution } from '../institution/institution.ts';
+import { costOfDays, EXACT_UNIT, type Movement } from '../interest/accrual.ts';
 import { DAY_COUNTS } from '../interest/day-count.ts';
 import { DEBTS, EARLY, ROUNDINGS, type Terms } from '../interest/terms.ts';
 import { Loan } from '../loans/loan.ts';
 import { type Agreement, METHODS } from '../schedule/agreement.ts';
 import type { Amortization } from '../schedule/amortization.ts';
 import { timingIn } from './agreement.ts';
+import type { LoanEvent, NewLoanEvent } from './events.ts';
 import { replay } from './history.ts';
 import { eventsWith, type LoanState } from './loan-state.ts';
 import { settle } from './settle.ts';
-import type { LoanEvent, NewLoanEvent } from './steps.ts';
 
 const START = 19_750;
 const OWN = { ...OwnCode, arrearsContra: 9090, recoveries: 4030 };
@@ -42,7 +42,7 @@ class Books {
   readonly #movements: Movement[] = [];
   readonly #overrides: { from: number; rate: number | null }[] = [];
   readonly #agreement: Agreement;
-  readonly present: { -readonly [Field in keyof Omit<Present, 'today'>]: Present[Field] };
+  readonly present: { -readonly [Field in keyof Omit<BankState, 'today'>]: BankState[Field] };
 
   constructor(agreement: Agreement, terms: Terms[]) {
     const contract = { product: 1, margin: 0, dueDate: 0, firstDay: START, number: 1 };
@@ -319,9 +319,9 @@ function live({
   // What the totals have accrued beyond whole minor units stays, as for every loan.
   const { dropped } = books.charged;
   const income =
-    books.totals - dropped - (books.of('interestIncome') + books.of('feeIncome')) * UNIT_PARTS;
-  expect(income).toBe(books.of('current') * UNIT_PARTS);
-  expect(dropped / UNIT_PARTS).toBe(0n);
+    books.totals - dropped - (books.of('interestIncome') + books.of('feeIncome')) * EXACT_UNIT;
+  expect(income).toBe(books.of('current') * EXACT_UNIT);
+  expect(dropped / EXACT_UNIT).toBe(0n);
 }
 
 const PLAIN: Life = {

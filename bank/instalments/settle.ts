@@ -6,10 +6,19 @@ import { rateOf } from '../interest/accrual.ts';
 import { DEBTS, type Debts, termsOn } from '../interest/terms.ts';
 import { ACCOUNT_OF_DEBT } from '../loans/loan.ts';
 import { balanceOf } from '../loans/uncharged.ts';
-import { markOf } from '../loans/version.ts';
+import { versionRecord } from '../loans/version.ts';
 import type { Amortization } from '../schedule/amortization.ts';
 import { accrualTransfer } from './accruals.ts';
 import { ratesOf } from './agreement.ts';
+import {
+  detailTransfers,
+  eventsInForce,
+  isPayment,
+  type LoanEvent,
+  type NewLoanEvent,
+  principalCheckOf,
+  userDataOfEvent,
+} from './events.ts';
 import { applyEvent, lastDayOf } from './history.ts';
 import {
   accountIn,
@@ -19,15 +28,6 @@ import {
   type LoanState,
 } from './loan-state.ts';
 import { debitsFirst, memoTransfer, nonZero, postingsSince, totalsOf } from './postings.ts';
-import {
-  eventsInForce,
-  isPayment,
-  type LoanEvent,
-  type NewLoanEvent,
-  principalCheckOf,
-  rowsOfFigures,
-  userDataOfStep,
-} from './steps.ts';
 
 /** A new event of an instalment loan, with the transfers that book it as one atomic chain. */
 export interface Settlement {
@@ -80,7 +80,7 @@ export function settle(
   const hasNewTerms = eventsInForce(events).some(({ change }) => change !== undefined);
   const hasOwnRate = (rate === undefined ? (accruals.at(-1)?.rate ?? null) : rate) !== null;
   const transfers = debitsFirst(loan, [
-    ...rowsOfFigures(loan, TransferCode.feeShare, event.shares ?? []),
+    ...detailTransfers(loan, TransferCode.feeShare, event.shares ?? []),
     ...postingsSince(booked, after, state, event.day, income),
     ...nonZero([
       memoTransfer(state, 'overdue', after.payable),
@@ -91,8 +91,8 @@ export function settle(
 
   // 5. Store the event in the version record.
   const checkpoint = hasNewTerms || rate !== undefined ? null : checkpointOf(state, event, after);
-  const userData = userDataOfStep({ ...events.at(-1)!, ...(checkpoint && { checkpoint }) });
-  return { event, record: { ...markOf(loan, version), ...userData }, transfers };
+  const userData = userDataOfEvent({ ...events.at(-1)!, ...(checkpoint && { checkpoint }) });
+  return { event, record: { ...versionRecord(loan, version), ...userData }, transfers };
 }
 
 /**

@@ -9,7 +9,7 @@ import {
   TransferCode,
 } from '../basics/chart.ts';
 import { BankError } from '../basics/error.ts';
-import { type Entry, pageKey } from '../control-records/entries.ts';
+import { type ControlEntry, pageKey } from '../control-records/entries.ts';
 import { recordsIn } from '../control-records/records.ts';
 import { CODE_ROLES, type CodeRole, codesIn } from '../interest/deposit-product.ts';
 import type { Terms } from '../interest/terms.ts';
@@ -130,9 +130,9 @@ export async function assertClasses(
 ): Promise<void> {
   const all = [...terms, ...(await institution.present()).terms];
   if (codesIn(all).length === 0) return;
-  const known = await chartOf(institution);
+  const stored = await chartOf(institution);
   for (const [role, code] of codesIn(all))
-    assertClass(role, chart.find((one) => one.code === code) ?? known.get(code));
+    assertClass(role, chart.find((one) => one.code === code) ?? stored.get(code));
 }
 
 export function assertClass(role: CodeRole, charted: ChartCode | undefined): void {
@@ -150,14 +150,14 @@ export function assertClass(role: CodeRole, charted: ChartCode | undefined): voi
  */
 export async function enterChart(
   institution: Institution,
-  asked: readonly ChartCode[],
+  wanted: readonly ChartCode[],
 ): Promise<number> {
-  if (asked.length === 0) return 0;
+  if (wanted.length === 0) return 0;
   let entered = 0;
   for (let tries = 0; tries < TRIES_MAX; tries += 1) {
     const entries = await entriesOf(institution);
     const chart = chartFrom(entries, []);
-    const changed = asked.filter(
+    const changed = wanted.filter(
       (one) => chart.get(one.code)?.name !== one.name || chart.get(one.code)?.class !== one.class,
     );
     if (changed.length === 0) return entered;
@@ -174,7 +174,7 @@ export async function enterChart(
   throw new BankError('refused', 'others kept changing the chart; ask again');
 }
 
-function chartEntry({ code, name, class: codeClass }: ChartCode): Entry {
+function chartEntry({ code, name, class: codeClass }: ChartCode): ControlEntry {
   return {
     code: TransferCode.chart,
     page: CHART_PAGE,

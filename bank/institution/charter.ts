@@ -17,7 +17,7 @@ import {
   isFixedCode,
   NEWER_CODES,
 } from './chart.ts';
-import { completed, type WrittenTerms } from './left-out.ts';
+import { type WrittenTerms, withInherited } from './left-out.ts';
 
 /**
  * An institution's definition, parsed from the file of `evenkeel bank open`: its ledger, calendar,
@@ -204,16 +204,16 @@ export function parseCharter(json: unknown): Charter {
  * preceding terms, stored or requested.
  */
 export function withKept(
-  asked: readonly Terms[],
+  wanted: readonly Terms[],
   leftOut: readonly (readonly string[])[],
-  known: readonly Terms[],
+  stored: readonly Terms[],
   scale: number,
 ): Terms[] {
   const written = (all: readonly Terms[]) => all.map((one) => writtenOf(one, scale));
-  const before = written(asked);
-  return completed(before, leftOut, written(known)).map((one, i) =>
+  const before = written(wanted);
+  return withInherited(before, leftOut, written(stored)).map((one, i) =>
     isDeepStrictEqual(one, before[i])
-      ? asked[i]!
+      ? wanted[i]!
       : termsIn(`terms.${i}.`, termsSchema.parse(one), scale),
   );
 }
@@ -323,7 +323,7 @@ function amountIn(field: string, text: string, scale: number): bigint {
 }
 
 function checkCode(
-  { code, name, class: asked }: ChartCode,
+  { code, name, class: wanted }: ChartCode,
   i: number,
   chart: readonly ChartCode[],
 ): void {
@@ -332,8 +332,8 @@ function checkCode(
   if (problem !== null) throw refuse(`name: ${problem.text}`);
   if (chart.findIndex((other) => other.code === code) < i)
     throw refuse(`code: ${code} is listed twice; leave one out`);
-  const fixed = NEWER_CODES.includes(code) ? asked : (BANK_CHART.get(code)?.class ?? asked);
-  if (fixed !== asked)
+  const fixed = NEWER_CODES.includes(code) ? wanted : (BANK_CHART.get(code)?.class ?? wanted);
+  if (fixed !== wanted)
     throw refuse(
       `class: ${code} is one of the bank's own codes, whose class is ${fixed}; write that, or take another code`,
     );

@@ -30,7 +30,7 @@ import type { BackdatedRate, Terms } from '../interest/terms.ts';
 import type { RuleDates } from '../schedule/rule-versions.ts';
 
 /** An institution's business date and parameters at one moment. */
-export interface Present extends RuleDates {
+export interface BankState extends RuleDates {
   /** The open business day. All earlier days are closed. */
   readonly today: Day;
   /** The terms of all products, ascending by their first day. */
@@ -43,10 +43,10 @@ export interface Present extends RuleDates {
 }
 
 /**
- * `Present` as `Institution.present` returns it, with the released names of `rulesV2From` and
+ * `BankState` as `Institution.present` returns it, with the released names of `rulesV2From` and
  * `rulesV3From`.
  */
-type ReleasedPresent = Present & { readonly revisedOn: Day; readonly amendedOn: Day };
+type ReleasedPresent = BankState & { readonly revisedOn: Day; readonly amendedOn: Day };
 
 /**
  * A bank or lender: one ledger with its general-ledger accounts and control records (its settings
@@ -297,12 +297,13 @@ export class Institution {
     const { entries, next: end } = await this.controlRecords.since(this.#followed.next);
     // Concurrent calls read some records twice.
     const { next, closed: before } = this.#followed;
-    const news = entries.filter(({ timestamp }) => timestamp >= next);
+    const unread = entries.filter(({ timestamp }) => timestamp >= next);
     if (end <= next) return;
-    const known = recordsIn(this.#setUpPage).at(-1)!.timestamp;
-    const added = news.filter((one) => one.userData64 === setUpKey && one.timestamp > known);
+    const lastKnown = recordsIn(this.#setUpPage).at(-1)!.timestamp;
+    const added = unread.filter((one) => one.userData64 === setUpKey && one.timestamp > lastKnown);
     if (added.length > 0) this.#takeSetUp([...this.#setUpPage, ...added]);
-    const closed = news.findLast(({ code }) => code === TransferCode.closed)?.userData32 ?? before;
+    const closed =
+      unread.findLast(({ code }) => code === TransferCode.closed)?.userData32 ?? before;
     if (closed !== null) this.#lastClosed = Math.max(closed, this.#lastClosed ?? closed);
     this.#followed = { next: end, closed };
   }

@@ -33,16 +33,16 @@ export interface FieldChange {
  * replace stored terms that had changed such a field, that value is kept. So entering a file again
  * changes nothing, even if an earlier release filled its omissions with defaults.
  */
-export function completed(
-  asked: readonly WrittenTerms[],
+export function withInherited(
+  wanted: readonly WrittenTerms[],
   leftOut: readonly (readonly string[])[],
-  known: readonly WrittenTerms[],
+  stored: readonly WrittenTerms[],
 ): WrittenTerms[] {
-  const [all, result] = [[...known], [...asked]];
-  for (const [i, terms] of [...asked.entries()].sort(([, a], [, b]) => byDay(a, b))) {
-    const [same, former, before] = [sameDay(known, terms), last(known, terms), last(all, terms)];
+  const [all, result] = [[...stored], [...wanted]];
+  for (const [i, terms] of [...wanted.entries()].sort(([, a], [, b]) => byDay(a, b))) {
+    const [same, older, before] = [sameDay(stored, terms), last(stored, terms), last(all, terms)];
     const kept = leftOut[i]!.map((field): [string, unknown] => {
-      const follows = !same || (former && isDeepStrictEqual(same[field], former[field]));
+      const follows = !same || (older && isDeepStrictEqual(same[field], older[field]));
       const source = follows ? before : same;
       return [field, source && field in source ? source[field] : terms[field]];
     });
@@ -59,13 +59,13 @@ export function completed(
  */
 export function changesOf(
   added: readonly WrittenTerms[],
-  known: readonly WrittenTerms[],
+  stored: readonly WrittenTerms[],
 ): FieldChange[] {
-  const all = [...known.filter((one) => !sameDay(added, one)), ...added].sort(byDay);
+  const all = [...stored.filter((one) => !sameDay(added, one)), ...added].sort(byDay);
   return all.flatMap((terms) => {
     const before = last(all, terms);
     const was = added.includes(terms)
-      ? (sameDay(known, terms) ?? before)
+      ? (sameDay(stored, terms) ?? before)
       : added.find((one) => one === before);
     const { product, from, ...fields } = terms;
     return was === undefined ? [] : differences({ product, from }, was, fields);

@@ -8,7 +8,7 @@ import { codesIn } from '../interest/deposit-product.ts';
 import type { Terms } from '../interest/terms.ts';
 import { isWithin, refuse } from '../schedule/agreement.ts';
 import { BANK_CHART, chartOf, isFixedCode } from './chart.ts';
-import type { Institution, Present } from './institution.ts';
+import type { BankState, Institution } from './institution.ts';
 
 /**
  * Throws `bad_input` unless imports may be booked against `code`: an asset, liability or equity
@@ -49,7 +49,7 @@ export async function assertNoneImported(
  * Returns the institution's business date and terms as they were on the as-of `day` of an import.
  * Throws if that day is out of range.
  */
-export function presentOn({ firstDay }: Institution, present: Present, day: Day): Present {
+export function presentOn({ firstDay }: Institution, present: BankState, day: Day): BankState {
   if (!isWithin(day, firstDay, present.today))
     refuse(
       'as-of',

@@ -17,9 +17,9 @@ import { assertUnitsAnswer, Institution } from './institution.ts';
 import { changesOf, differences, type FieldChange } from './left-out.ts';
 import { assertNoneImported } from './migration.ts';
 import { createCoded, enterOpening } from './own-accounts.ts';
-import { amendForTerms, enterVersion2, requireVersion3, reviseSchedules } from './version.ts';
+import { enterV3ForTerms, enterVersion2, requireVersion3, switchToRulesV2 } from './version.ts';
 
-export interface Opened {
+export interface OpenedInstitution {
   readonly institution: Institution;
   /** False if the institution already existed. */
   readonly isNew: boolean;
@@ -58,7 +58,7 @@ export async function openInstitution(
   client: EvenkeelClient,
   charter: Charter,
   { backdates = false }: { readonly backdates?: boolean } = {},
-): Promise<Opened> {
+): Promise<OpenedInstitution> {
   const { ledger, timeZone } = charter;
   const units = await unitsOf(client);
   await assertUnitsAnswer(
@@ -68,8 +68,8 @@ export async function openInstitution(
   if (isAmbiguousZone(timeZone)) {
     // An institution that an earlier release opened with a time zone abbreviation may keep it.
     const hasLedger = (await client.ledgers()).some(({ number }) => number === ledger.number);
-    const known = hasLedger ? await Institution.find(client, ledger, units) : null;
-    if (known?.timeZone !== timeZone)
+    const stored = hasLedger ? await Institution.find(client, ledger, units) : null;
+    if (stored?.timeZone !== timeZone)
       throw new BankError(
         'bad_input',
         `timeZone: ${timeZone} may stand for several zones; write a name such as Asia/Shanghai or Europe/London`,
@@ -85,11 +85,11 @@ export async function openInstitution(
   if (!isNew) await assertClasses(institution, charter);
   if (!isNew) await assertNoneImported(institution, charter.terms);
   const corrected = await correctOpening(institution, charter);
-  const known = isNew || !charter.chart ? null : await chartOf(institution);
+  const stored = isNew || !charter.chart ? null : await chartOf(institution);
   const terms = await addTerms(institution, charter, backdates);
   const chartedCodes = await enterChart(institution, charter.chart ?? []);
   const renamed = (charter.chart ?? []).flatMap((one) =>
-    differences({ code: one.code }, known?.get(one.code) ?? one, one),
+    differences({ code: one.code }, stored?.get(one.code) ?? one, one),
   );
   const changes = [...terms.changes, ...renamed];
   return { institution, isNew, corrected, ...terms, chartedCodes, changes };
@@ -98,7 +98,7 @@ export async function openInstitution(
 async function correctOpening(
   institution: Institution,
   charter: Charter,
-): Promise<Opened['corrected']> {
+): Promise<OpenedInstitution['corrected']> {
   const { firstDay, timeZone } = charter;
   if (institution.firstDay === firstDay && institution.timeZone === timeZone) return [];
   for (let tries = 0; tries < TRIES_MAX; tries += 1) {
@@ -126,11 +126,11 @@ async function correctOpening(
   throw keptChanging();
 }
 
-function assertSame(field: string, holds: string, asked: string): void {
-  if (holds === asked) return;
+function assertSame(field: string, holds: string, wanted: string): void {
+  if (holds === wanted) return;
   throw new BankError(
     'institution_differs',
-    `${field}: the institution has ${holds}, which its first close, numbered loan or deposit has fixed; write that in place of ${asked}`,
+    `${field}: the institution has ${holds}, which its first close, numbered loan or deposit has fixed; write that in place of ${wanted}`,
   );
 }
 
@@ -142,7 +142,7 @@ async function addTerms(
   institution: Institution,
   charter: Charter,
   backdates: boolean,
-): Promise<Pick<Opened, 'addedTerms' | 'lateTerms' | 'unlistedTerms' | 'changes'>> {
+): Promise<Pick<OpenedInstitution, 'addedTerms' | 'lateTerms' | 'unlistedTerms' | 'changes'>> {
   let entered = { addedTerms: 0, changes: [] as FieldChange[] };
   for (let tries = 0; tries < TRIES_MAX; tries += 1) {
     const today = await institution.today();
@@ -163,7 +163,7 @@ async function addTerms(
       codes.flatMap(([role, code]) => (role === 'deposit' ? [] : [[role, code] as const])),
     );
     // A new rate resizes instalments, which should follow loan rules version 2.
-    if (setUp.version === 1) await reviseSchedules(institution);
+    if (setUp.version === 1) await switchToRulesV2(institution);
     // Each backdated rate ends where a later one begins, so the later ones are stored first.
     const ordered = [
       ...added.filter(isBackdated).sort((a, b) => b.from - a.from),
@@ -177,7 +177,7 @@ async function addTerms(
     // The client's own retry of a successful request also reports `exists`.
     if (booked === 'exists') entered = { addedTerms: added.length, changes };
     if (booked !== 'created') continue;
-    await amendForTerms(institution);
+    await enterV3ForTerms(institution);
     const now = await institution.present();
     const lateTerms = added.filter(
       (one) =>
@@ -202,24 +202,24 @@ function termsToAdd(
 ): { added: Terms[]; unlistedTerms: Terms[]; changes: FieldChange[] } {
   const keyOf = ({ product, from }: Terms) => `${product}/${from}`;
   // A later record for the same product and day replaces the earlier one.
-  const known = new Map(entered.map(({ terms }) => [keyOf(terms), terms]));
-  const [former, { scale }] = [[...known.values()], charter.ledger];
+  const stored = new Map(entered.map(({ terms }) => [keyOf(terms), terms]));
+  const [older, { scale }] = [[...stored.values()], charter.ledger];
   const leftOut = charter.terms.map((one) => charter.leftOut?.get(one) ?? []);
-  const asked = withKept(charter.terms, leftOut, former, scale);
-  const added = asked.filter((terms, i) => {
-    const same = known.get(keyOf(terms));
+  const wanted = withKept(charter.terms, leftOut, older, scale);
+  const added = wanted.filter((terms, i) => {
+    const same = stored.get(keyOf(terms));
     if (!backdates || terms.from >= today || isSame(terms, same))
       return isToAdd(terms, i, same, today);
     assertOnlyRate(
       terms,
       i,
-      former.toSorted((a, b) => a.from - b.from),
+      older.toSorted((a, b) => a.from - b.from),
     );
     return true;
   });
   for (const terms of added) {
     assertFits(
-      `terms.${asked.indexOf(terms)}.`,
+      `terms.${wanted.indexOf(terms)}.`,
       terms,
       entered.map((one) => one.terms),
     );
@@ -228,24 +228,24 @@ function termsToAdd(
     if (terms.dayCount === 'MONTH/12' && entered.some(isOther))
       throw new BankError(
         'terms_differ',
-        `terms.${asked.indexOf(terms)}.dayCount: product ${terms.product} may have credit lines, which can't count by MONTH/12; take a new product`,
+        `terms.${wanted.indexOf(terms)}.dayCount: product ${terms.product} may have credit lines, which can't count by MONTH/12; take a new product`,
       );
   }
-  for (const terms of asked) known.delete(keyOf(terms));
-  const unlistedTerms = [...known.values()].filter(({ from }) => from > today);
+  for (const terms of wanted) stored.delete(keyOf(terms));
+  const unlistedTerms = [...stored.values()].filter(({ from }) => from > today);
   const written = (all: readonly Terms[]) => all.map((one) => writtenOf(one, scale));
-  return { added, unlistedTerms, changes: changesOf(written(added), written(former)) };
+  return { added, unlistedTerms, changes: changesOf(written(added), written(older)) };
 }
 
 /**
  * Whether `terms` differ from the stored terms of the same product and day. Throws if they do and
  * that day is closed. `i` is their index in the file.
  */
-function isToAdd(terms: Terms, i: number, known: Terms | undefined, today: Day): boolean {
+function isToAdd(terms: Terms, i: number, stored: Terms | undefined, today: Day): boolean {
   const { product, from } = terms;
-  if (isSame(terms, known)) return false;
+  if (isSame(terms, stored)) return false;
   if (from >= today) return true;
-  if (known === undefined)
+  if (stored === undefined)
     throw new BankError(
       'day_closed',
       `terms.${i}.from: ${formatDay(from)} is closed; take ${formatDay(today)} or a later day, or backdate a rate with --backdate`,
@@ -256,9 +256,9 @@ function isToAdd(terms: Terms, i: number, known: Terms | undefined, today: Day):
   );
 }
 
-function assertOnlyRate(terms: Terms, i: number, known: readonly Terms[]): void {
+function assertOnlyRate(terms: Terms, i: number, stored: readonly Terms[]): void {
   const { product, from, rate } = terms;
-  const was = termsOn(known, product, from);
+  const was = termsOn(stored, product, from);
   if (was !== undefined && was.deposit === undefined && isSame(terms, { ...was, rate })) return;
   throw new BankError(
     'terms_differ',

@@ -14,7 +14,7 @@ import {
 } from '../control-records/entries.ts';
 import { termsOn } from '../interest/terms.ts';
 import { hasRulesV3 } from '../schedule/rule-versions.ts';
-import type { Institution, Present } from './institution.ts';
+import type { BankState, Institution } from './institution.ts';
 import { createLaterAccounts } from './own-accounts.ts';
 
 /**
@@ -60,7 +60,7 @@ async function enterVersion1(institution: Institution): Promise<void> {
   // Use up the id of version 1. Otherwise release 0.3.0 could enter it after version 2, and the
   // last record wins.
   await controlRecords.enter(0, 'version 1', [versionEntry(1)]);
-  await reviseSchedules(institution);
+  await switchToRulesV2(institution);
 }
 
 /**
@@ -78,7 +78,7 @@ export function guardIdOf({ ledger, secret }: Institution): bigint {
  * stay valid. This locks out release 0.3.0. So an institution with numbered loans from that release
  * switches only for new terms, or an order that the rules affect.
  */
-export async function reviseSchedules(institution: Institution): Promise<void> {
+export async function switchToRulesV2(institution: Institution): Promise<void> {
   const { today } = await institution.present();
   await institution.controlRecords.enter(0, 'version 2', [versionEntry(2, today)]);
   await institution.present();
@@ -100,7 +100,7 @@ export async function needVersion2(institution: Institution): Promise<void> {
 export async function enterVersion2(institution: Institution): Promise<void> {
   if (institution.version >= 2) return;
   await enterVersion1(institution);
-  await reviseSchedules(institution);
+  await switchToRulesV2(institution);
 }
 
 /**
@@ -147,7 +147,7 @@ async function mayEnterVersion3({ client }: Institution): Promise<boolean> {
  * Returns `read` as if the institution had switched to loan rules version 3 today, if it has not
  * yet and could. For previews and quotes.
  */
-export async function asAmended<Read extends Present>(
+export async function asIfV3<Read extends BankState>(
   institution: Institution,
   read: Read,
 ): Promise<Read> {
@@ -159,7 +159,7 @@ export async function asAmended<Read extends Present>(
  * Whether any product's terms call for loan rules version 3: they have late charges, or will lower
  * a loan rate.
  */
-export function termsNeedAmendment({ terms, today }: Present): boolean {
+export function termsNeedV3({ terms, today }: BankState): boolean {
   return terms.some(({ product, from, rate, late, deposit }) => {
     if (late !== undefined && (late.fee > 0n || late.penaltyRate > 0)) return true;
     return !deposit && from >= today && rate < (termsOn(terms, product, from - 1)?.rate ?? rate);
@@ -170,7 +170,7 @@ export function termsNeedAmendment({ terms, today }: Present): boolean {
  * Switches to loan rules version 3 if the institution may have instalment loans, and its products'
  * terms call for it.
  */
-export async function amendForTerms(institution: Institution): Promise<void> {
+export async function enterV3ForTerms(institution: Institution): Promise<void> {
   if (institution.version === 0 || institution.version >= 3) return;
-  if (termsNeedAmendment(await institution.present())) await enterVersion3(institution);
+  if (termsNeedV3(await institution.present())) await enterVersion3(institution);
 }

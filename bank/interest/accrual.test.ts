@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { daysFrom, parseDay, partsOf } from '../basics/dates.ts';
-import { endOfCharge, interestOf, rounded, UNIT_PARTS } from './accrual.ts';
-import { courseOf, type LineEvent } from './as-if.ts';
+import { EXACT_UNIT, endOfCharge, interestOf, rounded } from './accrual.ts';
 import { DAY_COUNTS } from './day-count.ts';
+import { type LineEvent, replayLine } from './line-replay.ts';
 import { DEBTS, type Terms } from './terms.ts';
 
 const day = (text: string) => parseDay('day', text);
@@ -36,7 +36,7 @@ describe('a published loan of 240,000 at 8.25 %', () => {
       }),
     );
     const events = [{ day: first, kind: 'draw', amount: 240_000_00n } as const, ...payments];
-    const { paid, principals } = courseOf(termsOf({}), PRICING, events, first, dueDays.at(-1)!);
+    const { paid, principals } = replayLine(termsOf({}), PRICING, events, first, dueDays.at(-1)!);
     return { ...paid, lastPrincipal: principals.at(-2)! };
   }
 
@@ -83,10 +83,10 @@ it('a correction adds the interest of the days since its value date', () => {
 });
 
 it.each([
-  [UNIT_PARTS * 3n - 1n, 'carry', { amount: 2n, carried: UNIT_PARTS - 1n, dropped: 0n }],
-  [-1n, 'carry', { amount: -1n, carried: UNIT_PARTS - 1n, dropped: 0n }],
-  [UNIT_PARTS / 2n, 'nearest', { amount: 1n, carried: 0n, dropped: -UNIT_PARTS / 2n }],
-  [UNIT_PARTS / 2n - 1n, 'nearest', { amount: 0n, carried: 0n, dropped: UNIT_PARTS / 2n - 1n }],
+  [EXACT_UNIT * 3n - 1n, 'carry', { amount: 2n, carried: EXACT_UNIT - 1n, dropped: 0n }],
+  [-1n, 'carry', { amount: -1n, carried: EXACT_UNIT - 1n, dropped: 0n }],
+  [EXACT_UNIT / 2n, 'nearest', { amount: 1n, carried: 0n, dropped: -EXACT_UNIT / 2n }],
+  [EXACT_UNIT / 2n - 1n, 'nearest', { amount: 0n, carried: 0n, dropped: EXACT_UNIT / 2n - 1n }],
 ] as const)('%s fractions of a minor unit are rounded by %s', (parts, rounding, result) => {
   expect(rounded(parts, rounding)).toEqual(result);
 });

@@ -7,7 +7,7 @@ import { type Rounding, type Terms, termsOn } from './terms.ts';
  * Scale of exact interest: the number of fractions in 1 minor unit. Any day's interest is a whole
  * number of them, so nothing is rounded.
  */
-export const UNIT_PARTS = BigInt(YEAR_PARTS) * 1_000_000n;
+export const EXACT_UNIT = BigInt(YEAR_PARTS) * 1_000_000n;
 
 export const DUE_DATE_MAX = 31;
 
@@ -51,7 +51,7 @@ export interface Movement {
 }
 
 /** The history of a principal balance: its `opening` amount, followed by `movements`. */
-export interface Principal {
+export interface PrincipalHistory {
   readonly opening: bigint;
   readonly movements: readonly Movement[];
 }
@@ -85,7 +85,7 @@ export function costOfDays(
 ): bigint {
   const { product, overrides } = pricing;
   const timing = timingOf(pricing);
-  let parts = 0n;
+  let exact = 0n;
   for (let day = first; day <= last; ) {
     const found = termsOn(terms, product, day);
     const next = terms.find((one) => one.product === product && one.from > day);
@@ -95,11 +95,11 @@ export function costOfDays(
     if (found !== undefined) {
       const { dayCount } = pricing.instalments ?? found;
       const rate = overrides?.findLast(({ from }) => from <= day)?.rate ?? rateOf(found, pricing);
-      parts += BigInt(rate) * BigInt(partsBetween(dayCount, period, day, to));
+      exact += BigInt(rate) * BigInt(partsBetween(dayCount, period, day, to));
     }
     day = to;
   }
-  return parts;
+  return exact;
 }
 
 /**
@@ -110,7 +110,7 @@ export function costOfDays(
 export function interestOf(
   terms: readonly Terms[],
   pricing: Pricing,
-  { opening, movements }: Principal,
+  { opening, movements }: PrincipalHistory,
   first: Day,
   last: Day,
 ): bigint {
@@ -129,10 +129,10 @@ export function interestOf(
  * Returns the interest that corrections booked from `first` to `last` have charged immediately, in
  * fractions of a minor unit.
  */
-export function chargedAtOnce({ movements }: Principal, first: Day, last: Day): bigint {
+export function chargedAtOnce({ movements }: PrincipalHistory, first: Day, last: Day): bigint {
   return movements
     .filter(({ day }) => day >= first && day <= last)
-    .reduce((sum, { charged = 0n }) => sum + charged * UNIT_PARTS, 0n);
+    .reduce((sum, { charged = 0n }) => sum + charged * EXACT_UNIT, 0n);
 }
 
 /**
@@ -142,7 +142,7 @@ export function chargedAtOnce({ movements }: Principal, first: Day, last: Day): 
 export function chargeableOf(
   terms: readonly Terms[],
   pricing: Pricing,
-  principal: Principal,
+  principal: PrincipalHistory,
   first: Day,
   last: Day,
 ): bigint {
@@ -156,7 +156,7 @@ export function chargeableOf(
 export function correctedOn(
   terms: readonly Terms[],
   pricing: Pricing,
-  principal: Principal,
+  principal: PrincipalHistory,
   day: Day,
 ): bigint {
   return principal.movements
@@ -173,11 +173,11 @@ export function correctedOn(
  * `carried` to the next charge under the rounding `carry`, and otherwise `dropped`.
  */
 export function rounded(
-  parts: bigint,
+  exact: bigint,
   rounding: Rounding,
 ): { amount: bigint; carried: bigint; dropped: bigint } {
-  const amount = divide(parts, UNIT_PARTS, rounding);
-  const rest = parts - amount * UNIT_PARTS;
+  const amount = divide(exact, EXACT_UNIT, rounding);
+  const rest = exact - amount * EXACT_UNIT;
   return rounding === 'carry'
     ? { amount, carried: rest, dropped: 0n }
     : { amount, carried: 0n, dropped: rest };

@@ -25,7 +25,7 @@ const MONTH_PARTS = YEAR_PARTS / 12;
 const PARTS_OF_360 = YEAR_PARTS / 360;
 
 /** An interest period, from one due day (`start`) to the next (`end`, exclusive). */
-export interface Period {
+export interface InterestPeriod {
   readonly start: Day;
   readonly end: Day;
   /** Length of the period in months, or 0 if it is defined in days. */
@@ -38,7 +38,12 @@ export interface Period {
  * Returns the year fraction between two days within `period`, in 1/YEAR_PARTS of a year. ACT/365 is
  * Fixed, and ACT/ACT is ISDA. Only MONTH/12 rounds, and leaves the remainder to later days.
  */
-export function partsBetween(dayCount: DayCount, period: Period, from: Day, to: Day): number {
+export function partsBetween(
+  dayCount: DayCount,
+  period: InterestPeriod,
+  from: Day,
+  to: Day,
+): number {
   return partsUpTo(dayCount, period, to) - partsUpTo(dayCount, period, from);
 }
 
@@ -60,7 +65,11 @@ export function dayCountName(text: string): string {
  * Returns the time up to `day` in 1/YEAR_PARTS of a year, from an arbitrary origin. Only
  * differences within one period are meaningful.
  */
-function partsUpTo(dayCount: DayCount, { start, end, months, isLast }: Period, day: Day): number {
+function partsUpTo(
+  dayCount: DayCount,
+  { start, end, months, isLast }: InterestPeriod,
+  day: Day,
+): number {
   switch (dayCount) {
     case 'ACT/360':
       return day * PARTS_OF_360;

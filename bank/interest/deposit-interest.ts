@@ -1,5 +1,5 @@
 import { type Day, partsOf } from '../basics/dates.ts';
-import { divide, type Principal, UNIT_PARTS } from './accrual.ts';
+import { divide, EXACT_UNIT, type PrincipalHistory } from './accrual.ts';
 import { partsBetween } from './day-count.ts';
 import type { DepositRules, Tier } from './deposit-rules.ts';
 import { type DepositContract, termOn } from './deposit-term.ts';
@@ -26,19 +26,19 @@ const MILLION = 1_000_000n;
 /**
  * Cache of `productDay`, because end-of-day processing needs the same few days for every deposit.
  */
-const KNOWN_DAYS = new WeakMap<readonly Terms[], Map<number, ProductDay>>();
+const DAY_CACHE = new WeakMap<readonly Terms[], Map<number, ProductDay>>();
 const DAYS_END = 2 ** 21;
 
 function productDay(all: readonly Terms[], product: number, day: Day): ProductDay {
-  const known = KNOWN_DAYS.get(all) ?? new Map<number, ProductDay>();
+  const cache = DAY_CACHE.get(all) ?? new Map<number, ProductDay>();
   const key = product * DAYS_END + day;
-  if (!known.has(key)) {
+  if (!cache.has(key)) {
     const { rate, dayCount, deposit: rules } = termsOn(all, product, day)!;
     const length = BigInt(partsBetween(dayCount, ANY_PERIOD, day, day + 1));
     const tiers = [{ above: 0n, rate }, ...rules!.tiers];
-    KNOWN_DAYS.set(all, known.set(key, { rules: rules!, tiers, length }));
+    DAY_CACHE.set(all, cache.set(key, { rules: rules!, tiers, length }));
   }
-  return known.get(key)!;
+  return cache.get(key)!;
 }
 
 /**
@@ -112,7 +112,7 @@ export function accruedOn(
   day: Day,
 ): bigint {
   return slicesOf(terms, contractOn(terms, contract, balance, day), balance, day).reduce(
-    (sum, [amount, parts]) => sum + amount * parts,
+    (sum, [amount, exact]) => sum + amount * exact,
     0n,
   );
 }
@@ -124,7 +124,7 @@ export function accruedOn(
 export function accruedOver(
   terms: readonly Terms[],
   contract: DepositContract,
-  principal: Principal,
+  principal: PrincipalHistory,
   first: Day,
   last: Day,
 ): bigint {
@@ -143,7 +143,7 @@ export function accruedOver(
 export function earnedOver(
   terms: readonly Terms[],
   contract: DepositContract,
-  principal: Principal,
+  principal: PrincipalHistory,
   first: Day,
   last: Day,
   brought = 0n,
@@ -164,12 +164,12 @@ export function earnedOver(
       slices.length > 0 && band < Math.max(slices.length, earning.length);
       band += 1
     ) {
-      const [amount, parts] = slices[band] ?? [0n, slices.at(-1)![1]];
+      const [amount, exact] = slices[band] ?? [0n, slices.at(-1)![1]];
       earned[band] =
-        (earned[band] ?? 0n) + amount * parts + ((earning[band] ?? 0n) * parts) / UNIT_PARTS;
+        (earned[band] ?? 0n) + amount * exact + ((earning[band] ?? 0n) * exact) / EXACT_UNIT;
     }
   }
-  return earned.reduce((sum, parts) => sum + parts, 0n);
+  return earned.reduce((sum, exact) => sum + exact, 0n);
 }
 
 /**
@@ -185,12 +185,12 @@ function beforeMonth(
 ): bigint {
   if (balance <= 0n) return 0n;
   const month = accruedOn(terms, contract, balance, day) * BigInt(partsOf(day).date - 1);
-  const whole = balance * UNIT_PARTS;
+  const whole = balance * EXACT_UNIT;
   return accrued > month ? ((accrued - month) * whole) / (whole + month) : 0n;
 }
 
 function balancesOf(
-  { opening, movements }: Principal,
+  { opening, movements }: PrincipalHistory,
   by: 'day' | 'countsFrom',
   first: Day,
   last: Day,

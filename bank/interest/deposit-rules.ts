@@ -75,12 +75,12 @@ export interface DepositRules {
  * User data of one of the control records that store a deposit product's rules. `userData32` is its
  * kind, and `userData128` has the packed values.
  */
-interface Part {
+interface RuleRecord {
   readonly userData32: number;
   readonly userData128: bigint;
 }
 
-const PartKind = { rules: 0, tier: 1, surcharge: 2, penalty: 3 } as const;
+const RecordKind = { rules: 0, tier: 1, surcharge: 2, penalty: 3 } as const;
 const FIELDS = {
   deposit: 16,
   accrued: 16,
@@ -100,7 +100,7 @@ const RATE_BITS = 24n;
 const PENALTY_FIELDS = { days: 14, ofAmount: 20, ofInterest: 20, sparesPrincipal: 1 } as const;
 const FEE_SHIFT = 55n;
 
-export function partsOfRules(rules: DepositRules): Part[] {
+export function recordsOfRules(rules: DepositRules): RuleRecord[] {
   const first = pack(FIELDS, {
     ...rules,
     ...rules.codes,
@@ -109,42 +109,42 @@ export function partsOfRules(rules: DepositRules): Part[] {
     taxRate: rules.tax,
   });
   return [
-    { userData32: PartKind.rules, userData128: first },
+    { userData32: RecordKind.rules, userData128: first },
     ...rules.tiers.map(({ above, rate }) => ({
-      userData32: PartKind.tier,
+      userData32: RecordKind.tier,
       userData128: (above << RATE_BITS) | BigInt(rate),
     })),
     ...rules.surcharges.map((rate) => ({
-      userData32: PartKind.surcharge,
+      userData32: RecordKind.surcharge,
       userData128: BigInt(rate),
     })),
     ...(rules.penalty ? [rules.penalty] : []).map((rule) => ({
-      userData32: PartKind.penalty,
+      userData32: RecordKind.penalty,
       userData128: (rule.fee << FEE_SHIFT) | pack(PENALTY_FIELDS, rule),
     })),
   ];
 }
 
-export function rulesIn(parts: readonly Part[]): DepositRules {
+export function rulesIn(records: readonly RuleRecord[]): DepositRules {
   const { post, compound, payOut, bands, taxRate, ...codes } = unpack(
     FIELDS,
-    parts[0]!.userData128,
+    records[0]!.userData128,
   );
   const values = (kind: number) =>
-    parts.filter(({ userData32 }) => userData32 === kind).map(({ userData128 }) => userData128);
-  const [penalty] = values(PartKind.penalty).map(penaltyIn);
+    records.filter(({ userData32 }) => userData32 === kind).map(({ userData128 }) => userData128);
+  const [penalty] = values(RecordKind.penalty).map(penaltyIn);
   return {
     codes,
     post: POSTINGS[post]!,
     compound: COMPOUNDINGS[compound]!,
     payOut: payOut !== 0,
-    tiers: values(PartKind.tier).map((value) => ({
+    tiers: values(RecordKind.tier).map((value) => ({
       above: value >> RATE_BITS,
       rate: Number(BigInt.asUintN(Number(RATE_BITS), value)),
     })),
     bands: bands !== 0,
     tax: taxRate,
-    surcharges: values(PartKind.surcharge).map(Number),
+    surcharges: values(RecordKind.surcharge).map(Number),
     ...(penalty && { penalty }),
   };
 }

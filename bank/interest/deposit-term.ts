@@ -32,7 +32,7 @@ export interface DepositContract {
  * One term of a deposit. A renewing deposit has a series of them. Savings have a single one, with a
  * null `maturity`.
  */
-export interface Term {
+export interface DepositTerm {
   readonly start: Day;
   readonly maturity: Day | null;
   readonly isRenewed: boolean;
@@ -47,7 +47,7 @@ export interface Term {
  * Returns the deposit's term that contains `day`. If it renews, a maturity day is the first day of
  * the next term.
  */
-export function termOn(contract: DepositContract, day: Day): Term {
+export function termOn(contract: DepositContract, day: Day): DepositTerm {
   const { firstDay, start = firstDay, maturity, renew } = contract;
   if (maturity === null || renew === undefined) return { start, maturity, isRenewed: false };
   const timing = renewalsOf(start, maturity);

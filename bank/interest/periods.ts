@@ -1,5 +1,5 @@
 import { type Day, firstOfMonth, partsOf } from '../basics/dates.ts';
-import type { Period } from './day-count.ts';
+import type { InterestPeriod } from './day-count.ts';
 
 export const STEPS = ['months', 'days'] as const;
 
@@ -40,7 +40,7 @@ export function dueDay({ start, every, step, firstDue, dayOfMonth }: Timing, num
 }
 
 /** Returns the interest period with this index. Period 0 ends on the first due day. */
-export function periodAt(timing: Timing, index: number): Period {
+export function periodAt(timing: Timing, index: number): InterestPeriod {
   return {
     start: dueDay(timing, index),
     end: dueDay(timing, index + 1),

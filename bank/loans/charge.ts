@@ -3,12 +3,12 @@ import { type NewTransfer, TransferFlag } from '../../client/index.ts';
 import { blockOn } from '../basics/blocked.ts';
 import { TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
-import { type Booked, bookOnce, derivedId, type Once } from '../basics/derived-id.ts';
+import { bookOnce, derivedId, type OnceKey, type OnceResult } from '../basics/derived-id.ts';
 import { BankError } from '../basics/error.ts';
-import type { Present } from '../institution/institution.ts';
+import type { BankState } from '../institution/institution.ts';
 import { chargeableOf, endOfCharge, type Pricing, rounded } from '../interest/accrual.ts';
 import { roundingOn, type Terms } from '../interest/terms.ts';
-import { type Charged, chargedSoFar, userDataOf } from './charged.ts';
+import { type ChargeState, chargedSoFar, userDataOf } from './charged.ts';
 import { fundedRefund } from './funds.ts';
 import type { Loan, LoanBalances } from './loan.ts';
 import type { Uncharged } from './uncharged.ts';
@@ -17,10 +17,10 @@ import type { Uncharged } from './uncharged.ts';
  * An interest charge of `amount` minor units, which may be negative, for the days from `first` to
  * `next.through`.
  */
-export interface Charge {
+export interface InterestCharge {
   readonly first: Day;
   readonly amount: bigint;
-  readonly next: Charged;
+  readonly next: ChargeState;
 }
 
 /**
@@ -31,7 +31,7 @@ export interface Charge {
 export async function chargeThrough(
   uncharged: Uncharged,
   last: Day,
-  { terms }: Present,
+  { terms }: BankState,
 ): Promise<number> {
   const { loan, principal } = uncharged;
   const { institution, contract } = loan;
@@ -71,7 +71,10 @@ export function isRefusal(error: unknown): error is BankError {
  * Returns the transfers of an interest charge, with a refund if it is negative. The first has the
  * charge's first derived id.
  */
-export function transfersOfCharge(loan: Loan, { first, amount, next }: Charge): NewTransfer[] {
+export function transfersOfCharge(
+  loan: Loan,
+  { first, amount, next }: InterestCharge,
+): NewTransfer[] {
   const charge = loan.transfer(
     TransferCode.charge,
     loan.account('interestDue'),
@@ -85,7 +88,10 @@ export function transfersOfCharge(loan: Loan, { first, amount, next }: Charge): 
   ];
 }
 
-async function bookCharge({ loan, interestDue }: Uncharged, due: Charge): Promise<Booked> {
+async function bookCharge(
+  { loan, interestDue }: Uncharged,
+  due: InterestCharge,
+): Promise<OnceResult> {
   const once = onceOf(loan, due.first);
   const [charge, ...refund] = transfersOfCharge(loan, due);
   const block = blockOn(once.name, [charge!], [interestDue]);
@@ -97,14 +103,18 @@ async function bookCharge({ loan, interestDue }: Uncharged, due: Charge): Promis
  * Returns what the id of the charge from day `first` derives from. Stored ids depend on the name,
  * so never change it.
  */
-function onceOf(loan: Loan, first: Day): Once {
+function onceOf(loan: Loan, first: Day): OnceKey {
   const name = `the charge of account ${loan.account('principal')}`;
   return { day: first, name, account: loan.account('interestDue') };
 }
 
 /** Computes a credit line's outstanding interest charges up to day `last`, without booking them. */
-export function chargesDue(uncharged: Uncharged, last: Day, terms: readonly Terms[]): Charge[] {
-  const charges: Charge[] = [];
+export function chargesDue(
+  uncharged: Uncharged,
+  last: Day,
+  terms: readonly Terms[],
+): InterestCharge[] {
+  const charges: InterestCharge[] = [];
   for (let { charged } = uncharged; charged.through < last; charged = charges.at(-1)!.next)
     charges.push(chargeAfter({ ...uncharged, charged }, last, terms));
   return charges;
@@ -114,7 +124,10 @@ export function chargesDue(uncharged: Uncharged, last: Day, terms: readonly Term
  * Returns the balances after the interest `charges`. Negative interest beyond what is due goes to
  * the current account.
  */
-export function afterCharges(balances: LoanBalances, charges: readonly Charge[]): LoanBalances {
+export function afterCharges(
+  balances: LoanBalances,
+  charges: readonly InterestCharge[],
+): LoanBalances {
   let { interest, current } = balances;
   for (const { amount } of charges) {
     interest += amount;
@@ -135,7 +148,7 @@ export function chargeAfter(
   }: Pick<Uncharged, 'principal' | 'charged'> & { readonly loan: { readonly contract: Pricing } },
   last: Day,
   terms: readonly Terms[],
-): Charge {
+): InterestCharge {
   const first = charged.through + 1;
   const through = endOfCharge(contract, first, last);
   const { amount, carried, dropped } = rounded(

@@ -2,11 +2,11 @@ import type { Account, AccountTransfers, Transfer } from '../../client/index.ts'
 import { BorrowerCode, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { isDerivedFrom } from '../basics/derived-id.ts';
-import { unseen } from '../basics/error.ts';
+import { hiddenCode } from '../basics/error.ts';
 import type { Institution } from '../institution/institution.ts';
 
 /** What a loan and a deposit have in common for reading their interest. */
-export interface Bearer {
+export interface InterestBearer {
   readonly institution: Institution;
   readonly unit: number;
   readonly contract: { readonly firstDay: Day };
@@ -22,7 +22,7 @@ export interface Bearer {
  * How far a loan's interest has been charged: up to and including the day `through`, with the
  * rounding remainders.
  */
-export interface Charged {
+export interface ChargeState {
   readonly through: Day;
   /** Remainder that goes into the next charge, in fractions of a minor unit. */
   readonly carried: bigint;
@@ -37,7 +37,7 @@ export interface Charged {
  * Returns an interest charge's user data: its last day, the carried remainder, and `dropped << 32 |
  * first day`.
  */
-export function userDataOf(first: Day, { through, carried, dropped }: Charged) {
+export function userDataOf(first: Day, { through, carried, dropped }: ChargeState) {
   return {
     userData32: through,
     userData64: carried,
@@ -45,7 +45,7 @@ export function userDataOf(first: Day, { through, carried, dropped }: Charged) {
   };
 }
 
-function chargedOf({ userData32, userData64, userData128 }: Transfer): Charged {
+function chargedOf({ userData32, userData64, userData128 }: Transfer): ChargeState {
   return {
     through: userData32,
     carried: userData64,
@@ -67,9 +67,9 @@ export function isCharge({ id, code, userData128 }: Transfer): boolean {
  * returns its account for due interest.
  */
 export async function chargedSoFar(
-  loans: readonly Bearer[],
+  loans: readonly InterestBearer[],
   to = 0n,
-): Promise<(Charged & { account: Account })[]> {
+): Promise<(ChargeState & { account: Account })[]> {
   const query = {
     code: TransferCode.charge,
     side: loans[0]!.chargedSide,
@@ -80,8 +80,8 @@ export async function chargedSoFar(
   const { client } = loans[0]!.institution;
   const ids = loans.map((loan) => loan.account('interestDue'));
   const pages = await client.statementPages(ids, query);
-  if (pages.length < ids.length) throw unseen(BorrowerCode.interestDue);
-  const charges: (Charged & { account: Account })[] = [];
+  if (pages.length < ids.length) throw hiddenCode(BorrowerCode.interestDue);
+  const charges: (ChargeState & { account: Account })[] = [];
   for (const [i, loan] of loans.entries()) {
     let page = pages[i]!;
     while (chargedIn(loan, page) === null)
@@ -95,7 +95,7 @@ export async function chargedSoFar(
  * Returns how far interest is charged, from a newest-first page of the account for due interest.
  * Null if the next page must be read.
  */
-export function chargedIn(loan: Bearer, page: AccountTransfers): Charged | null {
+export function chargedIn(loan: InterestBearer, page: AccountTransfers): ChargeState | null {
   const last = page.transfers.find(
     (row) =>
       (row.debitAccountId === page.account.id) === (loan.chargedSide === 'debits') && isCharge(row),
@@ -104,6 +104,6 @@ export function chargedIn(loan: Bearer, page: AccountTransfers): Charged | null 
   return page.nextPageToken === null ? neverCharged(loan) : null;
 }
 
-export function neverCharged({ contract }: Bearer): Charged {
+export function neverCharged({ contract }: InterestBearer): ChargeState {
   return { through: contract.firstDay - 1, carried: 0n, dropped: 0n };
 }

@@ -168,7 +168,7 @@ function rowsOfClaim(loan: Loan): Promise<AccountTransfer[]> {
 export function missingMemoAccounts(
   loan: Loan,
   transfers: readonly NewTransfer[],
-  known: readonly Account[],
+  existing: readonly Account[],
 ): NewAccount[] {
   const ledger = loan.institution.ledger.number;
   return Object.entries(LaterBorrowerCode).flatMap(([name, code]) => {
@@ -177,7 +177,7 @@ export function missingMemoAccounts(
     const isNeeded = transfers.some(
       (one) => (isSuspense ? one.creditAccountId : one.debitAccountId) === id,
     );
-    if (!isNeeded || known.some((account) => account.id === id)) return [];
+    if (!isNeeded || existing.some((account) => account.id === id)) return [];
     if (isSuspense) return { id, ledger, code, flags: AccountFlag.debitsMustNotExceedCredits };
     // End-of-day processing finds loans in arrears by these accounts, so they store the contract
     // too.
@@ -188,8 +188,8 @@ export function missingMemoAccounts(
 export async function createMemoAccounts(
   loan: Loan,
   transfers: readonly NewTransfer[],
-  known: readonly Account[],
+  existing: readonly Account[],
 ): Promise<void> {
-  for (const account of missingMemoAccounts(loan, transfers, known))
+  for (const account of missingMemoAccounts(loan, transfers, existing))
     await createSpare(loan.institution.client, `the borrower's account ${account.code}`, [account]);
 }

@@ -2,14 +2,14 @@ import { expect, it } from 'vitest';
 import { parseDay } from '../basics/dates.ts';
 import {
   CONTRACT_LAYOUT,
-  type Contract,
   checkedLayout,
   contractIn,
+  type LoanContract,
   userDataOfContract,
 } from './contract.ts';
 
-const LINE: Contract = { product: 7, margin: 12_500, firstDay: 20_000, dueDate: 15 };
-const LOAN: Contract = {
+const LINE: LoanContract = { product: 7, margin: 12_500, firstDay: 20_000, dueDate: 15 };
+const LOAN: LoanContract = {
   ...{ ...LINE, margin: -1, dueDate: 0, number: 999, hasSpareCurrent: true, isImported: true },
   instalments: {
     ...{ count: 600, start: 20_001, every: 3, step: 'months', dayCount: '30E/360-ISDA' },

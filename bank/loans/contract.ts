@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { Account } from '../../client/index.ts';
-import { type Layout, pack, unpack } from '../basics/bits.ts';
+import { type BitLayout, pack, unpack } from '../basics/bits.ts';
 import { LOAN_NUMBER_MAX } from '../basics/chart.ts';
 import { type Day, partsOf } from '../basics/dates.ts';
 import { GUARD_PRODUCT } from '../control-records/entries.ts';
@@ -18,7 +18,7 @@ import { LAST_DAY } from '../schedule/agreement.ts';
  * loan stores `GUARD_PRODUCT`, on whose terms that release fails, and has `product << 32 | margin`
  * in `userData64`. The margin is in 32 bits of two's complement.
  */
-export interface Contract extends Pricing {
+export interface LoanContract extends Pricing {
   /** The business day on which the loan was opened. */
   readonly firstDay: Day;
   /**
@@ -69,7 +69,7 @@ const ALL_ZERO = unpack(CONTRACT_LAYOUT, 0n);
  * Returns `layout`, or throws if its fields need more than `bits` together, or one is too wide for
  * a number.
  */
-export function checkedLayout<Field extends string>(bits: number, layout: Layout<Field>) {
+export function checkedLayout<Field extends string>(bits: number, layout: BitLayout<Field>) {
   const widths = Object.values<number>(layout);
   assert(widths.reduce((a, b) => a + b) <= bits, `the fields fit into ${bits} bits`);
   assert(Math.min(...widths) >= 1 && Math.max(...widths) <= 53, 'a field has 1 to 53 bits');
@@ -80,7 +80,11 @@ export function checkedLayout<Field extends string>(bits: number, layout: Layout
  * Whether release 0.2.0 would misread this contract, so that it must be stored under
  * `GUARD_PRODUCT`.
  */
-export function needsGuard({ margin, dueDate, number = 0 }: Omit<Contract, 'firstDay'>): boolean {
+export function needsGuard({
+  margin,
+  dueDate,
+  number = 0,
+}: Omit<LoanContract, 'firstDay'>): boolean {
   return margin < 0 || dueDate > 28 || number > 0;
 }
 
@@ -88,7 +92,7 @@ export function needsGuard({ margin, dueDate, number = 0 }: Omit<Contract, 'firs
  * Whether a decoded contract is valid. False for user data that no release writes, as on another
  * program's account.
  */
-export function isContract(contract: Contract): boolean {
+export function isContract(contract: LoanContract): boolean {
   const { margin, dueDate, firstDay, number = 0, instalments } = contract;
   if (Math.abs(margin) > RATE_MAX || firstDay < 1 || firstDay > LAST_DAY) return false;
   if (number > LOAN_NUMBER_MAX) return false;
@@ -96,7 +100,7 @@ export function isContract(contract: Contract): boolean {
   return dueDate === 0 && number > 0 && instalments.every > 0 && instalments.dayCount !== undefined;
 }
 
-export function userDataOfContract(contract: Contract, isOnFormerFirstDay: boolean): UserData {
+export function userDataOfContract(contract: LoanContract, isOnFormerFirstDay: boolean): UserData {
   const { product, margin, firstDay, dueDate, instalments } = contract;
   const { number = 0, hasSpareCurrent = false, isImported = false } = contract;
   const isGuarded = needsGuard(contract);
@@ -118,7 +122,7 @@ export function userDataOfContract(contract: Contract, isOnFormerFirstDay: boole
 }
 
 export function contractIn({ userData32, userData64, userData128 }: UserData): {
-  contract: Contract;
+  contract: LoanContract;
   isOnFormerFirstDay: boolean;
 } {
   const fields = unpack(CONTRACT_LAYOUT, userData128);

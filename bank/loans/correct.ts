@@ -1,12 +1,12 @@
 import { TransferCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
-import { type Course, courseOf } from '../interest/as-if.ts';
+import { type LineReplay, replayLine } from '../interest/line-replay.ts';
 import { type CreditLineEvent, creditLineEventsOf } from './credit-line-events.ts';
 import { differenceOf } from './difference.ts';
+import { bookDraft, headOf, type LineState, type Repayment } from './draft.ts';
 import { limitsOf } from './limit.ts';
 import type { Loan } from './loan.ts';
-import { type Basis, bookOffer, headOf, type Repayment } from './offer.ts';
 import type { Receipt } from './order.ts';
 import { repriceLine } from './reprice.ts';
 
@@ -39,15 +39,15 @@ export async function correctLine(loan: Loan, correction: Correction): Promise<R
   const head = { ...headOf(loan, code, correction), userData32: day };
   // Apply backdated rates first. Applied afterwards, they would count this order a second time.
   await repriceLine(loan, await loan.institution.present());
-  const sequel = async (basis: Basis) => {
+  const sequel = async (basis: LineState) => {
     const events = await creditLineEventsOf(loan, basis.today);
-    const course = (all: readonly CreditLineEvent[]) =>
-      courseOf(basis.terms, contract, all, contract.firstDay, basis.today);
-    const [was, is] = [course(events), course([...events, { day, kind, amount }])];
+    const replay = (all: readonly CreditLineEvent[]) =>
+      replayLine(basis.terms, contract, all, contract.firstDay, basis.today);
+    const [was, is] = [replay(events), replay([...events, { day, kind, amount }])];
     const refusal = kind === 'draw' ? await overLimitBefore(loan, basis, events, was, is) : null;
     return refusal ?? differenceOf(loan, basis, correction, was, is);
   };
-  const { isNew } = await bookOffer(loan, { what: 'the correction', head, note, day, sequel });
+  const { isNew } = await bookDraft(loan, { what: 'the correction', head, note, day, sequel });
   return { isNew, day };
 }
 
@@ -57,10 +57,10 @@ export async function correctLine(loan: Loan, correction: Correction): Promise<R
  */
 async function overLimitBefore(
   loan: Loan,
-  { credit, today }: Basis,
+  { credit, today }: LineState,
   events: readonly CreditLineEvent[],
-  was: Course,
-  is: Course,
+  was: LineReplay,
+  is: LineReplay,
 ): Promise<BankError | null> {
   const { institution, contract, unit } = loan;
   // A draw claims no version, so its two accounts must be read at one moment.

@@ -3,7 +3,7 @@ import { type AccountTransfer, TransferFlag } from '../../client/index.ts';
 import { NUMBERED_CODES, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { isDerivedFrom } from '../basics/derived-id.ts';
-import type { LineEvent } from '../interest/as-if.ts';
+import type { LineEvent } from '../interest/line-replay.ts';
 import { DEBTS, type Debt } from '../interest/terms.ts';
 import { isCharge } from './charged.ts';
 import { ACCOUNT_OF_DEBT, isCorrection, type Loan } from './loan.ts';
@@ -15,7 +15,7 @@ export interface CreditLineEvent extends LineEvent {
   readonly orderId?: bigint;
 }
 
-const OFFERS: readonly number[] = [
+const ORDER_CODES: readonly number[] = [
   TransferCode.repayment,
   TransferCode.backdatedDraw,
   TransferCode.backdatedRepayment,
@@ -31,13 +31,15 @@ export async function creditLineEventsOf(loan: Loan, today: Day): Promise<Credit
     Array.fromAsync(client.statement(loan.account(account), code === undefined ? {} : { code }));
   const [onCurrent, onDebts] = await Promise.all([
     Promise.all(
-      [...OFFERS, TransferCode.reversal].map((code) => read('current', code + offsetOf(loan))),
+      [...ORDER_CODES, TransferCode.reversal].map((code) => read('current', code + offsetOf(loan))),
     ),
     Promise.all(DEBTS.map((debt) => read(ACCOUNT_OF_DEBT[debt]))),
   ]);
   // Read the version records last, so that each order found above has its record.
-  const marks = await read('undrawn', TransferCode.turn);
-  const starts = new Set(marks.filter((row) => isMark(loan, row)).map((row) => row.timestamp - 1n));
+  const records = await read('undrawn', TransferCode.turn);
+  const starts = new Set(
+    records.filter((row) => isVersionRecord(loan, row)).map((row) => row.timestamp - 1n),
+  );
   const heads = onCurrent.flat().filter(({ timestamp }) => starts.has(timestamp));
   const orders = new Set(heads.map(({ id }) => id));
   const reversals = heads.filter(({ code }) => code === TransferCode.reversal + offsetOf(loan));
@@ -45,7 +47,7 @@ export async function creditLineEventsOf(loan: Loan, today: Day): Promise<Credit
   const rows = [
     ...heads.filter(({ id }) => !reversed.has(id)).map((row) => ({ row, debt: null })),
     ...DEBTS.flatMap((debt, i) =>
-      onDebts[i]!.filter((row) => !isWorkedOut(loan, row, orders)).map((row) => ({ row, debt })),
+      onDebts[i]!.filter((row) => !isComputed(loan, row, orders)).map((row) => ({ row, debt })),
     ),
   ].sort((a, b) => Number(a.row.bookedTimestamp - b.row.bookedTimestamp));
   const events: CreditLineEvent[] = [];
@@ -56,7 +58,7 @@ export async function creditLineEventsOf(loan: Loan, today: Day): Promise<Credit
       loan.contract.firstDay,
       today,
     );
-    const event = debt === null ? offerIn(loan, row, day) : changeIn(loan, debt, row, day);
+    const event = debt === null ? orderEventIn(loan, row, day) : changeIn(loan, debt, row, day);
     if (event !== null) events.push(event);
   }
   return events;
@@ -71,10 +73,10 @@ export async function isHead(loan: Loan, { timestamp }: AccountTransfer): Promis
   const query = { code: TransferCode.turn, from: timestamp + 1n, to: timestamp + 1n };
   const { client } = loan.institution;
   const { transfers } = await client.accountTransfers(loan.account('undrawn'), query);
-  return transfers.some((row) => isMark(loan, row));
+  return transfers.some((row) => isVersionRecord(loan, row));
 }
 
-function isMark(loan: Loan, { id }: AccountTransfer): boolean {
+function isVersionRecord(loan: Loan, { id }: AccountTransfer): boolean {
   return isDerivedFrom(id, loan.openedOn);
 }
 
@@ -82,7 +84,7 @@ function isMark(loan: Loan, { id }: AccountTransfer): boolean {
  * Whether a transfer on a debt account is one that a replay computes itself, such as a charge or a
  * payment of one of `orders`, and so is no input event.
  */
-function isWorkedOut(loan: Loan, row: AccountTransfer, orders: ReadonlySet<bigint>): boolean {
+function isComputed(loan: Loan, row: AccountTransfer, orders: ReadonlySet<bigint>): boolean {
   const { code, debitAccountId, creditAccountId, flags, userData128 } = row;
   const passes = (name: 'losses' | 'accrued') =>
     [debitAccountId, creditAccountId].includes(loan.institution.own(name));
@@ -121,9 +123,9 @@ function changeIn(loan: Loan, debt: Debt, row: AccountTransfer, day: Day): Credi
  * Decodes a repayment or backdated order of a credit line from its first transfer, booked on `day`.
  * Null for a reversal.
  */
-export function offerIn(loan: Loan, row: AccountTransfer, day: Day): CreditLineEvent | null {
+export function orderEventIn(loan: Loan, row: AccountTransfer, day: Day): CreditLineEvent | null {
   const kind = row.code - offsetOf(loan);
-  if (!OFFERS.includes(kind)) return null;
+  if (!ORDER_CODES.includes(kind)) return null;
   assert(
     row.amount === 0n || row.amount === row.userData128,
     'all of an offer is paid in, or none',

@@ -8,7 +8,7 @@ import { type Loan, unreservedOf } from './loan.ts';
  * going negative, so a second account has what is drawn beyond the limit. Both are positive only
  * after a repayment by a release that does not know that account.
  */
-export interface Credit {
+export interface LineCredit {
   readonly undrawn: bigint;
   readonly overLimit: bigint;
   /** Whether the account for drawings beyond the limit exists. It is created when first needed. */
@@ -17,12 +17,12 @@ export interface Credit {
   readonly claim: bigint | null;
 }
 
-export async function readCredit(loan: Loan): Promise<Credit> {
+export async function readCredit(loan: Loan): Promise<LineCredit> {
   const ids = (['undrawn', 'overLimit', 'writtenOff'] as const).map((name) => loan.account(name));
   return creditOf(loan, await loan.institution.client.lookupAccounts(ids));
 }
 
-export function creditOf(loan: Loan, accounts: readonly Account[]): Credit {
+export function creditOf(loan: Loan, accounts: readonly Account[]): LineCredit {
   const [undrawn, over] = [loan.account('undrawn'), loan.account('overLimit')].map((wanted) =>
     accounts.find(({ id }) => id === wanted),
   );
@@ -38,7 +38,10 @@ export function creditOf(loan: Loan, accounts: readonly Account[]): Credit {
  * Returns the two balances after the available credit has changed by `change`. At most one of them
  * is positive.
  */
-export function creditAfter(credit: Credit, change: bigint): Pick<Credit, 'undrawn' | 'overLimit'> {
+export function creditAfter(
+  credit: LineCredit,
+  change: bigint,
+): Pick<LineCredit, 'undrawn' | 'overLimit'> {
   const left = credit.undrawn - credit.overLimit + change;
   return left < 0n ? { undrawn: 0n, overLimit: -left } : { undrawn: left, overLimit: 0n };
 }
@@ -47,7 +50,7 @@ export function creditAfter(credit: Credit, change: bigint): Pick<Credit, 'undra
  * Returns the transfers that change a credit line's available credit by `change`, which may be
  * negative.
  */
-export function creditTransfers(loan: Loan, credit: Credit, change: bigint): NewTransfer[] {
+export function creditTransfers(loan: Loan, credit: LineCredit, change: bigint): NewTransfer[] {
   const { undrawn, overLimit } = creditAfter(credit, change);
   const granted = loan.institution.own('granted');
   const { limit } = TransferCode;

@@ -3,11 +3,11 @@ import { max } from '../basics/bigint.ts';
 import { TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { costOfDays, rounded } from '../interest/accrual.ts';
-import type { Course } from '../interest/as-if.ts';
+import type { LineReplay } from '../interest/line-replay.ts';
 import { roundingOn, withBackdated } from '../interest/terms.ts';
 import { creditTransfers } from './credit.ts';
+import type { LineState } from './draft.ts';
 import type { Loan } from './loan.ts';
-import type { Basis } from './offer.ts';
 import { transfersOfRepricing } from './reprice.ts';
 
 /**
@@ -17,10 +17,10 @@ import { transfersOfRepricing } from './reprice.ts';
  */
 export function differenceOf(
   loan: Loan,
-  { terms, backdated, today, owed, credit, unchargedParts }: Basis,
+  { terms, backdated, today, owed, credit, exactUncharged }: LineState,
   { id, day: from }: { readonly id: bigint; readonly day: Day },
-  was: Course,
-  is: Course,
+  was: LineReplay,
+  is: LineReplay,
 ): NewTransfer[] {
   const { institution, contract } = loan;
   const corrected = (accountId: bigint, amount: bigint, day = from) => ({
@@ -30,20 +30,20 @@ export function differenceOf(
   // Foreign transfers may have left less debt than the two replays assume.
   const gaps = is.principals.map((principal, i) => principal - was.principals[i]!);
   const principal = max(gaps.at(-1)!, -owed.principal);
-  const steps = gaps
+  const deltas = gaps
     .with(-1, principal)
     .map((gap, i) => ({ amount: gap - (gaps[i - 1] ?? 0n), day: contract.firstDay + i }));
   const fees = max(was.paid.fees - is.paid.fees, -owed.fees);
-  const parts = steps.reduce(
+  const exact = deltas.reduce(
     (sum, { amount, day }) => sum + amount * costOfDays(terms, contract, day, today - 1),
-    unchargedParts,
+    exactUncharged,
   );
   const rounding = roundingOn(terms, contract.product, today);
-  const charged = max(rounded(parts, rounding).amount, 0n);
+  const charged = max(rounded(exact, rounding).amount, 0n);
   const interest = max(was.paid.interest - is.paid.interest, -owed.interest - charged);
   const transfers = [
     // Increases come first, so that the principal never goes below 0 within the chain.
-    ...steps
+    ...deltas
       .sort((a, b) => Number(b.amount > 0n) - Number(a.amount > 0n))
       .map(({ amount, day }) => corrected(loan.account('principal'), amount, day)),
     corrected(loan.account('feesDue'), fees),
@@ -55,7 +55,7 @@ export function differenceOf(
     .map((one) => ({ ...one, userData128: id }));
   // The daily totals price earlier days at the rates in force then, so backdated rates need their
   // own correction.
-  const movements = steps.map(({ amount, day }) => ({ day: today, countsFrom: day, amount }));
+  const movements = deltas.map(({ amount, day }) => ({ day: today, countsFrom: day, amount }));
   const rates = withBackdated(terms, backdated, contract.product);
   const repricing = transfersOfRepricing(loan, terms, rates, { opening: 0n, movements }, { today });
   const repriced = repricing[0]!.userData128 === 0n ? [] : repricing;
@@ -77,9 +77,9 @@ export function chargeAtOnce(loan: Loan, id: bigint, amount: bigint): NewTransfe
     institution.own('accrued'),
     amount,
   );
-  const note = loan.transfer(code, loan.account('principal'), institution.own('corrections'), 0n);
+  const record = loan.transfer(code, loan.account('principal'), institution.own('corrections'), 0n);
   return [
     { ...charge, userData128: id },
-    { ...note, userData128: amount },
+    { ...record, userData128: amount },
   ];
 }

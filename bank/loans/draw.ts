@@ -4,7 +4,7 @@ import type { Day } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { businessDay, dayOfBooking } from '../institution/calendar.ts';
 import { writtenOff } from './claim.ts';
-import { type Credit, creditAfter, readCredit } from './credit.ts';
+import { creditAfter, type LineCredit, readCredit } from './credit.ts';
 import { isWithinLimits, type Loan } from './loan.ts';
 import {
   type BookedOrder,
@@ -16,7 +16,7 @@ import {
   type Receipt,
   withNote,
 } from './order.ts';
-import { nextVersion, sendAsVersion, untilBooked, type Version } from './version.ts';
+import { type LoanVersion, nextVersion, sendAsVersion, untilBooked } from './version.ts';
 
 /**
  * Returns a draw's two transfers, for one atomic chain: the first uses up undrawn credit, the
@@ -71,7 +71,11 @@ export function sendFee(loan: Loan, order: Order): Promise<BookedOrder> {
   });
 }
 
-async function assertNotWrittenOff(loan: Loan, what: string, head: NewTransfer): Promise<Credit> {
+async function assertNotWrittenOff(
+  loan: Loan,
+  what: string,
+  head: NewTransfer,
+): Promise<LineCredit> {
   const credit = await readCredit(loan);
   if (credit.claim !== null && !(await isIdBooked(loan, head))) throw writtenOff(loan, what);
   return credit;
@@ -85,19 +89,19 @@ async function send(
   loan: Loan,
   what: string,
   { id, note }: Order,
-  plain: readonly NewTransfer[],
-  version?: Version,
+  unnoted: readonly NewTransfer[],
+  version?: LoanVersion,
 ): Promise<BookedOrder | null> {
   const { institution } = loan;
   const transfers = hasContent(note)
-    ? withNote(loan, plain, note, businessDay(institution, (await institution.present()).today))
-    : plain;
+    ? withNote(loan, unnoted, note, businessDay(institution, (await institution.present()).today))
+    : unnoted;
   const results = version
     ? await sendAsVersion(loan, version, transfers)
     : await institution.client.createTransfers(chain(transfers));
   if (results === null) return null;
   const { status, timestamp } = results[0]!;
-  if (isTaken(status)) return bookedBefore(loan, plain[0]!, note);
+  if (isTaken(status)) return bookedBefore(loan, unnoted[0]!, note);
   return isWithinLimits(what, id, results) ? { isNew: true, timestamp, transfers } : null;
 }
 

@@ -6,7 +6,7 @@ import { BankError } from '../basics/error.ts';
 import { findRow } from '../basics/find-row.ts';
 import { dayOfBooking } from '../institution/calendar.ts';
 import { createMemoAccounts, writtenOff } from './claim.ts';
-import { type Credit, creditTransfers, readCredit } from './credit.ts';
+import { creditTransfers, type LineCredit, readCredit } from './credit.ts';
 import { assertAmount, isWithinLimits, type Loan } from './loan.ts';
 import {
   assertId,
@@ -17,7 +17,7 @@ import {
   type Receipt,
   withNote,
 } from './order.ts';
-import { markOf, nextVersion, READ_AGAIN, sendAsVersion, untilBooked } from './version.ts';
+import { nextVersion, READ_AGAIN, sendAsVersion, untilBooked, versionRecord } from './version.ts';
 
 export interface NewLimit {
   /**
@@ -32,7 +32,7 @@ export interface NewLimit {
 }
 
 /** A credit line's limit, with the timestamp of the transfer that set it. */
-export interface Limit {
+export interface DatedLimit {
   readonly limit: bigint;
   readonly timestamp: bigint;
 }
@@ -61,7 +61,7 @@ export async function setLimitOfLine(
     if (credit.claim !== null && !(await isIdBooked(loan, head))) throw writtenOff(loan, what);
     if (!credit.hasOverLimit) await createMemoAccounts(loan, [head], []);
     const transfers = [head, ...creditTransfers(loan, credit, limit - before.limit)];
-    const block = blockOn(what, [...transfers, markOf(loan, version)], [version.undrawn]);
+    const block = blockOn(what, [...transfers, versionRecord(loan, version)], [version.undrawn]);
     if (block !== null && !(await isIdBooked(loan, head))) throw block;
     const results = await sendAsVersion(
       loan,
@@ -79,7 +79,7 @@ export async function setLimitOfLine(
 /**
  * Reads all limits that a credit line has had, oldest first. Empty if its opening was interrupted.
  */
-export async function limitsOf(loan: Loan, { hasOverLimit }: Credit): Promise<Limit[]> {
+export async function limitsOf(loan: Loan, { hasOverLimit }: LineCredit): Promise<DatedLimit[]> {
   const query = { code: TransferCode.newLimit, side: 'debits' } as const;
   const [grant, changes] = await Promise.all([
     findGrant(loan),

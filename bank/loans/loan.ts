@@ -28,11 +28,11 @@ import { principalIdsOf } from '../customers/current.ts';
 import type { Institution } from '../institution/institution.ts';
 import type { Movement } from '../interest/accrual.ts';
 import type { Debt } from '../interest/terms.ts';
-import type { Bearer } from './charged.ts';
+import type { InterestBearer } from './charged.ts';
 import {
-  type Contract,
   contractIn,
   isContract,
+  type LoanContract,
   type UserData,
   userDataOfContract,
 } from './contract.ts';
@@ -65,7 +65,7 @@ export class Loan {
   readonly party: bigint;
   readonly chargedSide = 'debits';
   readonly #principalId: bigint;
-  readonly #stored: Contract;
+  readonly #stored: LoanContract;
   readonly #isOnFormerFirstDay: boolean;
   #spareId: bigint | undefined;
 
@@ -107,14 +107,14 @@ export class Loan {
     return loan?.contract.instalments === undefined ? null : loan;
   }
 
-  static userDataOf(contract: Contract, isOnFormerFirstDay = false): UserData {
+  static userDataOf(contract: LoanContract, isOnFormerFirstDay = false): UserData {
     return userDataOfContract(contract, isOnFormerFirstDay);
   }
 
   constructor(
     institution: Institution,
     party: bigint,
-    contract: Contract,
+    contract: LoanContract,
     principalId = contract.number
       ? numberedId(principalIdsOf(institution, party)[1], contract.number)
       : borrowerAccountId(institution.ledger.number, party, BorrowerCode.principal),
@@ -132,7 +132,7 @@ export class Loan {
    * The loan's contract. If the institution's first day was corrected after the loan was opened on
    * it, `firstDay` is the corrected one.
    */
-  get contract(): Contract {
+  get contract(): LoanContract {
     const { firstDay, formerFirstDays } = this.institution;
     const hasMoved = !this.#isOnFormerFirstDay && formerFirstDays.includes(this.openedOn);
     return hasMoved ? { ...this.#stored, firstDay } : this.#stored;
@@ -272,7 +272,7 @@ const DATED_CODES: readonly number[] = [
 /**
  * Converts a transfer on a principal account, booked on `day`, into a movement with its value date.
  */
-export function movementOf(loan: Bearer, row: AccountTransfer, day: Day): Movement {
+export function movementOf(loan: InterestBearer, row: AccountTransfer, day: Day): Movement {
   const isPosted = (row.flags & (TransferFlag.pending | TransferFlag.voidPendingTransfer)) === 0;
   const amount = row.debitAccountId === loan.account('principal') ? row.amount : -row.amount;
   const movement = { day, countsFrom: day, amount: isPosted ? amount : 0n };
@@ -297,7 +297,7 @@ export function movementOf(loan: Bearer, row: AccountTransfer, day: Day): Moveme
  * Whether a transfer belongs to a backdated correction. Another program may use the same code, so
  * it must also touch the bank's account for corrections.
  */
-export function isCorrection({ institution }: Bearer, row: AccountTransfer): boolean {
+export function isCorrection({ institution }: InterestBearer, row: AccountTransfer): boolean {
   return (
     (row.code === TransferCode.correction || row.code === TransferCode.backdatedCharge) &&
     [row.debitAccountId, row.creditAccountId].includes(institution.own('corrections'))

@@ -15,11 +15,11 @@ import {
   principalIdsOf,
 } from '../customers/current.ts';
 import { businessDay } from '../institution/calendar.ts';
-import type { Institution, Present } from '../institution/institution.ts';
+import type { BankState, Institution } from '../institution/institution.ts';
 import { allowNumberedLoans } from '../institution/version.ts';
 import { DUE_DATE_MAX, type Pricing } from '../interest/accrual.ts';
 import { RATE_MAX, type Terms, termsOn } from '../interest/terms.ts';
-import { type Contract, needsGuard, type UserData } from './contract.ts';
+import { type LoanContract, needsGuard, type UserData } from './contract.ts';
 import { findGrant } from './limit.ts';
 import { assertAmount, assertNumber, Loan } from './loan.ts';
 
@@ -35,11 +35,11 @@ export interface NewLoan extends Omit<Pricing, 'instalments' | 'overrides'> {
  * What opening an instalment loan needs beyond opening a credit line: its agreement, to store and
  * to compare.
  */
-export interface Agreed {
+export interface StoredAgreement {
   /** The packed agreement, stored as user data of the loan's account for undrawn credit. */
   readonly userData: UserData;
   /** Throws `loan_differs` unless an existing loan has the same agreement. */
-  readonly assertSame: (known: Loan) => Promise<void>;
+  readonly assertSame: (existing: Loan) => Promise<void>;
 }
 
 /** Opens a credit line. Idempotent, also on a later day: a repeat completes an interrupted call. */
@@ -47,8 +47,8 @@ export async function openLoan(
   institution: Institution,
   { party, limit, product, margin, dueDate, number = 0 }: NewLoan,
 ): Promise<{ loan: Loan; isNew: boolean }> {
-  const asked = { party, limit, product, margin, dueDate, number };
-  assertValid(asked);
+  const wanted = { party, limit, product, margin, dueDate, number };
+  assertValid(wanted);
   if (!Number.isInteger(dueDate) || dueDate < 1 || dueDate > DUE_DATE_MAX)
     throw new BankError('bad_input', `due day: must be 1 to ${DUE_DATE_MAX}`);
   const present = await institution.present();
@@ -59,7 +59,7 @@ export async function openLoan(
       'bad_input',
       `product: ${product} counts by MONTH/12, which needs instalments; give a schedule, or take another product`,
     );
-  return openContract(institution, present, asked);
+  return openContract(institution, present, wanted);
 }
 
 /**
@@ -68,7 +68,7 @@ export async function openLoan(
  */
 export function termsToOpenWith(
   institution: Institution,
-  present: Present,
+  present: BankState,
   product: number,
   kind: 'loan' | 'deposit' = 'loan',
 ): Terms {
@@ -91,26 +91,26 @@ export function termsToOpenWith(
 /** Creates a loan's accounts and grants its limit, for both kinds of loans. Idempotent. */
 export async function openContract(
   institution: Institution,
-  { today }: Present,
-  asked: Required<NewLoan> & Pricing,
-  agreed?: Agreed,
+  { today }: BankState,
+  wanted: Required<NewLoan> & Pricing,
+  agreed?: StoredAgreement,
 ): Promise<{ loan: Loan; isNew: boolean }> {
-  assertValid(asked);
-  const { party, limit, number, ...pricing } = asked;
+  assertValid(wanted);
+  const { party, limit, number, ...pricing } = wanted;
   assertOpen('borrower', await findCurrent(institution, party));
   // Stored ids derive from the name "the guard", so it must never change.
   if (number > 0) await allowNumberedLoans(institution);
-  else if (needsGuard(asked))
+  else if (needsGuard(wanted))
     await institution.controlRecords.enter(0, 'the guard', [guardEntry(today)]);
   const contract = { ...pricing, firstDay: today, ...(number > 0 && { number }) };
-  const known = await findSame(institution, party, contract, agreed);
-  const granted = known === null ? undefined : (await findGrant(known))?.amount;
+  const existing = await findSame(institution, party, contract, agreed);
+  const granted = existing === null ? undefined : (await findGrant(existing))?.amount;
   if (granted !== undefined) {
     if (granted !== limit) throw differs(party, agreed ? 'principal' : 'limit');
-    return { loan: known!, isNew: false };
+    return { loan: existing!, isNew: false };
   }
   const create = number === 0 ? createAccounts : createNumbered;
-  const loan = known ?? (await create(institution, party, contract, agreed));
+  const loan = existing ?? (await create(institution, party, contract, agreed));
   // Check again, because closing the current account may have begun before the loan's accounts
   // existed.
   assertOpen('borrower', await findCurrent(institution, party));
@@ -168,15 +168,15 @@ function assertValid({ party, limit, margin, number }: Required<NewLoan>): void 
 async function createAccounts(
   institution: Institution,
   party: bigint,
-  contract: Contract,
+  contract: LoanContract,
 ): Promise<Loan> {
   for (const [i, principalId] of principalIdsOf(institution, party).entries()) {
     const loan = new Loan(institution, party, contract, principalId);
     const [what, isSpare] = ["the borrower's accounts", i > 0];
     if (await createUnlessTaken(institution.client, what, accountsOf(loan), { isSpare }))
       return loan;
-    const known = await findSame(institution, party, contract);
-    if (known !== null) return known;
+    const existing = await findSame(institution, party, contract);
+    if (existing !== null) return existing;
     // The customer may already have a current account.
     const currentId = loan.account('current');
     if ((await findCurrent(institution, party))?.id !== currentId) continue;
@@ -190,14 +190,14 @@ async function createAccounts(
 async function createNumbered(
   institution: Institution,
   party: bigint,
-  asked: Contract,
-  agreed?: Agreed,
+  wanted: LoanContract,
+  agreed?: StoredAgreement,
 ): Promise<Loan> {
   const currentId =
     (await findCurrent(institution, party))?.id ?? (await createCurrent(institution, party));
   const hasSpareCurrent = currentId !== currentIdsOf(institution, party)[0];
   const accounts = ownAccountsOf(
-    new Loan(institution, party, { ...asked, hasSpareCurrent }),
+    new Loan(institution, party, { ...wanted, hasSpareCurrent }),
     agreed?.userData,
   );
   await createUnlessTaken(institution.client, "the borrower's accounts", accounts, {
@@ -205,7 +205,7 @@ async function createNumbered(
   });
   // Read it back: `exists` for a chain verifies only its first account, and the agreement is on
   // another.
-  return (await findSame(institution, party, asked, agreed)) ?? idsTaken(party);
+  return (await findSame(institution, party, wanted, agreed)) ?? idsTaken(party);
 }
 
 export function ownAccountsOf(loan: Loan, agreed?: UserData): NewAccount[] {
@@ -219,21 +219,21 @@ export function ownAccountsOf(loan: Loan, agreed?: UserData): NewAccount[] {
 async function findSame(
   institution: Institution,
   party: bigint,
-  asked: Contract,
-  agreed?: Agreed,
+  wanted: LoanContract,
+  agreed?: StoredAgreement,
 ): Promise<Loan | null> {
-  const known = await Loan.find(institution, party, asked.number);
-  if (known === null) return null;
-  const [was, is] = [known.contract.instalments, asked.instalments];
+  const existing = await Loan.find(institution, party, wanted.number);
+  if (existing === null) return null;
+  const [was, is] = [existing.contract.instalments, wanted.instalments];
   if ((was === undefined) !== (is === undefined)) throw differs(party, 'count');
   if (was?.isFixed !== is?.isFixed) throw differs(party, 'rate');
   const names = { product: 'product', margin: is?.isFixed ? 'rate' : 'margin', dueDate: 'due day' };
   const field = (['product', 'margin', 'dueDate'] as const).find(
-    (one) => known.contract[one] !== asked[one],
+    (one) => existing.contract[one] !== wanted[one],
   );
   if (field !== undefined) throw differs(party, names[field]);
-  await agreed?.assertSame(known);
-  return known;
+  await agreed?.assertSame(existing);
+  return existing;
 }
 
 export function differs(party: bigint, field: string): BankError {

@@ -158,13 +158,13 @@ export async function bookedBefore(
   loan: Loan,
   head: NewTransfer,
   note: OrderNote | undefined,
-  known?: Transfer,
+  existing?: Transfer,
 ): Promise<BookedOrder> {
   const { client } = loan.institution;
   const { id, code, debitAccountId, creditAccountId } = head;
   const account = debitAccountId >> 64n === loan.party ? debitAccountId : creditAccountId;
   const first =
-    known ?? (await findRow(client, account, { code, reversed: true }, (row) => row.id === id));
+    existing ?? (await findRow(client, account, { code, reversed: true }, (row) => row.id === id));
   if (first === undefined && (await statusOfId(loan, head)) === 'id_too_old')
     throw new BankError(
       'id_too_old',

@@ -1,20 +1,20 @@
 import type { Account, AccountTransfer, AccountTransfers } from '../../client/index.ts';
 import { BorrowerCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
-import { unseen } from '../basics/error.ts';
-import type { Principal } from '../interest/accrual.ts';
-import { type Charged, chargedIn, chargedSoFar } from './charged.ts';
-import { type Credit, creditOf } from './credit.ts';
+import { hiddenCode } from '../basics/error.ts';
+import type { PrincipalHistory } from '../interest/accrual.ts';
+import { type ChargeState, chargedIn, chargedSoFar } from './charged.ts';
+import { creditOf, type LineCredit } from './credit.ts';
 import { type Loan, type LoanBalances, unreservedOf } from './loan.ts';
 import { principalOf, principalsSince, type Uncharged } from './uncharged.ts';
-import type { Version } from './version.ts';
+import type { LoanVersion } from './version.ts';
 
 /** A loan's state as read from its balances and newest transfers. */
-export interface Recent extends Uncharged {
+export interface RecentState extends Uncharged {
   readonly accounts: readonly Account[];
   /** The loan's balances, less what pending transfers have reserved. */
   readonly balances: LoanBalances;
-  readonly credit: Credit;
+  readonly credit: LineCredit;
   /** The newest transfers of the borrower's current account, newest first. */
   readonly rows: readonly AccountTransfer[];
 }
@@ -31,14 +31,18 @@ const LATER_NAMES = ['overLimit', 'overdue', 'writtenOff'] as const;
  * Reads a loan's balances and uncharged interest. Takes one request, unless an account has over
  * `RECENT_ROWS` transfers since the last charge.
  */
-export async function readRecent(loan: Loan, { undrawn }: Version, today: Day): Promise<Recent> {
+export async function readRecent(
+  loan: Loan,
+  { undrawn }: LoanVersion,
+  today: Day,
+): Promise<RecentState> {
   const own = loan.contract.instalments ? (['suspense', 'ownTerms'] as const) : [];
   const ids = [...NAMES, ...LATER_NAMES, ...own].map((name) => loan.account(name));
   const query = { reversed: true, limit: RECENT_ROWS };
   const pages = await loan.institution.client.statementPages(ids, query);
   const pageOf = (name: (typeof NAMES)[number]) => {
     const page = pages.find(({ account }) => account.id === loan.account(name));
-    if (page === undefined) throw unseen(BorrowerCode[name]);
+    if (page === undefined) throw hiddenCode(BorrowerCode[name]);
     return page;
   };
   const balanceOf = (name: (typeof NAMES)[number]) => unreservedOf(pageOf(name).account);
@@ -64,7 +68,7 @@ export async function readRecent(loan: Loan, { undrawn }: Version, today: Day): 
   };
 }
 
-async function chargedFrom(loan: Loan, page: AccountTransfers): Promise<Charged> {
+async function chargedFrom(loan: Loan, page: AccountTransfers): Promise<ChargeState> {
   // Ignore charges booked after the page was read, because its balance does not include them
   // either.
   const to = page.transfers[0]?.bookedTimestamp ?? 1n;
@@ -76,7 +80,7 @@ async function principalFrom(
   { account, transfers, nextPageToken }: AccountTransfers,
   first: Day,
   today: Day,
-): Promise<Principal> {
+): Promise<PrincipalHistory> {
   const start = await loan.institution.startOf(first, loan.unit);
   const rows = transfers.filter(({ bookedTimestamp }) => bookedTimestamp > start);
   if (nextPageToken === null || rows.length < transfers.length)

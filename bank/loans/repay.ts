@@ -7,8 +7,8 @@ import { rounded } from '../interest/accrual.ts';
 import { allocate, DEBTS, type Debt, roundingOn, termsOn } from '../interest/terms.ts';
 import { transfersOfRecovery } from './claim.ts';
 import { creditTransfers } from './credit.ts';
+import { bookDraft, headOf, type LineState, type Repayment } from './draft.ts';
 import { ACCOUNT_OF_DEBT, type Loan } from './loan.ts';
-import { type Basis, bookOffer, headOf, type Repayment } from './offer.ts';
 import type { Receipt } from './order.ts';
 
 export interface Repaid {
@@ -22,15 +22,15 @@ export interface Repaid {
  * debts in the order of the product's terms.
  */
 export async function repayLine(loan: Loan, repayment: Repayment): Promise<Receipt & Repaid> {
-  const { isNew, timestamp, transfers, today } = await bookOffer(loan, {
+  const { isNew, timestamp, transfers, today } = await bookDraft(loan, {
     what: 'the repayment',
     head: headOf(loan, TransferCode.repayment, repayment),
     note: repayment.note,
     mayFollowWriteOff: true,
-    sequel: (basis) =>
-      basis.credit.claim === null
-        ? paymentsOf(loan, repayment, basis)
-        : transfersOfRecovery(loan, basis.credit.claim, repayment),
+    sequel: (state) =>
+      state.credit.claim === null
+        ? paymentsOf(loan, repayment, state)
+        : transfersOfRecovery(loan, state.credit.claim, repayment),
   });
   const day = await dayOfBooking(loan.institution, loan.unit, timestamp, today);
   return { isNew, day, ...repaidBy(loan, transfers) };
@@ -50,7 +50,7 @@ export function repaidBy(loan: Loan, transfers: readonly NewTransfer[]): Repaid 
 function paymentsOf(
   loan: Loan,
   { id, amount }: Repayment,
-  { terms, today, owed, credit, unchargedParts }: Basis,
+  { terms, today, owed, credit, exactUncharged }: LineState,
 ): NewTransfer[] {
   assert(amount > 0n && credit.claim === null, 'a repayment has an amount, and is no recovery');
   const { product } = loan.contract;
@@ -58,7 +58,7 @@ function paymentsOf(
   const rounding = roundingOn(terms, product, today);
   // Today's corrections may have made some charged interest undue, which only a later charge
   // refunds. Paying it would leave that much more principal to accrue interest.
-  const undue = unchargedParts < 0n ? -rounded(unchargedParts, rounding).amount : 0n;
+  const undue = exactUncharged < 0n ? -rounded(exactUncharged, rounding).amount : 0n;
   const open = { ...owed, interest: max(0n, owed.interest - undue) };
   const paid = allocate(amount, open, order);
   assert(sum(Object.values(paid)) <= amount, 'no more is taken than was offered');

@@ -4,8 +4,8 @@
 import { type NewTransfer, TransferFlag } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { bookOnce } from '../basics/derived-id.ts';
-import type { Present } from '../institution/institution.ts';
-import { interestOf, type Principal, rounded } from '../interest/accrual.ts';
+import type { BankState } from '../institution/institution.ts';
+import { interestOf, type PrincipalHistory, rounded } from '../interest/accrual.ts';
 import { type Terms, withBackdated } from '../interest/terms.ts';
 import { readCredit } from './credit.ts';
 import { fundedRefund } from './funds.ts';
@@ -16,7 +16,7 @@ import { principalsSince } from './uncharged.ts';
  * Applies each backdated rate of a credit line's product, exactly once. Returns whether this call
  * booked any.
  */
-export async function repriceLine(loan: Loan, present: Present): Promise<boolean> {
+export async function repriceLine(loan: Loan, present: BankState): Promise<boolean> {
   const { terms, backdated, today } = present;
   const { product, firstDay } = loan.contract;
   let isNew = false;
@@ -50,8 +50,8 @@ export function transfersOfRepricing(
   loan: Loan,
   was: readonly Terms[],
   is: readonly Terms[],
-  principal: Principal,
-  { today }: Pick<Present, 'today'>,
+  principal: PrincipalHistory,
+  { today }: Pick<BankState, 'today'>,
 ): NewTransfer[] {
   const { contract, institution } = loan;
   const cost = (terms: readonly Terms[]) =>

@@ -3,19 +3,19 @@ import { TransferCode } from '../basics/chart.ts';
 import { BankError } from '../basics/error.ts';
 import { findRow } from '../basics/find-row.ts';
 import { dayOfBooking } from '../institution/calendar.ts';
-import { courseOf } from '../interest/as-if.ts';
+import { replayLine } from '../interest/line-replay.ts';
 import { recoveredAt, transfersOfBounce } from './claim.ts';
 import { readCredit } from './credit.ts';
 import {
   type CreditLineEvent,
   creditLineEventsOf,
   isHead,
-  offerIn,
   offsetOf,
+  orderEventIn,
 } from './credit-line-events.ts';
 import { differenceOf } from './difference.ts';
+import { bookDraft, type LineState, numbered } from './draft.ts';
 import type { Loan } from './loan.ts';
-import { type Basis, bookOffer, numbered } from './offer.ts';
 import type { AmountReceipt, OrderNote } from './order.ts';
 import { repriceLine } from './reprice.ts';
 
@@ -43,23 +43,23 @@ export async function reverseOnLine(
   const head = numbered(loan, { ...record, id, userData128: repaymentId });
   // Apply backdated rates first. Applied afterwards, they would count this order a second time.
   await repriceLine(loan, await loan.institution.present());
-  const sequel = async (basis: Basis) => {
-    const events = await creditLineEventsOf(loan, basis.today);
+  const sequel = async (state: LineState) => {
+    const events = await creditLineEventsOf(loan, state.today);
     const others = events.filter(({ orderId }) => orderId !== repaymentId);
     if (others.length === events.length) return alreadyReversed(repaymentId);
-    const course = (all: readonly CreditLineEvent[]) =>
-      courseOf(basis.terms, contract, all, contract.firstDay, basis.today);
+    const replay = (all: readonly CreditLineEvent[]) =>
+      replayLine(state.terms, contract, all, contract.firstDay, state.today);
     const returned = loan.transfer(TransferCode.returned, current, cash, paidIn);
     return [
       ...(recovered === null
-        ? differenceOf(loan, basis, { id, day }, course(events), course(others))
+        ? differenceOf(loan, state, { id, day }, replay(events), replay(others))
         : transfersOfBounce(loan, id, recovered)),
       ...(paidIn > 0n ? [{ ...returned, userData128: id }] : []),
     ];
   };
   const mayFollowWriteOff = recovered !== null;
-  const offer = { what: 'the reversal', head, note, day, mayFollowWriteOff, sequel };
-  const { isNew } = await bookOffer(loan, offer);
+  const draft = { what: 'the reversal', head, note, day, mayFollowWriteOff, sequel };
+  const { isNew } = await bookDraft(loan, draft);
   return { isNew, day, amount };
 }
 
@@ -74,7 +74,7 @@ async function findRepayment(
     const query = { reversed: true, side: 'credits', code: code + offsetOf(loan) } as const;
     const row = await findRow(institution.client, loan.account('current'), query, isMeant);
     if (row === undefined || !(await isHead(loan, row))) continue;
-    const event = offerIn(loan, row, await dayOfBooking(institution, unit, row.timestamp));
+    const event = orderEventIn(loan, row, await dayOfBooking(institution, unit, row.timestamp));
     if (event?.kind === 'repayment')
       return { ...event, paidIn: row.amount, timestamp: row.timestamp };
   }

@@ -64,12 +64,12 @@ export async function standingOfLine(loan: Loan): Promise<LineStanding> {
   const left = creditAfter({ ...credit, undrawn: balances.undrawn }, 0n);
   const { through, carried } = read!.charged;
   const first = Math.min(through + 1, today);
-  const parts =
+  const exact =
     carried +
     chargeableOf(present.terms, contract, read!.principal, first, today - 1) +
     correctedOn(present.terms, contract, read!.principal, today);
   const terms = termsOn(present.terms, contract.product, today);
-  const uncharged = rounded(parts, terms?.rounding ?? 'carry').amount;
+  const uncharged = rounded(exact, terms?.rounding ?? 'carry').amount;
   const owed = balances.principal + balances.fees + balances.interest + uncharged;
   return {
     ...balances,

@@ -1,19 +1,19 @@
 import type { Account, AccountTransfer, AccountTransfers } from '../../client/index.ts';
 import { debitBalance } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
-import type { Movement, Principal } from '../interest/accrual.ts';
-import { type Bearer, type Charged, chargedSoFar } from './charged.ts';
+import type { Movement, PrincipalHistory } from '../interest/accrual.ts';
+import { type ChargeState, chargedSoFar, type InterestBearer } from './charged.ts';
 import { type Loan, movementOf } from './loan.ts';
 
 /** The data from which a loan's next interest charges are computed. */
 export interface Uncharged {
   readonly loan: Loan;
-  readonly charged: Charged;
+  readonly charged: ChargeState;
   /**
    * The principal's movements since at least the start of the first uncharged day, or for an
    * instalment loan since that day's end.
    */
-  readonly principal: Principal;
+  readonly principal: PrincipalHistory;
   readonly interestDue: Account;
 }
 
@@ -24,12 +24,12 @@ export interface Uncharged {
 export const BATCH_LOANS = 256;
 
 /** Returns the principal's balance after all of its movements. */
-export function balanceOf({ opening, movements }: Principal): bigint {
+export function balanceOf({ opening, movements }: PrincipalHistory): bigint {
   return movements.reduce((sum, { amount }) => sum + amount, opening);
 }
 
 /** Splits loans or deposits into batches that one request can read. */
-export function inBatches<Item extends Bearer>(loans: readonly Item[]): Item[][] {
+export function inBatches<Item extends InterestBearer>(loans: readonly Item[]): Item[][] {
   return Array.from({ length: Math.ceil(loans.length / BATCH_LOANS) }, (_, i) =>
     loans.slice(i * BATCH_LOANS, (i + 1) * BATCH_LOANS),
   );
@@ -61,10 +61,10 @@ export async function unchargedOf(loans: readonly Loan[], today: Day): Promise<U
  * must be in one unit.
  */
 export async function principalsSince(
-  loans: readonly Bearer[],
+  loans: readonly InterestBearer[],
   firsts: readonly Day[],
   today: Day,
-): Promise<(Principal & { account: Account })[]> {
+): Promise<(PrincipalHistory & { account: Account })[]> {
   const { institution, unit } = loans[0]!;
   const { client } = institution;
   const first = Math.min(...firsts, today);
@@ -73,7 +73,7 @@ export async function principalsSince(
   const query = { from: (await institution.startOf(first, unit)) + 1n, reversed: true };
   const ids = loans.map((loan) => loan.account('principal'));
   const pages = await client.statementPages(ids, query);
-  const principals: (Principal & { account: Account })[] = [];
+  const principals: (PrincipalHistory & { account: Account })[] = [];
   for (const [i, id] of ids.entries()) {
     let page: AccountTransfers = pages[i]!;
     const rows = [...page.transfers];
@@ -92,12 +92,12 @@ export async function principalsSince(
  * `first`, newest first.
  */
 export async function principalOf(
-  loan: Bearer,
+  loan: InterestBearer,
   account: Account,
   rows: readonly AccountTransfer[],
   first: Day,
   today: Day,
-): Promise<Principal> {
+): Promise<PrincipalHistory> {
   const { institution, unit } = loan;
   const movements: Movement[] = [];
   for (const row of rows.toReversed()) {

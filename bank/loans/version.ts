@@ -1,6 +1,6 @@
 import type { Account, NewTransfer, TransferResult } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
-import { derivedId, isDerivedFrom, type Once, sendOnce } from '../basics/derived-id.ts';
+import { derivedId, isDerivedFrom, type OnceKey, sendOnce } from '../basics/derived-id.ts';
 import { BusyError } from '../basics/error.ts';
 import type { Loan } from './loan.ts';
 
@@ -22,7 +22,7 @@ const TRIES_MAX = 64;
 export const READ_AGAIN = null;
 
 /** The version number that a loan's next order must claim, for optimistic concurrency. */
-export interface Version {
+export interface LoanVersion {
   readonly number: number;
   /**
    * The loan's account for undrawn credit, as it was read. The version records are booked on it.
@@ -34,7 +34,7 @@ export interface Version {
  * Reads the version number that the loan's next order must claim. Read it before all other state
  * that the order depends on.
  */
-export async function nextVersion(loan: Loan): Promise<Version> {
+export async function nextVersion(loan: Loan): Promise<LoanVersion> {
   const query = { code: TransferCode.turn, reversed: true, limit: 1 };
   const { client } = loan.institution;
   const account = loan.account('undrawn');
@@ -50,9 +50,9 @@ export async function nextVersion(loan: Loan): Promise<Version> {
 /**
  * Returns the version record: the transfer of 0 by which a chain claims the loan's next version.
  */
-export function markOf(loan: Loan, { number, undrawn }: Version): NewTransfer {
-  const mark = loan.transfer(TransferCode.turn, loan.institution.own('granted'), undrawn.id, 0n);
-  return { ...mark, userData32: number };
+export function versionRecord(loan: Loan, { number, undrawn }: LoanVersion): NewTransfer {
+  const record = loan.transfer(TransferCode.turn, loan.institution.own('granted'), undrawn.id, 0n);
+  return { ...record, userData32: number };
 }
 
 /**
@@ -61,11 +61,11 @@ export function markOf(loan: Loan, { number, undrawn }: Version): NewTransfer {
  */
 export async function sendAsVersion(
   loan: Loan,
-  version: Version,
+  version: LoanVersion,
   transfers: readonly NewTransfer[],
-  mark = markOf(loan, version),
+  record = versionRecord(loan, version),
 ): Promise<readonly TransferResult[] | typeof READ_AGAIN> {
-  const results = await sendMark(loan, version, transfers.toSpliced(1, 0, mark), 1);
+  const results = await sendRecord(loan, version, transfers.toSpliced(1, 0, record), 1);
   return results[1]!.status.startsWith('exists') ? READ_AGAIN : results.toSpliced(1, 1);
 }
 
@@ -73,9 +73,9 @@ export async function sendAsVersion(
  * Sends a chain whose transfer at index `at` is the loan's version record, and gives that record
  * its derived id.
  */
-export function sendMark(
+export function sendRecord(
   loan: Loan,
-  version: Version,
+  version: LoanVersion,
   transfers: readonly NewTransfer[],
   at: number,
 ): Promise<readonly TransferResult[]> {
@@ -86,7 +86,7 @@ export function sendMark(
  * Returns the id that the loan's version record gets, unless that id has failed before or another
  * program has taken it.
  */
-export function firstIdOfVersion(loan: Loan, version: Version): bigint {
+export function firstIdOfVersion(loan: Loan, version: LoanVersion): bigint {
   const { day, name } = onceOf(loan, version);
   return derivedId(day, name, 0);
 }
@@ -95,7 +95,7 @@ export function firstIdOfVersion(loan: Loan, version: Version): bigint {
  * Returns what a version record's id derives from. Stored ids depend on the name, so never change
  * it.
  */
-function onceOf(loan: Loan, { number, undrawn: { id: account } }: Version): Once {
+function onceOf(loan: Loan, { number, undrawn: { id: account } }: LoanVersion): OnceKey {
   return { day: loan.openedOn, name: `turn ${number} of account ${account}`, account };
 }
 

@@ -6,8 +6,8 @@ import { findRow } from '../basics/find-row.ts';
 import { dayOfBooking } from '../institution/calendar.ts';
 import { needVersion2, needVersion3 } from '../institution/version.ts';
 import { DEBTS } from '../interest/terms.ts';
+import { type BookingDraft, bookDraft, type LineState } from './draft.ts';
 import { ACCOUNT_OF_DEBT, type Loan } from './loan.ts';
-import { type Basis, bookOffer, type Offer } from './offer.ts';
 import type { AmountReceipt } from './order.ts';
 import { type OrderNote, recordOf } from './order.ts';
 
@@ -100,7 +100,7 @@ export function amountToWaive(
 export async function waiveOnLine(loan: Loan, waiver: Waiver): Promise<AmountReceipt> {
   const { institution } = loan;
   const { id, debt, note } = waiver;
-  const sequel = async ({ owed }: Basis) => {
+  const sequel = async ({ owed }: LineState) => {
     const amount = amountToWaive(loan, waiver, owed[debt]);
     if (amount instanceof BankError) return amount;
     await needVersion2(institution);
@@ -138,15 +138,19 @@ export function refundOnLine(loan: Loan, refund: FeeRefund): Promise<AmountRecei
 }
 
 /** Books a waiver or refund on a credit line, and reads back the amount that it has waived. */
-async function bookRelief(loan: Loan, debt: Waiver['debt'], offer: Offer): Promise<AmountReceipt> {
+async function bookRelief(
+  loan: Loan,
+  debt: Waiver['debt'],
+  draft: BookingDraft,
+): Promise<AmountReceipt> {
   const { institution } = loan;
-  const { isNew, timestamp, today } = await bookOffer(loan, offer);
+  const { isNew, timestamp, today } = await bookDraft(loan, draft);
   const query = { code: TransferCode.waived, from: timestamp };
   const waived = await findRow(
     institution.client,
     loan.account(ACCOUNT_OF_DEBT[debt]),
     query,
-    (row) => row.userData128 === offer.head.id,
+    (row) => row.userData128 === draft.head.id,
   );
   return {
     isNew,

@@ -15,9 +15,9 @@ import {
 } from './claim.ts';
 import { creditTransfers } from './credit.ts';
 import { chargeAtOnce } from './difference.ts';
+import { bookDraft, type LineState } from './draft.ts';
 import { limitsOf } from './limit.ts';
 import { ACCOUNT_OF_DEBT, type Loan } from './loan.ts';
-import { type Basis, bookOffer } from './offer.ts';
 import { type Order, type Receipt, recordOf } from './order.ts';
 
 export type WriteOff = Omit<Order, 'amount'>;
@@ -37,7 +37,7 @@ export async function writeOffLine(
 ): Promise<Receipt & { timestamp: bigint }> {
   const { institution } = loan;
   const what = 'the write-off';
-  const sequel = async ({ owed, credit }: Basis) => {
+  const sequel = async ({ owed, credit }: LineState) => {
     const all = owed.fees + owed.interest + owed.principal;
     if (all === 0n) return credit.claim === null ? nothingOwed(loan) : writtenOff(loan, what);
     const losses = institution.own('losses');
@@ -50,8 +50,8 @@ export async function writeOffLine(
       ...creditTransfers(loan, credit, credit.overLimit - credit.undrawn),
     ];
   };
-  const offer = { what, head: headOfWriteOff(loan, id), note, mayFollowWriteOff: true, sequel };
-  const { isNew, timestamp, today } = await bookOffer(loan, offer);
+  const draft = { what, head: headOfWriteOff(loan, id), note, mayFollowWriteOff: true, sequel };
+  const { isNew, timestamp, today } = await bookDraft(loan, draft);
   return { isNew, timestamp, day: await dayOfBooking(institution, loan.unit, timestamp, today) };
 }
 
@@ -61,7 +61,7 @@ export async function writeOffLine(
  */
 export async function undoWriteOffOfLine(loan: Loan, { id, note }: WriteOff): Promise<Receipt> {
   const { institution } = loan;
-  const sequel = async ({ credit, today, terms, unchargedParts }: Basis) => {
+  const sequel = async ({ credit, today, terms, exactUncharged }: LineState) => {
     const refusal = await refusalToUndo(loan, credit.claim);
     if (refusal !== null) return refusal;
     await needVersion2(institution);
@@ -78,8 +78,8 @@ export async function undoWriteOffOfLine(loan: Loan, { id, note }: WriteOff): Pr
     });
     const { limit } = (await limitsOf(loan, credit)).at(-1)!;
     const lostOn = await dayOfBooking(institution, loan.unit, timestamp, today);
-    const parts = unchargedParts + principal * costOfDays(terms, loan.contract, lostOn, today - 1);
-    const { amount: interest } = rounded(parts, roundingOn(terms, loan.contract.product, today));
+    const exact = exactUncharged + principal * costOfDays(terms, loan.contract, lostOn, today - 1);
+    const { amount: interest } = rounded(exact, roundingOn(terms, loan.contract.product, today));
     const debts = [
       ...losses.map(({ account, amount }) =>
         loan.transfer(TransferCode.loss, account, institution.own('losses'), amount),
@@ -96,8 +96,8 @@ export async function undoWriteOffOfLine(loan: Loan, { id, note }: WriteOff): Pr
     ];
   };
   const head = recordOf(loan, TransferCode.undo, id, 0n);
-  const offer = { what: 'the undoing', head, note, mayFollowWriteOff: true, sequel };
-  const { isNew, timestamp, today } = await bookOffer(loan, offer);
+  const draft = { what: 'the undoing', head, note, mayFollowWriteOff: true, sequel };
+  const { isNew, timestamp, today } = await bookDraft(loan, draft);
   return { isNew, day: await dayOfBooking(institution, loan.unit, timestamp, today) };
 }
 

@@ -22,7 +22,7 @@ const IBAN_LENGTHS: ReadonlyMap<string, number> = new Map(
  * Normalizes an IBAN or account number to capitals and digits, or returns null if the text can't be
  * one. Ignores spaces, hyphens, case, full-width forms and a leading "IBAN".
  */
-export function plainName(text: string): string | null {
+export function normalName(text: string): string | null {
   const name = text
     .normalize('NFKC')
     .replace(/^\s*IBAN[\s:]+/i, '')
@@ -46,7 +46,7 @@ export function isIban(name: string): boolean {
  */
 export function parseName(field: string, text: string): string {
   const refuse = (why: string) => new BankError('bad_input', `${field}: ${why}`);
-  const name = plainName(text);
+  const name = normalName(text);
   if (name === null)
     throw refuse(
       `not an IBAN or account number; write ${NAME_CHARACTERS_MIN} to ${NAME_CHARACTERS_MAX} letters A to Z and digits, with spaces or hyphens if you like, and no 0x in front`,

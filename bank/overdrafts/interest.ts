@@ -4,14 +4,14 @@
 import { type NewTransfer, TransferFlag } from '../../client/index.ts';
 import { debitBalance, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
-import { derivedId, type Once } from '../basics/derived-id.ts';
-import type { Institution, Present } from '../institution/institution.ts';
+import { derivedId, type OnceKey } from '../basics/derived-id.ts';
+import type { BankState, Institution } from '../institution/institution.ts';
 import type { Terms } from '../interest/terms.ts';
-import { type Charge, chargeAfter } from '../loans/charge.ts';
-import { type Charged, chargedSoFar, userDataOf } from '../loans/charged.ts';
-import { endOfLimit, type Funds } from './limit.ts';
+import { chargeAfter, type InterestCharge } from '../loans/charge.ts';
+import { type ChargeState, chargedSoFar, userDataOf } from '../loans/charged.ts';
+import { type AccountFunds, endOfLimit } from './limit.ts';
 import { Overdraft } from './overdraft.ts';
-import { principalOf, type Use, usedOn, usesThrough } from './use.ts';
+import { type OverdraftUse, principalOf, usedOn, usesThrough } from './use.ts';
 
 /**
  * Computes an overdraft's outstanding interest charges up to day `last`. Each starts on an
@@ -19,11 +19,11 @@ import { principalOf, type Use, usedOn, usesThrough } from './use.ts';
  */
 export function chargesOf(
   loan: Overdraft,
-  { through, carried, dropped }: Charged,
-  uses: readonly Use[],
+  { through, carried, dropped }: ChargeState,
+  uses: readonly OverdraftUse[],
   last: Day,
   terms: readonly Terms[],
-): Charge[] {
+): InterestCharge[] {
   const first =
     usedOn(uses, through + 1) > 0n
       ? through + 1
@@ -38,7 +38,7 @@ export function chargesOf(
  * Builds an overdraft interest charge and its idempotency key. The id derives from the charge's
  * first day, so no day is charged twice. Stored ids derive from this name, so it must never change.
  */
-export function chargeOf(overdraft: Overdraft, charge: Charge): [Once, NewTransfer] {
+export function chargeOf(overdraft: Overdraft, charge: InterestCharge): [OnceKey, NewTransfer] {
   const { first: day, amount, next } = charge;
   const account = overdraft.account('interestDue');
   const name = `the charge of account ${account}`;
@@ -80,8 +80,8 @@ export interface OverdraftEnding {
  */
 export async function endingOfOverdraft(
   institution: Institution,
-  present: Present,
-  funds: Funds,
+  present: BankState,
+  funds: AccountFunds,
 ): Promise<OverdraftEnding> {
   const ending = endOfLimit(institution, funds);
   const party = funds.account.id >> 64n;

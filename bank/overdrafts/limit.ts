@@ -19,7 +19,7 @@ import {
 import { min } from '../basics/bigint.ts';
 import { debitBalance, TransferCode } from '../basics/chart.ts';
 import type { Institution } from '../institution/institution.ts';
-import type { Principal } from '../interest/accrual.ts';
+import type { PrincipalHistory } from '../interest/accrual.ts';
 import { otherOf, seenBy } from '../statements/rows.ts';
 
 /**
@@ -32,7 +32,7 @@ const CHAIN_MAX = 8_190n;
  * An account and its overdraft limit, read at one instant. `lender` is the account that funds the
  * limit, if there is one.
  */
-export interface Funds {
+export interface AccountFunds {
   readonly account: Account;
   readonly lender: Account | undefined;
   readonly limit: bigint;
@@ -50,7 +50,7 @@ export interface Funds {
 export async function readFunds(
   { client, ledger }: Institution,
   ids: readonly bigint[],
-): Promise<Funds[]> {
+): Promise<AccountFunds[]> {
   const found = await client.lookupAccounts(ids.flatMap((id) => [id, limitAccountId(id)]));
   const own = found.filter((one) => one.ledger === ledger.number);
   const byId = new Map(own.map((one) => [one.id, one]));
@@ -66,7 +66,7 @@ export async function readFunds(
  * ties up the customer's own money that was there at the block or arrived later, after older blocks
  * and holds. So whatever the customer has spent of that money counts as taken from the limit.
  */
-export async function usedOf(institution: Institution, funds: Funds): Promise<bigint> {
+export async function usedOf(institution: Institution, funds: AccountFunds): Promise<bigint> {
   const { account, lender, balance } = funds;
   const hasBlocks = lender !== undefined && account.flags & AccountFlag.amountBlocked;
   const blocks = hasBlocks
@@ -136,7 +136,7 @@ export function changeOf({ clock }: Institution, account: Account, amount: bigin
  */
 export function endOfLimit(
   institution: Institution,
-  { account, lender }: Pick<Funds, 'account' | 'lender'>,
+  { account, lender }: Pick<AccountFunds, 'account' | 'lender'>,
 ): NewTransfer[] {
   if (lender === undefined) return [];
   return [{ ...changeOf(institution, account, -AMOUNT_ALL), flags: TransferFlag.balancingCredit }];
@@ -148,7 +148,7 @@ export function endOfLimit(
  */
 export function fromOwnMoney(
   institution: Institution,
-  funds: Funds,
+  funds: AccountFunds,
   transfers: readonly NewTransfer[],
 ): NewTransfer[] {
   const [hold] = endOfLimit(institution, funds).map((one) => pending(one));
@@ -161,9 +161,9 @@ export function fromOwnMoney(
  * overdraft limit.
  */
 export function apartFromLimit(
-  { opening, movements }: Principal,
+  { opening, movements }: PrincipalHistory,
   lender: Account | undefined,
-): [own: Principal, limit: Principal] {
+): [own: PrincipalHistory, limit: PrincipalHistory] {
   const changes = movements.filter(({ isOfLimit }) => isOfLimit && lender);
   const first = changes.reduce(
     (sum, { amount }) => sum - amount,

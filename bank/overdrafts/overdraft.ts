@@ -2,7 +2,7 @@ import type { Account, NewAccount, NewTransfer } from '../../client/index.ts';
 import { OverdraftCode, siblingId } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { currentIdsOf, principalIdsOf } from '../customers/current.ts';
-import type { Institution, Present } from '../institution/institution.ts';
+import type { BankState, Institution } from '../institution/institution.ts';
 import type { Pricing } from '../interest/accrual.ts';
 import { termsOn } from '../interest/terms.ts';
 
@@ -22,7 +22,7 @@ export class Overdraft {
 
   static async find(
     institution: Institution,
-    present: Present,
+    present: BankState,
     party: bigint,
   ): Promise<Overdraft | null> {
     const [account] = await institution.client.lookupAccounts([idOf(institution, party)]);
@@ -33,7 +33,7 @@ export class Overdraft {
    * Decodes an overdraft from its interest account. Returns null if the bank did not create the
    * account.
    */
-  static of(institution: Institution, present: Present, account: Account): Overdraft | null {
+  static of(institution: Institution, present: BankState, account: Account): Overdraft | null {
     const { id, ledger, code, userData32: product, userData128: current } = account;
     const isOwn =
       ledger === institution.ledger.number &&
@@ -60,7 +60,7 @@ export class Overdraft {
     };
   }
 
-  private constructor(institution: Institution, { terms }: Present, account: Account) {
+  private constructor(institution: Institution, { terms }: BankState, account: Account) {
     const product = account.userData32;
     // An overdraft never earns the customer interest, so a negative rate counts as 0.
     const overrides = terms

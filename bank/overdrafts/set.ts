@@ -17,7 +17,7 @@ import { assertOpen } from '../customers/closed.ts';
 import { assertParty, findCurrent, idsTaken } from '../customers/current.ts';
 import { businessDay } from '../institution/calendar.ts';
 import { BANK_CHART, chartOf, OVERDRAFT_CODES } from '../institution/chart.ts';
-import type { Institution, Present } from '../institution/institution.ts';
+import type { BankState, Institution } from '../institution/institution.ts';
 import { needVersion3 } from '../institution/version.ts';
 import { termsOn } from '../interest/terms.ts';
 import { assertAmount, isWithinLimits } from '../loans/loan.ts';
@@ -25,7 +25,7 @@ import { termsToOpenWith } from '../loans/open.ts';
 import { assertId } from '../loans/order.ts';
 import { untilBooked } from '../loans/version.ts';
 import { endingOfOverdraft } from './interest.ts';
-import { changeOf, type Funds, readFunds, usedOf } from './limit.ts';
+import { type AccountFunds, changeOf, readFunds, usedOf } from './limit.ts';
 import { Overdraft } from './overdraft.ts';
 
 export interface NewOverdraft {
@@ -85,13 +85,13 @@ export async function overdraftOf(
  */
 export async function setOverdraft(
   institution: Institution,
-  asked: NewOverdraft,
+  request: NewOverdraft,
 ): Promise<OverdraftStanding & { readonly isNew: boolean }> {
-  const { party, limit, id } = asked;
+  const { party, limit, id } = request;
   if (limit < 0n) throw new BankError('bad_input', 'limit: must be 0 or more');
   if (limit > 0n) assertAmount('limit', limit);
   if (id !== undefined) assertId('id', id);
-  const isNew = await untilBooked(WHAT, () => book(institution, asked));
+  const isNew = await untilBooked(WHAT, () => book(institution, request));
   return { ...(await overdraftOf(institution, party)), isNew };
 }
 
@@ -99,9 +99,9 @@ export async function setOverdraft(
  * Makes one attempt to set an overdraft limit. Returns whether it booked anything, or null if a
  * concurrent change requires a retry.
  */
-async function book(institution: Institution, asked: NewOverdraft): Promise<boolean | null> {
+async function book(institution: Institution, request: NewOverdraft): Promise<boolean | null> {
   const { client, clock, ledger } = institution;
-  const { party, limit, id } = asked;
+  const { party, limit, id } = request;
   const [present, funds] = await Promise.all([institution.present(), fundsOf(institution, party)]);
   const { account, lender } = funds;
   const head = {
@@ -113,8 +113,8 @@ async function book(institution: Institution, asked: NewOverdraft): Promise<bool
     code: TransferCode.overdraftOrder,
     userData128: limit,
   };
-  const known = await Overdraft.find(institution, present, party);
-  const product = productOf(institution, present, known, asked);
+  const existing = await Overdraft.find(institution, present, party);
+  const product = productOf(institution, present, existing, request);
   const [booked] = id === undefined ? [] : await client.lookupTransfers([id]);
   if (booked?.creditAccountId === head.creditAccountId && booked.userData128 === limit)
     return false;
@@ -136,9 +136,9 @@ async function book(institution: Institution, asked: NewOverdraft): Promise<bool
   // requests that read the same sums, the ledger books one.
   const name = `the limit of account ${account.id} after ${lender?.debitsPosted ?? 0}/${lender?.creditsPosted ?? 0}`;
   const once = { day: 0, name, account: head.creditAccountId };
-  const mark = { ...head, code: TransferCode.overdraftLimit, userData128: 0n };
+  const version = { ...head, code: TransferCode.overdraftLimit, userData128: 0n };
   if (change === null) return isWithinLimits(WHAT, head.id, [await client.transfer(head)]);
-  const results = await sendOnce(institution, once, [head, mark, change], 1);
+  const results = await sendOnce(institution, once, [head, version, change], 1);
   const isOvertaken = !isChainDone(results) && /^exists($|_with)/.test(reasonOf(results));
   return !isOvertaken && isWithinLimits(WHAT, head.id, results) ? true : null;
 }
@@ -153,7 +153,7 @@ async function assertCharted(institution: Institution): Promise<void> {
       );
 }
 
-async function fundsOf(institution: Institution, party: bigint): Promise<Funds> {
+async function fundsOf(institution: Institution, party: bigint): Promise<AccountFunds> {
   assertParty('customer', party);
   const current = await findCurrent(institution, party);
   if (current !== undefined) return (await readFunds(institution, [current.id]))[0]!;
@@ -168,17 +168,17 @@ async function fundsOf(institution: Institution, party: bigint): Promise<Funds> 
  */
 function productOf(
   institution: Institution,
-  present: Present,
-  known: Overdraft | null,
+  present: BankState,
+  existing: Overdraft | null,
   { limit, product }: NewOverdraft,
 ): number | null {
   const refuse = (text: string) => new BankError('product_unknown', `product: ${text}`);
-  if (known !== null && product !== undefined && product !== known.contract.product)
+  if (existing !== null && product !== undefined && product !== existing.contract.product)
     throw new BankError(
       'account_differs',
-      `product: the account's overdraft has product ${known.contract.product} for good; leave it out`,
+      `product: the account's overdraft has product ${existing.contract.product} for good; leave it out`,
     );
-  if (known !== null || limit === 0n) return null;
+  if (existing !== null || limit === 0n) return null;
   const day = businessDay(institution, present.today);
   const fitting = [...new Set(present.terms.map((one) => one.product))].filter((one) => {
     const terms = termsOn(present.terms, one, day);
@@ -203,7 +203,7 @@ function productOf(
  */
 async function checkedChange(
   institution: Institution,
-  funds: Funds,
+  funds: AccountFunds,
   limit: bigint,
 ): Promise<NewTransfer | null> {
   const { account } = funds;

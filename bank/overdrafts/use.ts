@@ -5,9 +5,9 @@
 import { ArchivedError, limitAccountId, type NewTransfer } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { type Day, daysFrom } from '../basics/dates.ts';
-import { derivedId, isDerivedFrom, type Once } from '../basics/derived-id.ts';
-import type { Principal } from '../interest/accrual.ts';
-import type { Bearer } from '../loans/charged.ts';
+import { derivedId, isDerivedFrom, type OnceKey } from '../basics/derived-id.ts';
+import type { PrincipalHistory } from '../interest/accrual.ts';
+import type { InterestBearer } from '../loans/charged.ts';
 import { principalsSince } from '../loans/uncharged.ts';
 import type { Overdraft } from './overdraft.ts';
 
@@ -15,7 +15,7 @@ import type { Overdraft } from './overdraft.ts';
  * The overdrawn amount at the end of `day`, which applies until the next record. Lists of these are
  * sorted by day.
  */
-export interface Use {
+export interface OverdraftUse {
   readonly day: Day;
   readonly amount: bigint;
 }
@@ -23,24 +23,27 @@ export interface Use {
 /** Overdrafts per batch. Each has 2 accounts to read, and one call reads at most 256. */
 export const OVERDRAFTS_A_CALL = 128;
 
-export function usedOn(uses: readonly Use[], day: Day): bigint {
+export function usedOn(uses: readonly OverdraftUse[], day: Day): bigint {
   return uses.findLast((one) => one.day <= day)?.amount ?? 0n;
 }
 
-export function principalOf(uses: readonly Use[]): Principal {
+export function principalOf(uses: readonly OverdraftUse[]): PrincipalHistory {
   const movements = uses.map(({ day, amount }, i) => {
     return { day, countsFrom: day, amount: amount - (uses[i - 1]?.amount ?? 0n) };
   });
   return { opening: 0n, movements };
 }
 
-export function noteOf(overdraft: Overdraft, { day, amount }: Use): [Once, NewTransfer] {
+export function useRecordOf(
+  overdraft: Overdraft,
+  { day, amount }: OverdraftUse,
+): [OnceKey, NewTransfer] {
   const account = overdraft.account('interestDue');
   const name = `the use of account ${account}`;
-  const note = overdraft.transfer(TransferCode.overdraftUse, derivedId(day, name, 0), 0n);
+  const record = overdraft.transfer(TransferCode.overdraftUse, derivedId(day, name, 0), 0n);
   return [
     { day, name, account },
-    { ...note, userData32: day, userData128: amount },
+    { ...record, userData32: day, userData128: amount },
   ];
 }
 
@@ -48,17 +51,17 @@ export function noteOf(overdraft: Overdraft, { day, amount }: Use): [Once, NewTr
  * Reads each overdraft's usage records, back to the one in force on its day in `firsts`. The
  * overdrafts must all be in one unit.
  */
-export async function notedUses(
+export async function recordedUses(
   overdrafts: readonly Overdraft[],
   firsts: readonly Day[],
   limit = 32,
-): Promise<Use[][]> {
+): Promise<OverdraftUse[][]> {
   const { client } = overdrafts[0]!.institution;
   const ids = overdrafts.map((one) => one.account('interestDue'));
   const query = { code: TransferCode.overdraftUse, reversed: true, limit };
-  const all: Use[][] = [];
+  const all: OverdraftUse[][] = [];
   for (const [i, first] of (await client.statementPages(ids, query)).entries()) {
-    const uses: Use[] = [];
+    const uses: OverdraftUse[] = [];
     for (let page = first; ; ) {
       for (const { id, userData32: day, userData128: amount } of page.transfers)
         if (day > 0 && isDerivedFrom(id, day)) uses.push({ day, amount });
@@ -83,7 +86,7 @@ export async function usedAtCut(
 ): Promise<(bigint | null)[]> {
   const { institution, unit } = overdrafts[0]!;
   const cut = await institution.controlRecords.cutOf(day, unit);
-  const bearers = overdrafts.flatMap((one): Bearer[] => {
+  const bearers = overdrafts.flatMap((one): InterestBearer[] => {
     const { contract, chargedSide } = one;
     const lender = limitAccountId(one.account('principal'));
     return [one, { institution, unit, contract, chargedSide, account: () => lender }];
@@ -111,16 +114,16 @@ export async function usesThrough(
   firsts: readonly Day[],
   last: Day,
   today: Day,
-): Promise<Use[][]> {
+): Promise<OverdraftUse[][]> {
   const { institution } = overdrafts[0]!;
   const worked =
     (await institution.controlRecords.newest(TransferCode.worked)) ?? institution.firstDay - 1;
-  const noted = await notedUses(overdrafts, firsts);
-  const all = noted.map((uses) => uses.filter(({ day }) => day <= worked));
+  const recorded = await recordedUses(overdrafts, firsts);
+  const all = recorded.map((uses) => uses.filter(({ day }) => day <= worked));
   for (const day of daysFrom(worked + 1, last)) {
     const amounts = await usedAtCut(overdrafts, day, today);
     for (const [i, uses] of all.entries())
-      uses.push({ day, amount: amounts[i] ?? usedOn(noted[i]!, day) });
+      uses.push({ day, amount: amounts[i] ?? usedOn(recorded[i]!, day) });
   }
   return all;
 }

@@ -4,14 +4,14 @@ import { accountsOfTotals, resultAccountsOf, totalIn } from '../days/totals.ts';
 import type { Institution } from '../institution/institution.ts';
 
 /** Posted debits minus posted credits, by account code. They add up to 0. */
-export type Balances = ReadonlyMap<number, bigint>;
+export type CodeBalances = ReadonlyMap<number, bigint>;
 
 /**
  * Returns the balances by account code at the end of a closed day, or none before the first day. A
  * day's interest is booked after its cut-off, so the interest totals up to that day that the
  * closing balances are missing are added.
  */
-export async function balancesAfter(institution: Institution, day: Day): Promise<Balances> {
+export async function balancesAfter(institution: Institution, day: Day): Promise<CodeBalances> {
   const { client, controlRecords, firstDay } = institution;
   if (day < firstDay) return new Map();
   const [{ balances }, { terms }] = await Promise.all([
@@ -35,7 +35,7 @@ export async function balancesAfter(institution: Institution, day: Day): Promise
 }
 
 /** Returns `a + sign * b` for each account code in either map. */
-export function combined(a: Balances, sign: 1n | -1n, b: Balances): Balances {
+export function combined(a: CodeBalances, sign: 1n | -1n, b: CodeBalances): CodeBalances {
   const codes = [...new Set([...a.keys(), ...b.keys()])];
   return new Map(codes.map((code) => [code, (a.get(code) ?? 0n) + sign * (b.get(code) ?? 0n)]));
 }

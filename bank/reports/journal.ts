@@ -5,7 +5,7 @@ import { inParallel } from '../basics/in-parallel.ts';
 import { isInterestBooked } from '../days/totals.ts';
 import { type CodeClass, chartOf } from '../institution/chart.ts';
 import type { Institution } from '../institution/institution.ts';
-import { type Balances, balancesAfter, combined } from './balances.ts';
+import { balancesAfter, type CodeBalances, combined } from './balances.ts';
 import { withOverdrawn } from './overdrawn.ts';
 import { closedDay } from './reports.ts';
 import { notWorked, yearEndsOf } from './year-end.ts';
@@ -63,7 +63,7 @@ export async function journal(
     );
   if (!(await isInterestBooked(institution, to))) throw notWorked('to', to);
   const [chart, ends] = await Promise.all([chartOf(institution), yearEndsOf(institution)]);
-  const balances = new Map<Day, Balances>();
+  const balances = new Map<Day, CodeBalances>();
   await inParallel(daysFrom(from - 1, to), DAYS_AT_ONCE, async (day) => {
     const net = await balancesAfter(institution, day);
     balances.set(day, await withOverdrawn(institution, chart, day, net, { ifLent: true }));
@@ -71,8 +71,8 @@ export async function journal(
   const linesOf = (
     day: Day,
     kind: JournalLine['kind'],
-    before: Balances,
-    after: Balances,
+    before: CodeBalances,
+    after: CodeBalances,
   ): JournalLine[] =>
     [...combined(after, -1n, before)]
       .sort(([a], [b]) => a - b)

@@ -4,11 +4,11 @@ import { BorrowerCode, CLEARING, debitBalance, OverdraftCode } from '../basics/c
 import type { Day } from '../basics/dates.ts';
 import { forAccountsAt } from '../days/accounts-at.ts';
 import { overdraftsAmong } from '../days/overdrafts.ts';
-import { Strays } from '../days/strays.ts';
+import { StrayFilter } from '../days/strays.ts';
 import { BANK_CHART, type Chart } from '../institution/chart.ts';
 import type { Institution } from '../institution/institution.ts';
-import { notedUses, usedOn } from '../overdrafts/use.ts';
-import type { Balances } from './balances.ts';
+import { recordedUses, usedOn } from '../overdrafts/use.ts';
+import type { CodeBalances } from './balances.ts';
 
 const { overdraftLimit, overdraftInterest, overdrawn } = OverdraftCode;
 
@@ -22,9 +22,9 @@ export async function withOverdrawn(
   institution: Institution,
   chart: Chart,
   day: Day,
-  balances: Balances,
+  balances: CodeBalances,
   { ifLent = false } = {},
-): Promise<Balances> {
+): Promise<CodeBalances> {
   let sums = new Map(balances);
   const lenders = new Map<bigint, Account>();
   const codes = [...balances.keys()].filter((code) => code !== CLEARING);
@@ -48,7 +48,7 @@ export async function withOverdrawn(
     });
     if (isWhole) continue;
     sums = before;
-    if (code === BorrowerCode.current && hasOrders) await moveNoted(institution, day, sums);
+    if (code === BorrowerCode.current && hasOrders) await moveRecorded(institution, day, sums);
   }
   return sums;
 }
@@ -77,18 +77,18 @@ async function scan(
  * Reclassifies overdrawn current accounts in `sums` from the recorded daily overdraft usage. Used
  * for archived days, whose account balances can't be read.
  */
-async function moveNoted(
+async function moveRecorded(
   institution: Institution,
   day: Day,
   sums: Map<number, bigint>,
 ): Promise<void> {
   const work = { institution, present: await institution.present(), day };
-  const strays = new Strays(institution, work.present, day);
+  const strays = new StrayFilter(institution, work.present, day);
   move(sums, overdraftLimit, BorrowerCode.current, sums.get(overdraftLimit) ?? 0n);
   await forAccountsAt(institution, { day, code: overdraftInterest }, async (accounts) => {
     for await (const found of overdraftsAmong(work, accounts, strays)) {
       const overdrafts = found.map(({ overdraft }) => overdraft);
-      for (const uses of await notedUses(
+      for (const uses of await recordedUses(
         overdrafts,
         overdrafts.map(() => day),
       ))

@@ -4,7 +4,7 @@ import { BankError } from '../basics/error.ts';
 import { isInterestBooked } from '../days/totals.ts';
 import { type Chart, type CodeClass, chartOf } from '../institution/chart.ts';
 import type { Institution } from '../institution/institution.ts';
-import { type Balances, balancesAfter, combined } from './balances.ts';
+import { balancesAfter, type CodeBalances, combined } from './balances.ts';
 import { withOverdrawn } from './overdrawn.ts';
 import { yearEndsOf } from './year-end.ts';
 
@@ -85,8 +85,8 @@ const [DEBIT, CREDIT] = [1n, -1n];
  * Returns the balance sheet at the end of a closed day, by default the last. Rejects with
  * `day_not_closed`.
  */
-export async function balanceSheet(institution: Institution, asked?: Day): Promise<BalanceSheet> {
-  const day = await closedDay(institution, 'day', asked);
+export async function balanceSheet(institution: Institution, wanted?: Day): Promise<BalanceSheet> {
+  const day = await closedDay(institution, 'day', wanted);
   const { chart, changes, after: net, ...known } = await read(institution, startOfYear(day), day);
   const after = await withOverdrawn(institution, chart, day, net);
   const memo = sectionOf(linesOf(chart, after, 'memo', DEBIT));
@@ -146,11 +146,11 @@ export async function profitAndLoss(
 export async function closedDay(
   institution: Institution,
   field: string,
-  asked: Day | undefined,
+  wanted: Day | undefined,
 ): Promise<Day> {
   const last = (await institution.today()) - 1;
   const { firstDay } = institution;
-  const day = asked ?? last;
+  const day = wanted ?? last;
   if (day >= firstDay && day <= last) return day;
   throw new BankError(
     'day_not_closed',
@@ -189,7 +189,7 @@ function startOfYear(day: Day): Day {
  */
 function linesOf(
   chart: Chart,
-  balances: Balances,
+  balances: CodeBalances,
   codeClass: CodeClass | undefined,
   side: bigint,
 ): ReportLine[] {
@@ -215,7 +215,7 @@ function sectionOf(lines: readonly ReportLine[]): ReportSection {
   return { lines, total: lines.reduce((sum, { amount }) => sum + amount, 0n) };
 }
 
-function resultOf(chart: Chart, balances: Balances): bigint {
+function resultOf(chart: Chart, balances: CodeBalances): bigint {
   const classes = ['income', 'expense'] as const;
   return sectionOf(classes.flatMap((one) => linesOf(chart, balances, one, CREDIT))).total;
 }

@@ -16,7 +16,7 @@ import type { Institution } from '../institution/institution.ts';
 import { createCoded } from '../institution/own-accounts.ts';
 import { needVersion2 } from '../institution/version.ts';
 import { untilBooked } from '../loans/version.ts';
-import { type Balances, balancesAfter, combined } from './balances.ts';
+import { balancesAfter, type CodeBalances, combined } from './balances.ts';
 
 export interface ClosedYear {
   readonly year: number;
@@ -33,12 +33,12 @@ export interface ClosedYear {
 }
 
 interface YearEnd extends ClosedYear {
-  readonly changes: Balances;
+  readonly changes: CodeBalances;
   /**
    * The 1-based position of this record among all year-end records, used in the next one's
    * idempotency key. Foreign records count too, as in earlier releases.
    */
-  readonly place: number;
+  readonly position: number;
 }
 
 /**
@@ -65,13 +65,13 @@ export async function closeYear(
   let isNew = false;
   return untilBooked('the end of the year', async () => {
     const ends = await yearEndsOf(institution);
-    const known = ends.find((one) => one.year >= year);
-    if (known !== undefined) {
-      const { changes: _, place: __, ...closed } = known;
-      if (known.year === year && known.code === code) return { ...closed, isNew };
+    const existing = ends.find((one) => one.year >= year);
+    if (existing !== undefined) {
+      const { changes: _, position: __, ...closed } = existing;
+      if (existing.year === year && existing.code === code) return { ...closed, isNew };
       throw new BankError(
         'year_closed',
-        `year: ${year} was closed with ${known.year} into the code ${known.code}; a transfer can take its result elsewhere`,
+        `year: ${year} was closed with ${existing.year} into the code ${existing.code}; a transfer can take its result elsewhere`,
       );
     }
     // An earlier year may have been closed after this one ended.
@@ -99,7 +99,7 @@ export async function closeYear(
     isNew =
       (await institution.controlRecords.enter(
         0,
-        `the year end after ${ends.at(-1)?.place ?? 0}`,
+        `the year end after ${ends.at(-1)?.position ?? 0}`,
         [entry],
         transfers,
       )) === 'created';
@@ -193,7 +193,7 @@ export async function yearEndsOf(institution: Institution): Promise<YearEnd[]> {
       result,
       bookedOn,
       changes: changes.set(code, -result),
-      place: onControlAccount.indexOf(head) + 1,
+      position: onControlAccount.indexOf(head) + 1,
     });
   }
   return ends;

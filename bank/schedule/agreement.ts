@@ -39,19 +39,19 @@ export interface Schedule extends Timing {
  * The product's terms that an instalment loan keeps from its opening on, even if the product
  * changes them.
  */
-export type Rules = Pick<Terms, 'dayCount' | 'rounding' | 'repayment'> & {
+export type ProductRules = Pick<Terms, 'dayCount' | 'rounding' | 'repayment'> & {
   readonly early: NonNullable<Terms['early']>;
 };
 
 /**
  * All terms from which an instalment loan's schedule is computed, except its principal and rates.
  */
-export interface Agreement extends Schedule, Rules {}
+export interface Agreement extends Schedule, ProductRules {}
 
 /**
  * A loan's yearly interest rate, in millionths, and its terms for arrears, from the day `from` on.
  */
-export interface Rate {
+export interface DatedRate {
   readonly from: Day;
   readonly rate: number;
   readonly late?: LateRules | undefined;

@@ -4,7 +4,7 @@ import { min, sum } from '../basics/bigint.ts';
 import { DEBTS, type Debt, type Debts } from '../interest/terms.ts';
 import type { AmortizationState } from './amortization-state.ts';
 import { capSuspended } from './late-charges.ts';
-import { type Row, totalOf } from './rows.ts';
+import { type InstalmentRow, totalOf } from './rows.ts';
 
 /**
  * Allocates a repayment, and returns how much went to each debt. Any excess is not taken. The order
@@ -126,7 +126,7 @@ function wouldDeferInterest(loan: AmortizationState, amount: bigint): boolean {
   return false;
 }
 
-type Split = Row['paid'];
+type Split = InstalmentRow['paid'];
 
 /**
  * Pays up to `open` of one instalment, in the agreement's order, and adds it to `paid`. Returns

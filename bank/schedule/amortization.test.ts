@@ -5,7 +5,7 @@ import { DAY_COUNTS } from '../interest/day-count.ts';
 import { dueDay } from '../interest/periods.ts';
 import { parseRate } from '../interest/rate.ts';
 import { EARLY, ROUNDINGS } from '../interest/terms.ts';
-import { type Agreement, METHODS, type Rate } from './agreement.ts';
+import { type Agreement, type DatedRate, METHODS } from './agreement.ts';
 import { Amortization } from './amortization.ts';
 import { scheduleOf } from './plan.ts';
 import { figuresOf, NOT_HERE, publishedLoans, scheduleIn } from './testing/published.ts';
@@ -197,7 +197,7 @@ it('lets no borrower fall behind who pays the printed instalments early', () => 
       const agreement = { ...asked, early: 'next' } as const;
       // An equal instalment for a later period's rate is a forecast, because it depends on earlier
       // payments.
-      const isKnown = ({ from }: Rate) => from < dueDay(agreement, 1);
+      const isKnown = ({ from }: DatedRate) => from < dueDay(agreement, 1);
       const rates = agreement.method === 'equal-principal' ? allRates : allRates.filter(isKnown);
       const made: [number, bigint][] = [];
       const courseOn = (today: number) => {

@@ -1,12 +1,11 @@
 import { min, sum } from '../basics/bigint.ts';
 import type { Day } from '../basics/dates.ts';
 import { DEBTS, type Debts } from '../interest/terms.ts';
-import type { Agreement, Rate } from './agreement.ts';
+import type { Agreement, DatedRate } from './agreement.ts';
 import { allocatePayment, payDue, reclaimLateCharges } from './allocation.ts';
 import { AmortizationState } from './amortization-state.ts';
-import type { Beginning, Checkpoint, TakenOver } from './beginning.ts';
 import { type Change, isRescheduling } from './change.ts';
-import type { Relief, Share } from './fees.ts';
+import type { FeeRelief, FeeShare } from './fees.ts';
 import {
   accruePenalty,
   capSuspended,
@@ -17,6 +16,7 @@ import {
 import { changeRate, reschedule, resize } from './rescheduling.ts';
 import { type Instalment, isUnpaid, totalOf } from './rows.ts';
 import { type DayRules, type RuleDates, rulesOn, type V3Bookings } from './rule-versions.ts';
+import type { LoanCheckpoint, StartOptions, TakenOver } from './start-options.ts';
 
 /**
  * Computes an instalment loan, without I/O. The caller alternates `advanceTo` with the loan's
@@ -24,7 +24,7 @@ import { type DayRules, type RuleDates, rulesOn, type V3Bookings } from './rule-
  */
 export class Amortization extends AmortizationState {
   /** Rates that have not begun yet, ascending by day. */
-  readonly #futureRates: Rate[];
+  readonly #futureRates: DatedRate[];
   /** New terms that were agreed in advance and have not begun yet, ascending by day. */
   readonly #futureTerms: Change[];
   readonly #ruleDates: RuleDates;
@@ -34,10 +34,10 @@ export class Amortization extends AmortizationState {
   /** Starts a loan whose `principal` bears interest from `day` on. `rates` must ascend by day. */
   constructor(
     agreement: Agreement,
-    rates: readonly Rate[],
+    rates: readonly DatedRate[],
     day: Day,
     principal: bigint,
-    { checkpoint, rulesV2From = 0, rulesV3From = 0, coming = [], takenOver }: Beginning = {},
+    { checkpoint, rulesV2From = 0, rulesV3From = 0, coming = [], takenOver }: StartOptions = {},
   ) {
     super(agreement, day, principal, checkpoint?.carried ?? 0n);
     // No imported loan was ever booked under rules version 1.
@@ -89,7 +89,7 @@ export class Amortization extends AmortizationState {
    * A state from which a later replay can resume, or null if the loan's earlier events still
    * matter.
    */
-  get checkpoint(): Checkpoint | null {
+  get checkpoint(): LoanCheckpoint | null {
     return this.fees.reclaimable === 0n ? this.#stateOnPlan : null;
   }
 
@@ -97,7 +97,7 @@ export class Amortization extends AmortizationState {
    * The loan's state if today is a due day, nothing is unpaid or prepaid and the sizes are equal,
    * else null.
    */
-  get #stateOnPlan(): Checkpoint | null {
+  get #stateOnPlan(): LoanCheckpoint | null {
     const { next, rows, sizes, agreement } = this.schedule;
     const { timetable, deferred, exactAccrued } = this.interest;
     const isClear = this.due + this.owed.fees + deferred === 0n;
@@ -177,7 +177,7 @@ export class Amortization extends AmortizationState {
    * Waives or refunds the given amounts of single fees. A fee that a correction has removed is
    * skipped.
    */
-  relieve(relief: Relief, shares: readonly Share[]): void {
+  relieve(relief: FeeRelief, shares: readonly FeeShare[]): void {
     let money = 0n;
     for (const share of shares) {
       const { given, freed } = this.fees.relieve(relief, share);

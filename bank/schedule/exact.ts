@@ -1,6 +1,6 @@
 import type { Day } from '../basics/dates.ts';
 import { divide } from '../interest/accrual.ts';
-import { type Period, partsBetween, YEAR_PARTS } from '../interest/day-count.ts';
+import { type InterestPeriod, partsBetween, YEAR_PARTS } from '../interest/day-count.ts';
 import { dueDay } from '../interest/periods.ts';
 import type { Rounding } from '../interest/terms.ts';
 import type { Agreement } from './agreement.ts';
@@ -34,7 +34,7 @@ export class ExactInterest {
    * Returns the interest on 1 minor unit for the days [from, to) of `period`, in fractions of a
    * minor unit.
    */
-  cost(rate: number, period: Period, from: Day, to: Day): bigint {
+  cost(rate: number, period: InterestPeriod, from: Day, to: Day): bigint {
     const { dayCount } = this.#agreement;
     if (dayCount !== 'MONTH/12')
       return BigInt(rate) * BigInt(partsBetween(dayCount, period, from, to));
@@ -43,15 +43,15 @@ export class ExactInterest {
   }
 
   /** Rounds fractions of a minor unit to whole minor units. The rounding `carry` rounds down. */
-  round(parts: bigint, rounding: Rounding = this.#agreement.rounding): bigint {
-    return divide(parts, this.unit, rounding);
+  round(exact: bigint, rounding: Rounding = this.#agreement.rounding): bigint {
+    return divide(exact, this.unit, rounding);
   }
 
   /**
    * Returns the remainder below 1 minor unit that a period's interest leaves to the next. 0 unless
    * the rounding is `carry`.
    */
-  carried(parts: bigint): bigint {
-    return this.#agreement.rounding === 'carry' ? parts % this.unit : 0n;
+  carried(exact: bigint): bigint {
+    return this.#agreement.rounding === 'carry' ? exact % this.unit : 0n;
   }
 }

@@ -31,14 +31,14 @@ export interface Fee {
  * The part of a waiver or refund that applies to one fee, identified by `key`. A repayment uses the
  * same form for the part that counts from an earlier due day, with that day as `key`.
  */
-export interface Share {
+export interface FeeShare {
   readonly key: number;
   readonly amount: bigint;
 }
 
-export type Relief = 'waived' | 'refunded';
+export type FeeRelief = 'waived' | 'refunded';
 
-type Item = { -readonly [Field in Exclude<keyof Fee, 'name'>]: Fee[Field] } & {
+type FeeItem = { -readonly [Field in Exclude<keyof Fee, 'name'>]: Fee[Field] } & {
   readonly kind: (typeof KINDS)[number];
   readonly key: number;
   /** True if money paid on this late charge can't be reallocated to an overdue instalment. */
@@ -50,7 +50,7 @@ type Item = { -readonly [Field in Exclude<keyof Fee, 'name'>]: Fee[Field] } & {
  * affects no other.
  */
 export class Fees {
-  readonly #items = new Map<number, Item>();
+  readonly #items = new Map<number, FeeItem>();
   #ordered = 0;
 
   get all(): Fee[] {
@@ -62,7 +62,7 @@ export class Fees {
 
   /** Unpaid late fees and penalty interest, in minor units. */
   get lateOwed(): bigint {
-    return sum(this.#of(LATE).map(ROOM.waived));
+    return sum(this.#of(LATE).map(HEADROOM.waived));
   }
 
   /** Amount paid on late charges that `reclaim` can still reallocate to overdue instalments. */
@@ -74,7 +74,7 @@ export class Fees {
    * Charges `amount` on `day`. Late charges of one kind and `due` day add up; without `due` it is a
    * new ordinary fee.
    */
-  charge(kind: Item['kind'], day: Day, amount: bigint, due?: Day): void {
+  charge(kind: FeeItem['kind'], day: Day, amount: bigint, due?: Day): void {
     if (amount === 0n) return;
     const key = (due ?? ++this.#ordered) * KINDS.length + KINDS.indexOf(kind);
     const blank = { amount: 0n, paid: 0n, waived: 0n, refunded: 0n, isFinal: false };
@@ -89,7 +89,7 @@ export class Fees {
   pay(amount: bigint, withLate: boolean): bigint {
     let left = amount;
     for (const item of this.#of(withLate ? KINDS : ['fee'])) {
-      const part = min(left, ROOM.waived(item));
+      const part = min(left, HEADROOM.waived(item));
       item.paid += part;
       left -= part;
     }
@@ -122,15 +122,15 @@ export class Fees {
    * Allocates a waiver or refund of up to `amount` (default: all that is possible) to the fees, or
    * to the fee called `name`. If one fee has exactly that amount open to it, that fee is chosen.
    */
-  sharesOf(relief: Relief, amount?: bigint, name?: string): Share[] {
-    const room = ROOM[relief];
+  sharesOf(relief: FeeRelief, amount?: bigint, name?: string): FeeShare[] {
+    const open = HEADROOM[relief];
     const items = KINDS.flatMap((kind) => this.#of([kind])).filter(
       (item) => name === undefined || nameOf(item) === name,
     );
-    const meant = items.find((item) => room(item) === amount);
-    let left = amount ?? sum(items.map(room));
+    const meant = items.find((item) => open(item) === amount);
+    let left = amount ?? sum(items.map(open));
     return (meant ? [meant] : items).flatMap((item) => {
-      const part = min(left, room(item));
+      const part = min(left, open(item));
       left -= part;
       return part === 0n ? [] : { key: item.key, amount: part };
     });
@@ -141,18 +141,18 @@ export class Fees {
    * `given`. A backdated repayment may have paid the fee before it was waived: that money is
    * returned as `freed`.
    */
-  relieve(relief: Relief, { key, amount }: Share): { given: bigint; freed: bigint } {
+  relieve(relief: FeeRelief, { key, amount }: FeeShare): { given: bigint; freed: bigint } {
     const item = this.#items.get(key);
     if (item === undefined) return { given: 0n, freed: 0n };
     const given = min(amount, item.amount - item.waived - item.refunded);
     item[relief] += given;
-    const freed = max(0n, -ROOM.waived(item));
+    const freed = max(0n, -HEADROOM.waived(item));
     item.paid -= freed;
     assert(given >= 0n && item.paid >= 0n, 'no more of a fee is given up than there is');
     return { given, freed };
   }
 
-  #of(kinds: readonly Item['kind'][]): Item[] {
+  #of(kinds: readonly FeeItem['kind'][]): FeeItem[] {
     return [...this.#items.values()].filter(({ kind }) => kinds.includes(kind));
   }
 }
@@ -163,16 +163,16 @@ const LATE = ['late', 'penalty'] as const;
  * How much of a fee can be waived (what is owed) or refunded (what is paid). A refund stays even if
  * its payment is reversed.
  */
-const ROOM: Record<Relief, (item: Item) => bigint> = {
+const HEADROOM: Record<FeeRelief, (item: FeeItem) => bigint> = {
   waived: ({ amount, paid, waived }) => amount - paid - waived,
   refunded: ({ paid, refunded }) => max(0n, paid - refunded),
 };
 
-function reclaimableOf(item: Item): bigint {
-  return item.isFinal ? 0n : ROOM.refunded(item);
+function reclaimableOf(item: FeeItem): bigint {
+  return item.isFinal ? 0n : HEADROOM.refunded(item);
 }
 
-function nameOf({ kind, key }: Item): string {
+function nameOf({ kind, key }: FeeItem): string {
   const number = Math.floor(key / KINDS.length);
   return `${kind}-${kind === 'fee' ? number : formatDay(number)}`;
 }

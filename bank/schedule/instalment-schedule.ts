@@ -2,10 +2,10 @@ import { max, min } from '../basics/bigint.ts';
 import type { Day } from '../basics/dates.ts';
 import { indexOn } from '../interest/periods.ts';
 import type { Agreement } from './agreement.ts';
-import type { TakenOver } from './beginning.ts';
 import type { InterestAccrual } from './interest-accrual.ts';
-import { type Row, Rows, totalOf } from './rows.ts';
+import { type InstalmentRow, InstalmentRows, totalOf } from './rows.ts';
 import type { DayRules } from './rule-versions.ts';
+import type { TakenOver } from './start-options.ts';
 
 /**
  * A loan's instalments, indexed from 0: those that have fallen due, and the planned sizes of the
@@ -16,7 +16,7 @@ export class InstalmentSchedule {
    * The agreement as rescheduled so far. Its numbers of instalments count from the loan's first.
    */
   agreement: Agreement;
-  readonly rows = new Rows();
+  readonly rows = new InstalmentRows();
   /** Planned size of each instalment by index, in minor units. Valid from index `next` on. */
   sizes: bigint[] = [];
   /** Index of the next instalment to fall due. */
@@ -43,7 +43,7 @@ export class InstalmentSchedule {
   }
 
   /** The instalments that have fallen due, from the oldest unpaid one on. Empty if all are paid. */
-  get dueRows(): Row[] {
+  get dueRows(): InstalmentRow[] {
     return this.rows.slice(this.oldestUnpaid, this.next);
   }
 
@@ -126,7 +126,7 @@ export class InstalmentSchedule {
   }
 
   /** Moves on to the following instalment, after the next one has fallen due with these amounts. */
-  #close({ principal, interest }: Row['paid']): void {
+  #close({ principal, interest }: InstalmentRow['paid']): void {
     this.#interest.deferred -= interest;
     this.notDue -= principal;
     this.next += 1;

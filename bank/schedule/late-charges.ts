@@ -3,7 +3,7 @@
 import type { Day } from '../basics/dates.ts';
 import type { LateRules } from '../interest/terms.ts';
 import type { AmortizationState } from './amortization-state.ts';
-import { isUnpaid, type Row } from './rows.ts';
+import { type InstalmentRow, isUnpaid } from './rows.ts';
 
 /**
  * Returns the day from which the current arrears put the loan on non-accrual, or Infinity for
@@ -33,7 +33,11 @@ export function accruePenalty(loan: AmortizationState, exactInterest: bigint, to
 /**
  * Returns the unpaid instalments that are overdue long enough for a late fee, and have had none.
  */
-export function rowsOwingLateFee({ lateness: { terms }, schedule, day }: AmortizationState): Row[] {
+export function rowsOwingLateFee({
+  lateness: { terms },
+  schedule,
+  day,
+}: AmortizationState): InstalmentRow[] {
   if (!terms?.fee) return [];
   const { rows, oldestUnpaid, next, agreement } = schedule;
   return rows

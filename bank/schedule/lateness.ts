@@ -19,15 +19,15 @@ export class Lateness {
   firstDay: Day = 0;
   readonly #exact: ExactInterest;
   /** Unrounded penalty interest of the current spell of arrears, in fractions of a minor unit. */
-  #penaltyParts = 0n;
-  readonly #suspendedParts: Earnings = { fees: 0n, interest: 0n };
+  #exactPenalty = 0n;
+  readonly #exactSuspended: Earnings = { fees: 0n, interest: 0n };
 
   constructor(exact: ExactInterest) {
     this.#exact = exact;
   }
 
   get suspended(): Earnings {
-    const { fees, interest } = this.#suspendedParts;
+    const { fees, interest } = this.#exactSuspended;
     return { fees: this.#exact.round(fees), interest: this.#exact.round(interest) };
   }
 
@@ -35,21 +35,21 @@ export class Lateness {
    * Adds penalty interest in fractions of a minor unit. Returns the minor units to charge, so that
    * a spell of arrears is rounded only once.
    */
-  addPenalty(parts: bigint): bigint {
-    const before = this.#exact.round(this.#penaltyParts);
-    this.#penaltyParts += parts;
-    const amount = this.#exact.round(this.#penaltyParts) - before;
+  addPenalty(exact: bigint): bigint {
+    const before = this.#exact.round(this.#exactPenalty);
+    this.#exactPenalty += exact;
+    const amount = this.#exact.round(this.#exactPenalty) - before;
     this.charged += amount;
     return amount;
   }
 
   endArrears(): void {
-    this.#penaltyParts = 0n;
+    this.#exactPenalty = 0n;
   }
 
-  suspend(interestParts: bigint, penalty: bigint): void {
-    this.#suspendedParts.interest += interestParts;
-    this.#suspendedParts.fees += penalty * this.#exact.unit;
+  suspend(exactInterest: bigint, penalty: bigint): void {
+    this.#exactSuspended.interest += exactInterest;
+    this.#exactSuspended.fees += penalty * this.#exact.unit;
   }
 
   /**
@@ -58,6 +58,6 @@ export class Lateness {
    */
   limitTo(unpaid: Earnings): void {
     for (const debt of ['fees', 'interest'] as const)
-      this.#suspendedParts[debt] = min(this.#suspendedParts[debt], unpaid[debt] * this.#exact.unit);
+      this.#exactSuspended[debt] = min(this.#exactSuspended[debt], unpaid[debt] * this.#exact.unit);
   }
 }

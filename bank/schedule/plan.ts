@@ -78,10 +78,10 @@ export function planLoan(request: PlanRequest): Plan {
 }
 
 /** Completes a requested repayment plan with its start day and the defaults. */
-export function scheduleOf(asked: NewSchedule, start: Schedule['start']): Schedule {
-  const { count, every, step } = asked;
-  const { method = 'equal-instalments', interestOnly = 0, balloon = 0n, sizedOver = 0 } = asked;
-  const { firstDue, dayOfMonth } = asked;
+export function scheduleOf(request: NewSchedule, start: Schedule['start']): Schedule {
+  const { count, every, step } = request;
+  const { method = 'equal-instalments', interestOnly = 0, balloon = 0n, sizedOver = 0 } = request;
+  const { firstDue, dayOfMonth } = request;
   const first = firstDue !== undefined && {
     firstDue,
     ...(dayOfMonth !== undefined && { dayOfMonth }),

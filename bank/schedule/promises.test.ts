@@ -8,7 +8,7 @@ import type { Day } from '../basics/dates.ts';
 import { DAY_COUNTS } from '../interest/day-count.ts';
 import { dueDay } from '../interest/periods.ts';
 import { DEBTS, EARLY, type LateRules, ROUNDINGS } from '../interest/terms.ts';
-import { type Agreement, METHODS, type Rate } from './agreement.ts';
+import { type Agreement, type DatedRate, METHODS } from './agreement.ts';
 import { Amortization } from './amortization.ts';
 import type { Change } from './change.ts';
 import { chargeLateFees } from './late-charges.ts';
@@ -83,7 +83,7 @@ class Life {
   readonly #loan: Loan;
   readonly #sent: readonly Sent[];
 
-  constructor(loan: Loan, sent: readonly Sent[] = [], later: readonly Rate[] = []) {
+  constructor(loan: Loan, sent: readonly Sent[] = [], later: readonly DatedRate[] = []) {
     const { agreement, principal, rate, late } = loan;
     this.amortization = new Amortization(
       agreement,

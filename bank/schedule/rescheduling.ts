@@ -7,7 +7,7 @@ import type { Change } from './change.ts';
 import type { InstalmentSchedule } from './instalment-schedule.ts';
 import { capSuspended } from './late-charges.ts';
 import { totalOf } from './rows.ts';
-import { type Balance, balanceAfter, keptSizesOf, sizesOf } from './size.ts';
+import { balanceAfter, keptSizesOf, type OpenDebt, sizesOf } from './size.ts';
 
 /**
  * Computes the sizes of the instalments that are not yet due, ignoring prepayments. The first ones
@@ -37,7 +37,7 @@ export function resize(loan: AmortizationState, wanted = 0n, kept: readonly bigi
     }
     [from, soFar] = [due, 0n];
   }
-  let rest: Balance = start;
+  let rest: OpenDebt = start;
   for (const size of kept)
     rest = { ...rest, ...balanceAfter(exact, rest, costs.splice(0, 1), size) };
   const sizes = kept.concat(

@@ -13,7 +13,7 @@ export interface Instalment {
  * An instalment's amounts and what is paid on it. `due`, `principal` and `interest` are set when it
  * falls due.
  */
-export interface Row {
+export interface InstalmentRow {
   due: Day;
   hasLateFee: boolean;
   principal: bigint;
@@ -21,11 +21,11 @@ export interface Row {
   readonly paid: { principal: bigint; interest: bigint };
 }
 
-export function totalOf({ principal, interest }: Readonly<Row['paid']>): bigint {
+export function totalOf({ principal, interest }: Readonly<InstalmentRow['paid']>): bigint {
   return principal + interest;
 }
 
-export function isUnpaid(row: Row): boolean {
+export function isUnpaid(row: InstalmentRow): boolean {
   return totalOf(row) > totalOf(row.paid);
 }
 
@@ -33,30 +33,30 @@ export function isUnpaid(row: Row): boolean {
  * Sparse list of a loan's instalments by index. A row is created when its instalment falls due or
  * is prepaid.
  */
-export class Rows {
-  readonly #rows: (Row | undefined)[] = [];
+export class InstalmentRows {
+  readonly #rows: (InstalmentRow | undefined)[] = [];
 
   get length(): number {
     return this.#rows.length;
   }
 
-  at(index: number): Row {
+  at(index: number): InstalmentRow {
     const amounts = () => ({ principal: 0n, interest: 0n });
     this.#rows[index] ??= { due: 0, hasLateFee: false, ...amounts(), paid: amounts() };
     return this.#rows[index];
   }
 
   /** Returns what is paid on an instalment, without creating its row. */
-  paidOn(index: number): Readonly<Row['paid']> {
+  paidOn(index: number): Readonly<InstalmentRow['paid']> {
     return this.#rows[index]?.paid ?? { principal: 0n, interest: 0n };
   }
 
   /** Returns the rows with the indexes [from, to). All of them must have fallen due. */
-  slice(from: number, to: number): Row[] {
-    return this.#rows.slice(from, to) as Row[];
+  slice(from: number, to: number): InstalmentRow[] {
+    return this.#rows.slice(from, to) as InstalmentRow[];
   }
 
-  push(row: Row): void {
+  push(row: InstalmentRow): void {
     this.#rows.push(row);
   }
 
@@ -83,15 +83,15 @@ export class Rows {
    */
   fill(index: number, size: bigint): void {
     const { paid } = this.at(index);
-    const lack = () => size - paid.principal - paid.interest;
+    const missing = () => size - paid.principal - paid.interest;
     for (const debt of ['principal', 'interest'] as const) {
       const take = (from: number, amount: bigint) => {
         paid[debt] += amount;
         this.at(from).paid[debt] -= amount;
       };
-      if (lack() < 0n) take(index + 1, max(lack(), -paid[debt]));
-      for (let i = this.#rows.length - 1; i > index && lack() > 0n; i -= 1)
-        take(i, min(lack(), this.at(i).paid[debt]));
+      if (missing() < 0n) take(index + 1, max(missing(), -paid[debt]));
+      for (let i = this.#rows.length - 1; i > index && missing() > 0n; i -= 1)
+        take(i, min(missing(), this.at(i).paid[debt]));
     }
   }
 }

@@ -15,7 +15,7 @@ const MOVES_MAX = 3;
 const LAST_WITHIN = 20n;
 
 /** What remains to be repaid of a loan at the start of a period. */
-export interface Balance {
+export interface OpenDebt {
   readonly principal: bigint;
   /** Interest deferred because it did not fit into earlier instalments, in minor units. */
   readonly deferred: bigint;
@@ -40,7 +40,7 @@ export interface Balance {
 export function sizesOf(
   agreement: Agreement,
   exact: ExactInterest,
-  balance: Balance,
+  balance: OpenDebt,
   costs: readonly bigint[],
   mayRise: boolean,
 ): bigint[] {
@@ -67,7 +67,7 @@ export function sizesOf(
 export function keptSizesOf(
   { method, balloon }: Agreement,
   exact: ExactInterest,
-  balance: Balance,
+  balance: OpenDebt,
   costs: readonly bigint[],
   wanted: bigint,
   bearing: bigint,
@@ -88,7 +88,7 @@ export function keptSizesOf(
 function equalSizesOf(
   agreement: Agreement,
   exact: ExactInterest,
-  whole: Balance,
+  whole: OpenDebt,
   costs: readonly bigint[],
   all: readonly bigint[],
 ): { each: bigint; last: bigint } {
@@ -126,7 +126,7 @@ function equalSizesOf(
  */
 function risingSizesOf(
   exact: ExactInterest,
-  balance: Balance,
+  balance: OpenDebt,
   costs: readonly bigint[],
   balloon: bigint,
   count: number,
@@ -183,7 +183,7 @@ function annuityOf(
 /** Returns the last instalment, if all earlier ones have `size` and are paid on their due days. */
 function lastOf(
   exact: ExactInterest,
-  balance: Balance,
+  balance: OpenDebt,
   costs: readonly bigint[],
   size: bigint,
 ): bigint {
@@ -197,14 +197,14 @@ function lastOf(
  */
 export function balanceAfter(
   exact: ExactInterest,
-  { principal, deferred, carried }: Balance,
+  { principal, deferred, carried }: OpenDebt,
   costs: readonly bigint[],
   size: bigint,
-): Balance {
+): OpenDebt {
   for (const cost of costs) {
-    const parts = principal * cost + carried;
-    carried = exact.carried(parts);
-    deferred += exact.round(parts);
+    const accrued = principal * cost + carried;
+    carried = exact.carried(accrued);
+    deferred += exact.round(accrued);
     const interest = min(deferred, size);
     deferred -= interest;
     principal -= min(principal, size - interest);

@@ -39,8 +39,8 @@ export class Timetable {
     let cost = 0n;
     for (let day = from, period = periodAt(this.timing, index); day < to; ) {
       if (day === period.end) period = periodAt(this.timing, ++index);
-      const turns = this.#pauses.flat().filter((one) => one > day);
-      const next = Math.min(to, period.end, ...turns);
+      const edges = this.#pauses.flat().filter((one) => one > day);
+      const next = Math.min(to, period.end, ...edges);
       if (!this.isPaused(day)) cost += this.#exact.cost(rate, period, day, next);
       day = next;
     }

@@ -10,10 +10,10 @@ import { type Day, firstOfMonth, formatDay, partsOf } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { businessDay, dayOfBooking } from '../institution/calendar.ts';
 import type { Institution } from '../institution/institution.ts';
-import { type Dates, datesOfLine, wordsOf } from './line.ts';
+import { datesOfLine, type LineDates, labelOf } from './line.ts';
 import { AccountNames } from './names.ts';
 import { withoutLimit } from './overdraft-limit.ts';
-import { type Party, partiesOf, shownName } from './parties.ts';
+import { partiesOf, type StatementParty, shownName } from './parties.ts';
 import { businessDays } from './periods.ts';
 import { balanceOf, otherOf, seenBy } from './rows.ts';
 
@@ -31,7 +31,7 @@ export interface StatementRequest {
   readonly after?: bigint | undefined;
 }
 
-export interface StatementLine extends Dates {
+export interface StatementLine extends LineDates {
   readonly transfer: AccountTransfer;
   /** The amount in minor units. Credits are positive. */
   readonly amount: bigint;
@@ -42,7 +42,7 @@ export interface StatementLine extends Dates {
    * transfers.
    */
   readonly description: string | null;
-  readonly other: Party;
+  readonly other: StatementParty;
 }
 
 /**
@@ -74,19 +74,19 @@ export interface CustomerStatement {
  */
 export async function readStatement(
   institution: Institution,
-  asked: StatementRequest,
+  request: StatementRequest,
 ): Promise<CustomerStatement> {
   const { client } = institution;
-  const [account, lender] = await accountsOf(institution, asked.accountId);
+  const [account, lender] = await accountsOf(institution, request.accountId);
   const { today } = await institution.present();
-  const [from, to] = periodOf(institution, today, asked);
+  const [from, to] = periodOf(institution, today, request);
   const period = await businessDays(institution, account, today, from, to);
   async function* moving(): AsyncGenerator<AccountTransfer, void, undefined> {
-    let left = asked.limit + 1;
+    let left = request.limit + 1;
     for await (const row of period.rows({
       balances: true,
       notes: true,
-      from: (asked.after ?? 0n) + 1n,
+      from: (request.after ?? 0n) + 1n,
     })) {
       if (seenBy(account.id, row).change === 0n || otherOf(account, row) === lender?.id) continue;
       yield row;
@@ -105,11 +105,11 @@ export async function readStatement(
           await businessDays(institution, lender, today, from, to),
         );
   const found = await Array.fromAsync(shown.rows);
-  const rows = found.slice(0, asked.limit);
+  const rows = found.slice(0, request.limit);
   const names = new AccountNames(client, true);
   await names.read([
     account.id,
-    ...rows.flatMap((row) => (wordsOf(row) ? [] : otherOf(account, row))),
+    ...rows.flatMap((row) => (labelOf(row) ? [] : otherOf(account, row))),
   ]);
   const lines: StatementLine[] = [];
   for (const transfer of rows) {
@@ -127,7 +127,7 @@ export async function readStatement(
       transfer,
       amount: change,
       balance,
-      description: wordsOf(transfer),
+      description: labelOf(transfer),
       other,
     });
   }
@@ -179,12 +179,12 @@ async function accountsOf(
 function periodOf(
   institution: Institution,
   today: Day,
-  asked: StatementRequest,
+  request: StatementRequest,
 ): [from: Day, to: Day] {
   const [{ firstDay }, present] = [institution, businessDay(institution, today)];
-  const to = Math.min(asked.to ?? present, present);
+  const to = Math.min(request.to ?? present, present);
   const { year, month } = partsOf(to);
-  const from = Math.max(asked.from ?? firstOfMonth(year, month), firstDay);
+  const from = Math.max(request.from ?? firstOfMonth(year, month), firstDay);
   if (from <= to) return [from, to];
   throw new BankError(
     'bad_input',

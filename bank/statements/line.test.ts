@@ -8,7 +8,7 @@ import {
   ownAccountId,
   TransferCode,
 } from '../basics/chart.ts';
-import { type Booking, valueDayOf, wordsOf } from './line.ts';
+import { type Booking, labelOf, valueDayOf } from './line.ts';
 
 const account = (name: keyof typeof BorrowerCode, party = 7n) =>
   borrowerAccountId(1, party, BorrowerCode[name]);
@@ -27,7 +27,7 @@ const PAYMENT: Booking = {
 };
 
 it("labels the bank's bookings, but not other transfers with the same code", () => {
-  const to = (creditAccountId: bigint) => wordsOf({ ...PAYMENT, creditAccountId });
+  const to = (creditAccountId: bigint) => labelOf({ ...PAYMENT, creditAccountId });
   expect(to(account('interestDue'))).toBe('Interest');
   expect(to(account('principal'))).toBe('Repayment of principal');
   expect(to(account('current', 8n))).toBeNull();
@@ -41,7 +41,7 @@ it('distinguishes a fee refund from its undoing', () => {
     debitAccountId: account('feesDue'),
     creditAccountId: account('current'),
   };
-  expect([given, taken].map(wordsOf)).toEqual(['Fee refunded', 'Refund of a fee taken back']);
+  expect([given, taken].map(labelOf)).toEqual(['Fee refunded', 'Refund of a fee taken back']);
 });
 
 it("prefers a note's value day to the business day, also once the note is erased", () => {
@@ -53,9 +53,9 @@ it("prefers a note's value day to the business day, also once the note is erased
 
 it('names a loan that has a number, and the day from which its payment counts', () => {
   const late = { ...PAYMENT, userData64: 2n, userData32: 3 };
-  expect([wordsOf(late), valueDayOf(late, 5, 1)]).toEqual(['Interest, loan 2', '1970-01-04']);
+  expect([labelOf(late), valueDayOf(late, 5, 1)]).toEqual(['Interest, loan 2', '1970-01-04']);
   const foreign = { ...late, creditAccountId: account('current', 8n) };
-  expect([wordsOf(foreign), valueDayOf(foreign, 5, 1)]).toEqual([null, '1970-01-06']);
+  expect([labelOf(foreign), valueDayOf(foreign, 5, 1)]).toEqual([null, '1970-01-06']);
   const ofLine = {
     ...late,
     code: TransferCode.backdatedRepayment + NUMBERED_CODES,
@@ -64,5 +64,5 @@ it('names a loan that has a number, and the day from which its payment counts', 
     debitAccountId: ownAccountId(1, OwnCode.cash),
     creditAccountId: account('current'),
   };
-  expect([wordsOf(ofLine), valueDayOf(ofLine, 5, 1)]).toEqual(['Paid in, loan 2', '1970-01-04']);
+  expect([labelOf(ofLine), valueDayOf(ofLine, 5, 1)]).toEqual(['Paid in, loan 2', '1970-01-04']);
 });

@@ -44,7 +44,7 @@ const { overdraftInterest } = OverdraftCode;
  * Statement descriptions of the bank's transfers, by transfer code and then by the code of one of
  * their accounts. Any program may use these transfer codes, so the code alone is not enough.
  */
-const WORDS: Readonly<Record<number, Readonly<Record<number, string>>>> = {
+const LABELS: Readonly<Record<number, Readonly<Record<number, string>>>> = {
   [TransferCode.limit]: { [undrawn]: 'Credit line', [LaterBorrowerCode.overLimit]: 'Credit line' },
   [TransferCode.draw]: { [principal]: 'Loan drawn' },
   [TransferCode.fee]: { [feesDue]: 'Fee' },
@@ -96,7 +96,7 @@ const WORDS: Readonly<Record<number, Readonly<Record<number, string>>>> = {
  * Statement descriptions of deposit transfers, by transfer code. Each has the id suffix of the
  * account that identifies it, and whether that account is debited.
  */
-const DEPOSIT_WORDS: Readonly<
+const DEPOSIT_LABELS: Readonly<
   Record<number, readonly [words: string, end: number, isDebit: boolean]>
 > = {
   [TransferCode.interest]: ['Interest', IdEnd.interest, true],
@@ -140,27 +140,27 @@ const DAY_MAX = 2_932_896;
  * Returns the statement description of a transfer that the bank booked, such as "Interest, loan 2",
  * or null for any other transfer.
  */
-export function wordsOf(booking: Booking): string | null {
+export function labelOf(booking: Booking): string | null {
   const { debitAccountId: debit, creditAccountId: credit } = booking;
   if (debit === limitAccountId(credit) || credit === limitAccountId(debit))
     return 'Overdraft limit';
   if (booking.code === TransferCode.accountPaidOut && isBanksTransfer(booking))
     return 'Balance of a closed account';
-  const ofDeposit = depositWordsOf(booking);
+  const ofDeposit = depositLabelOf(booking);
   if (ofDeposit !== null) return `${ofDeposit}, deposit ${booking.userData64}`;
-  const [words, loan] = [plainWordsOf(booking), loanNumberOf(booking)];
-  return loan ? `${words}, loan ${loan}` : words;
+  const [label, loan] = [baseLabelOf(booking), loanNumberOf(booking)];
+  return loan ? `${label}, loan ${loan}` : label;
 }
 
 /**
  * Returns the statement description of a transfer that the bank booked for a deposit, or null for
  * any other transfer.
  */
-export function depositWordsOf(booking: Booking): string | null {
+export function depositLabelOf(booking: Booking): string | null {
   const { code, debitAccountId, creditAccountId } = booking;
-  const [words, end, isDebit] = DEPOSIT_WORDS[code] ?? [];
-  const isOwn = words !== undefined && isBanksTransfer(booking);
-  return isOwn && hasIdEnd(isDebit ? debitAccountId : creditAccountId, end!) ? words : null;
+  const [label, end, isDebit] = DEPOSIT_LABELS[code] ?? [];
+  const isOwn = label !== undefined && isBanksTransfer(booking);
+  return isOwn && hasIdEnd(isDebit ? debitAccountId : creditAccountId, end!) ? label : null;
 }
 
 /**
@@ -170,7 +170,7 @@ export function depositWordsOf(booking: Booking): string | null {
 export function loanNumberOf(booking: Booking): number | null {
   const { ledger, debitAccountId, creditAccountId, userData64 } = booking;
   const isSeen = [debitAccountId, creditAccountId].some((id) => hasBankId(id, ledger, current));
-  const isOfLoan = isSeen && userData64 <= LOAN_NUMBER_MAX && plainWordsOf(booking) !== null;
+  const isOfLoan = isSeen && userData64 <= LOAN_NUMBER_MAX && baseLabelOf(booking) !== null;
   return isOfLoan && booking.code !== TransferCode.overdraftInterest ? Number(userData64) : null;
 }
 
@@ -178,16 +178,16 @@ export function loanNumberOf(booking: Booking): number | null {
  * Returns the transfer code without the `NUMBERED_CODES` offset that some transfers of numbered
  * credit lines have.
  */
-function plainCodeOf({ code, userData64 }: Booking): number {
+function baseCodeOf({ code, userData64 }: Booking): number {
   return code > NUMBERED_CODES && userData64 > 0n ? code - NUMBERED_CODES : code;
 }
 
-function plainWordsOf(booking: Booking): string | null {
+function baseLabelOf(booking: Booking): string | null {
   const account = bankAccountOf(booking);
   const isTakenBack =
     booking.code === TransferCode.feeRefunded && endOf(booking.creditAccountId) === account;
   if (isTakenBack) return 'Refund of a fee taken back';
-  return account === null ? null : WORDS[plainCodeOf(booking)]![account]!;
+  return account === null ? null : LABELS[baseCodeOf(booking)]![account]!;
 }
 
 /**
@@ -199,8 +199,8 @@ export function bankAccountOf(booking: Booking): number | null {
   if (!isBanksTransfer(booking)) return null;
   for (const id of [debitAccountId, creditAccountId]) {
     const account = endOf(id);
-    const words = WORDS[plainCodeOf(booking)]?.[account];
-    if (words !== undefined && hasBankId(id, ledger, account)) return account;
+    const label = LABELS[baseCodeOf(booking)]?.[account];
+    if (label !== undefined && hasBankId(id, ledger, account)) return account;
   }
   return null;
 }
@@ -213,18 +213,18 @@ export function bankAccountOf(booking: Booking): number | null {
 export function valueDayOf(booking: Booking, booked: Day | null, firstDay: Day): string | null {
   const { code, ledger, debitAccountId, creditAccountId, userData32, note } = booking;
   if (note?.valueDay) return note.valueDay;
-  const account = isBanksTransfer(booking) ? BACKDATED[plainCodeOf(booking)] : undefined;
+  const account = isBanksTransfer(booking) ? BACKDATED[baseCodeOf(booking)] : undefined;
   const passes = (id: bigint) => account !== undefined && hasOwnId(id, ledger, account);
   const isOfStep =
     userData32 > 0 &&
-    (OF_STEPS.includes(code) ? Boolean(loanNumberOf(booking)) : depositWordsOf(booking) !== null);
+    (OF_STEPS.includes(code) ? Boolean(loanNumberOf(booking)) : depositLabelOf(booking) !== null);
   if (!isOfStep && !passes(debitAccountId) && !passes(creditAccountId))
     return booked === null ? null : formatDay(booked);
   // A correction may name a first day that has been corrected since.
   return formatDay(Math.min(Math.max(userData32, firstDay), booked ?? DAY_MAX));
 }
 
-export interface Dates {
+export interface LineDates {
   readonly bookingDay: string;
   readonly valueDay: string;
 }
@@ -238,7 +238,7 @@ export function datesOfLine(
   booked: bigint,
   businessDay: Day | null,
   firstDay: Day,
-): Dates {
+): LineDates {
   return {
     bookingDay: formatDay(businessDay ?? utcDayOf(booked)),
     valueDay: valueDayOf(booking, businessDay, firstDay) ?? formatDay(utcDayOf(booking.timestamp)),

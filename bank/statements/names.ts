@@ -1,12 +1,12 @@
 import type { EvenkeelClient } from '../../client/index.ts';
 import { inParallel } from '../basics/in-parallel.ts';
 import { namesOf } from '../names/claims.ts';
-import type { Directory } from './parties.ts';
+import type { NameDirectory } from './parties.ts';
 
 const NAMES_AT_ONCE = 16;
 
 /** A cache of the IBANs and account numbers of a ledger's accounts, for statements. */
-export class AccountNames implements Directory {
+export class AccountNames implements NameDirectory {
   readonly isInstitution: boolean;
   readonly #names = new Map<bigint, readonly string[]>();
   readonly #client: EvenkeelClient;

@@ -1,6 +1,6 @@
 import type { Account, AccountTransfer, Balances, EvenkeelClient } from '../../client/index.ts';
 import { inChunks } from './chunks.ts';
-import type { Period } from './periods.ts';
+import type { StatementPeriod } from './periods.ts';
 import { balanceOf } from './rows.ts';
 
 /**
@@ -8,12 +8,15 @@ import { balanceOf } from './rows.ts';
  * limit account `lender`. `lent` is the same period on that account.
  */
 export function withoutLimit<
-  Statement extends { readonly period: Period; readonly rows: AsyncIterable<AccountTransfer> },
+  Statement extends {
+    readonly period: StatementPeriod;
+    readonly rows: AsyncIterable<AccountTransfer>;
+  },
 >(
   client: EvenkeelClient,
   statement: Statement,
   lender: Account,
-  lent: Period,
+  lent: StatementPeriod,
 ): Statement & { readonly limit: () => Promise<bigint> } {
   const less = (own: Balances, limit: Balances): Balances => ({
     ...own,

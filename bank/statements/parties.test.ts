@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { limitAccountId, type Note, spreadAccountId } from '../../client/index.ts';
-import { isBanksOwn, isCustomers } from '../../client/statement.ts';
+import { isBankOwned, isCustomers } from '../../client/statement.ts';
 import {
   BorrowerCode,
   borrowerAccountId,
@@ -95,7 +95,7 @@ it("recognizes all of a borrower's accounts by their ids", () => {
   for (const code of Object.values({ ...BorrowerCode, ...LaterBorrowerCode })) {
     const usual = borrowerAccountId(1, 7n, code);
     for (const id of [usual, spareAccountId(usual, 5)])
-      expect([isCustomers({ id, names: [] }, 1), !isBanksOwn(id, 1)]).toEqual([
+      expect([isCustomers({ id, names: [] }, 1), !isBankOwned(id, 1)]).toEqual([
         code === 2010,
         code === 2010,
       ]);

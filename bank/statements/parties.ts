@@ -1,8 +1,8 @@
-import { isBanksOwn, isCustomers, roleOfParty } from '../../client/statement.ts';
-import { isIban, plainName } from '../names/name.ts';
+import { isBankOwned, isCustomers, roleOfParty } from '../../client/statement.ts';
+import { isIban, normalName } from '../names/name.ts';
 import type { Booking } from './line.ts';
 
-export interface Party {
+export interface StatementParty {
   /**
    * The party's account id, or null if it is hidden because it may be one of the bank's internal
    * accounts.
@@ -17,7 +17,7 @@ export interface Party {
  * What a statement needs to know about a ledger: its accounts' IBANs and account numbers, and
  * whether it is a bank's.
  */
-export interface Directory {
+export interface NameDirectory {
   readonly namesOf: (accountId: bigint) => readonly string[];
   readonly isInstitution: boolean;
 }
@@ -37,17 +37,21 @@ export function shownName(names: readonly string[]): string | null {
 export function partiesOf(
   { debitAccountId, creditAccountId, ledger, note }: Booking,
   isCredit: boolean,
-  { namesOf, isInstitution }: Directory,
-): { readonly holder: Party; readonly other: Party; readonly isInternal: boolean } {
+  { namesOf, isInstitution }: NameDirectory,
+): {
+  readonly holder: StatementParty;
+  readonly other: StatementParty;
+  readonly isInternal: boolean;
+} {
   const side = (id: bigint) => ({ id, names: namesOf(id) });
   const holder = side(isCredit ? creditAccountId : debitAccountId);
   const other = side(isCredit ? debitAccountId : creditAccountId);
   const [name, number] = [note?.partyName || null, note?.partyAccount || null];
-  const partyAccount = number === null ? '' : (plainName(number) ?? number);
+  const partyAccount = number === null ? '' : (normalName(number) ?? number);
   const role = roleOfParty({ ledger, isCredit, partyAccount }, holder, other);
   // Where customers' accounts have names, an unnamed account may be the bank's.
   const mayBeBanks = !isCustomers(other, ledger) && (isInstitution || holder.names.length > 0);
-  const isHidden = isBanksOwn(other.id, ledger) || (mayBeBanks && !isBanksOwn(holder.id, ledger));
+  const isHidden = isBankOwned(other.id, ledger) || (mayBeBanks && !isBankOwned(holder.id, ledger));
   return {
     holder: {
       accountId: holder.id,

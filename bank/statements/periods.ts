@@ -31,7 +31,7 @@ export async function balancesOn(
 type Query = AccountTransfersQuery & { readonly limit?: number };
 
 /** A period of an account's history: its transfers, and its opening and closing balances. */
-export interface Period {
+export interface StatementPeriod {
   readonly rows: (query: Query) => AsyncIterable<AccountTransfer>;
   readonly opening: () => Promise<Balances>;
   readonly closing: () => Promise<Balances>;
@@ -42,7 +42,7 @@ export function periodOfTimes(
   client: EvenkeelClient,
   { id, timestamp }: Account,
   range: Pick<Query, 'from' | 'to'>,
-): Period {
+): StatementPeriod {
   const at = (time: bigint) =>
     time < timestamp ? Promise.resolve(NOTHING) : client.accountBalance(id, time);
   return {
@@ -65,7 +65,7 @@ export async function businessDays(
   today: Day,
   first: Day,
   last: Day,
-): Promise<Period> {
+): Promise<StatementPeriod> {
   const { client, controlRecords, firstDay } = institution;
   const endOf = async (day: Day, unit: number) => {
     if (day < firstDay) return 0n;
@@ -74,7 +74,7 @@ export async function businessDays(
       : (lastMomentOf(institution, day) ?? NEVER);
   };
   const units = isSpread(account) ? institution.units : [institution.unitOf(account.id)];
-  const spans = new Map<number, Span>();
+  const spans = new Map<number, UnitRange>();
   for (const unit of units)
     spans.set(unit, { from: (await endOf(first - 1, unit)) + 1n, to: await endOf(last, unit) });
   const from = [...spans.values()].reduce((a, b) => (b.from < a ? b.from : a), NEVER);
@@ -117,7 +117,7 @@ export async function businessDays(
 }
 
 /** The inclusive range of timestamps that a statement's period covers in one unit. */
-interface Span {
+interface UnitRange {
   readonly from: bigint;
   readonly to: bigint;
 }

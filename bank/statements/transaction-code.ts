@@ -5,7 +5,7 @@ import {
   OwnCode,
   TransferCode,
 } from '../basics/chart.ts';
-import { type Booking, bankAccountOf, depositWordsOf } from './line.ts';
+import { type Booking, bankAccountOf, depositLabelOf } from './line.ts';
 
 /**
  * ISO 20022 subfamily codes of loan bookings, by the code of the account that identifies the kind
@@ -63,7 +63,7 @@ export function transactionCodeOf(
   isCredit: boolean,
   isInternal: boolean,
 ): [domain: string, family: string, subfamily: string] {
-  if (depositWordsOf(booking) !== null) return ['LDAS', 'FTDP', OF_DEPOSITS[booking.code]!];
+  if (depositLabelOf(booking) !== null) return ['LDAS', 'FTDP', OF_DEPOSITS[booking.code]!];
   const account = bankAccountOf(booking);
   if (account === OverdraftCode.overdraftInterest) return ['ACMT', 'MDOP', 'INTR'];
   if (account === OwnCode.corrections) return ['LDAS', 'CSLN', isCredit ? 'CAJT' : 'DAJT'];

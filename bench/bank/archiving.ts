@@ -4,7 +4,7 @@ import { until } from '../../live/until.ts';
 import { startTimed } from '../command.ts';
 import { type OnClusterOptions, SETTLE_MS_MAX } from '../on-cluster.ts';
 
-export interface ArchiveFigures {
+export interface ArchiveStats {
   /** Number of times that the archive horizon was set or advanced. */
   readonly horizons: number;
   /** Number of ordinary payments that were made. */
@@ -20,7 +20,7 @@ export interface ArchiveFigures {
 export class Archiving {
   readonly #days: number;
   readonly #command: readonly string[];
-  readonly #place: string;
+  readonly #backupDir: string;
   readonly #servers: string;
   readonly #signal: AbortSignal;
   /** Epoch numbers of the backups taken so far, oldest first. */
@@ -30,7 +30,7 @@ export class Archiving {
     this.#days = days;
     // Drop the last argument, `server`, to get the `evenkeel` command itself.
     this.#command = options.command.slice(0, -1);
-    this.#place = join(options.dataDir, 'backup');
+    this.#backupDir = join(options.dataDir, 'backup');
     this.#servers = addresses.join();
     this.#signal = options.signal;
   }
@@ -38,10 +38,10 @@ export class Archiving {
   async afterDays(days: number): Promise<void> {
     if (days % this.#days !== 0) return;
     const before = this.#epochs.at(-1);
-    this.#epochs.push(`${(await this.#run('backup', this.#place)).epoch}`);
+    this.#epochs.push(`${(await this.#run('backup', this.#backupDir)).epoch}`);
     if (before === undefined) return;
-    await this.#run('backup', this.#place, '--base', '--before', before);
-    const archive = ['archive', '--before', before, '--backup', this.#place];
+    await this.#run('backup', this.#backupDir, '--base', '--before', before);
+    const archive = ['archive', '--before', before, '--backup', this.#backupDir];
     const { confirmation } = await this.#run(...archive, '--dry-run');
     await this.#run(...archive, '--confirm', `${confirmation}`);
   }
@@ -50,7 +50,7 @@ export class Archiving {
    * Waits until the archived rows are deleted, and counts how many of `payments` (transfer ids) are
    * gone.
    */
-  async finish(client: EvenkeelClient, payments: readonly bigint[]): Promise<ArchiveFigures> {
+  async finish(client: EvenkeelClient, payments: readonly bigint[]): Promise<ArchiveStats> {
     await until('the end of deleting', SETTLE_MS_MAX, async () => {
       const { archive, units } = await client.topology();
       const isAdopted = archive?.adoptedUnitIds.length === units.length;

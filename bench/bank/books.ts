@@ -6,18 +6,18 @@ import {
   type Loan,
   TransferCode,
 } from '../../bank/index.ts';
-import { DEPOSIT_CODES, type Order, PRODUCTS } from './plan.ts';
+import { DEPOSIT_CODES, type DemoOrder, LINE_PRODUCTS } from './plan.ts';
 
 /**
  * A draw or repayment that was sent with the order id `id` while the business day `closing` was
  * being closed.
  */
-export interface Sent extends Order {
+export interface SentOrder extends DemoOrder {
   readonly id: bigint;
   readonly closing: Day;
 }
 
-export interface Books {
+export interface BookedLines {
   /**
    * One CSV line for each draw or repayment, with the business day on which it was booked.
    * ORDERS_HEADER names the columns.
@@ -51,8 +51,8 @@ const LOANS_AT_ONCE = 64;
 export async function readBooks(
   institution: Institution,
   loans: readonly Loan[],
-  sent: readonly Sent[],
-): Promise<Books> {
+  sent: readonly SentOrder[],
+): Promise<BookedLines> {
   const { client, controlRecords, firstDay } = institution;
   const today = await institution.today();
   const byBorrower = Map.groupBy(sent, ({ borrower }) => loans[borrower]!);
@@ -63,7 +63,7 @@ export async function readBooks(
     ),
     ({ creditAccountId }) => creditAccountId,
   );
-  const lines = new Map<Sent, string>();
+  const lines = new Map<SentOrder, string>();
   const charges: string[] = [];
   let afterCut = 0;
   await inParallel(loans, LOANS_AT_ONCE, async (loan) => {
@@ -99,13 +99,13 @@ export async function readBooks(
   const costs = await Array.fromAsync(client.statement(expense, { code: TransferCode.total }));
   const lineOf = ({ userData32: product, userData128, amount }: (typeof totals)[number]) =>
     `total,${product},${formatDay(Number(BigInt.asUintN(32, userData128)))},${amount}`;
-  const ofLines = totals.filter(({ userData32 }) => userData32 <= PRODUCTS);
+  const ofLines = totals.filter(({ userData32 }) => userData32 <= LINE_PRODUCTS);
   return {
     orders: sent.map((order) => lines.get(order)!),
     afterCut,
     charges,
     totals: ofLines.map(lineOf),
-    otherTotals: [...totals.filter(({ userData32 }) => userData32 > PRODUCTS), ...costs].map(
+    otherTotals: [...totals.filter(({ userData32 }) => userData32 > LINE_PRODUCTS), ...costs].map(
       lineOf,
     ),
     interest: ofLines.reduce((sum, { amount }) => sum + amount, 0n),

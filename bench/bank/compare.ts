@@ -60,8 +60,8 @@ export function writeLists(
   ]);
   write('deeds.csv', [
     'borrower,day,kind,loan,amount,counts_from,rate,margin,count,next_due,holiday,without_interest,pause_until,arrears',
-    ...households.flatMap(({ party, deeds }) =>
-      deeds.map(({ day, kind, loan, amount, countsFrom, terms = {} }) =>
+    ...households.flatMap(({ party, actions }) =>
+      actions.map(({ day, kind, loan, amount, countsFrom, terms = {} }) =>
         [
           [party, formatDay(day), kind, loan, amount, formatDay(countsFrom)],
           [rateText(terms.rate), rateText(terms.margin), terms.count, dayText(terms.nextDue)],
@@ -94,7 +94,7 @@ function dayText(day: Day | undefined): string {
  * Runs the Python reference model on the files in `folder`, and returns the CSV lines that it
  * expects in the ledger. Returns null if python3 is not installed.
  */
-export async function workedOut(folder: string, lastDay: Day): Promise<string[] | null> {
+export async function runModel(folder: string, lastDay: Day): Promise<string[] | null> {
   const args = ['-B', join(folder, 'interest.py'), folder, formatDay(lastDay)];
   try {
     const { stdout } = await promisify(execFile)('python3', args, { maxBuffer: OUTPUT_BYTES_MAX });

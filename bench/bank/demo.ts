@@ -16,16 +16,16 @@ import { formatAmount, id } from '../../client/index.ts';
 import { addressesFrom, clientsOf } from '../../live/cluster/clients.ts';
 import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { type OnClusterOptions, onCluster } from '../on-cluster.ts';
-import { type ArchiveFigures, Archiving } from './archiving.ts';
-import { readBooks, type Sent } from './books.ts';
-import { differences, miscollected, workedOut, writeLists } from './compare.ts';
-import { Faults, type Kill } from './faults.ts';
+import { type ArchiveStats, Archiving } from './archiving.ts';
+import { readBooks, type SentOrder } from './books.ts';
+import { differences, miscollected, runModel, writeLists } from './compare.ts';
+import { DemoFaults, type ServerKill } from './faults.ts';
 import { householdsOf } from './households.ts';
 import { Lending } from './lending.ts';
-import { type LendingFigures, readLending } from './lending-books.ts';
+import { type LendingStats, readLending } from './lending-books.ts';
 import { charterOf, contractOf, FIRST_DAY, LIMIT, ordersOf } from './plan.ts';
-import { Runner } from './runner.ts';
-import { type SaverFigures, Savers } from './savers.ts';
+import { DemoRunner } from './runner.ts';
+import { type SaverStats, Savers } from './savers.ts';
 
 export interface BankDemoOptions extends OnClusterOptions {
   readonly borrowers: number;
@@ -39,7 +39,7 @@ export interface BankDemoOptions extends OnClusterOptions {
   readonly archiveDays?: number | undefined;
 }
 
-export interface InstalmentsReport extends LendingFigures {
+export interface InstalmentsReport extends LendingStats {
   /**
    * Number of (loan, day) pairs on which more was collected than the Python model expects. Null
    * without python3.
@@ -51,7 +51,7 @@ export interface InstalmentsReport extends LendingFigures {
    */
   readonly left_out: number | null;
   /** Servers that were killed while instalments were being collected. */
-  readonly kills: readonly Kill[];
+  readonly kills: readonly ServerKill[];
   /** Number of times that an end-of-day runner was killed while it collected instalments. */
   readonly runners_killed: number;
 }
@@ -70,10 +70,10 @@ export interface BankReport {
   readonly charges: number;
   readonly totals: number;
   readonly interest: string;
-  readonly kills: readonly Kill[];
+  readonly kills: readonly ServerKill[];
   readonly instalments: InstalmentsReport;
-  readonly savers: SaverFigures;
-  readonly archive?: ArchiveFigures;
+  readonly savers: SaverStats;
+  readonly archive?: ArchiveStats;
   /** Whether the books were compared with the Python model. False if python3 is missing. */
   readonly compared: boolean;
   readonly wrong_count: number;
@@ -88,7 +88,7 @@ const WRONG_SHOWN_MAX = 20;
  * Client options with a long retry window: on a busy machine an election may take long, which is no
  * failure of the bank.
  */
-const PATIENCE = { retryWindowMs: 120_000 };
+const LONG_RETRY = { retryWindowMs: 120_000 };
 
 /**
  * Runs `bank demo`: simulates a bank's business days on a new cluster, and compares the books with
@@ -105,22 +105,22 @@ async function run(cluster: LocalCluster, options: BankDemoOptions): Promise<Ban
   const began = performance.now();
   progress(`opening ${borrowers} loans`);
   const charter = charterOf(days);
-  const [client] = clientsOf(cluster, PATIENCE);
+  const [client] = clientsOf(cluster, LONG_RETRY);
   const { institution } = await openInstitution(client!, parseCharter(charter));
   const loans = await openLoans(institution, borrowers);
   const lending = new Lending(institution, householdsOf(borrowers, days));
   await lending.open();
   const savers = new Savers(institution, borrowers, days);
   const runners = runnersOf(cluster, institution, hasFaults ? 2 : 1);
-  const faults = hasFaults ? new Faults(cluster, runners, days) : null;
+  const faults = hasFaults ? new DemoFaults(cluster, runners, days) : null;
   const archiving = archiveDays ? new Archiving(archiveDays, cluster.addresses, options) : null;
 
   progress(`${days} business days`);
   const lastDay = FIRST_DAY + days - 1;
-  const sent: Sent[] = [];
+  const sent: SentOrder[] = [];
   for (let day = FIRST_DAY; day <= lastDay; day += 1) {
     onWait(`${formatDay(day)}: day ${day - FIRST_DAY + 1} of ${days}`);
-    await Promise.all([lending.live(day), savers.live(day)]);
+    await Promise.all([lending.runDay(day), savers.runDay(day)]);
     await faults?.beforeDay(day, (accountId) => institution.unitOf(accountId));
     for (const order of await runDay(day, loans, runners)) sent.push(order);
     await faults?.afterDay();
@@ -136,10 +136,10 @@ async function run(cluster: LocalCluster, options: BankDemoOptions): Promise<Ban
   const lent = await readLending(institution, lending);
   const saved = await savers.read();
   const booked = [books.charges, books.totals, books.otherTotals, lent.lines, saved.lines].flat();
-  const lists = { orders: books.orders, savers: savers.deeds, booked };
+  const lists = { orders: books.orders, savers: savers.actions, booked };
   writeLists(outDir, charter, lines, lending.households, lists);
   const [expected, ...checks] = await Promise.all([
-    workedOut(outDir, lastDay),
+    runModel(outDir, lastDay),
     checkDay(institution, lastDay),
     ...(archiveDays ? [checkDay(institution, FIRST_DAY + (archiveDays >> 1))] : []),
   ]);
@@ -165,13 +165,13 @@ async function run(cluster: LocalCluster, options: BankDemoOptions): Promise<Ban
     interest: formatAmount(books.interest, charter.scale),
     kills: kills.filter(({ during }) => during !== 'collecting'),
     instalments: {
-      ...lent.figures,
+      ...lent.stats,
       collected_twice: amiss?.twice ?? null,
       left_out: amiss?.leftOut ?? null,
       kills: kills.filter(({ during }) => during === 'collecting'),
       runners_killed: runners.reduce((sum, { deaths }) => sum + deaths, 0),
     },
-    savers: saved.figures,
+    savers: saved.stats,
     ...(archive && { archive }),
     compared: expected !== null,
     wrong_count: wrong.length,
@@ -192,10 +192,10 @@ async function openLoans(institution: Institution, borrowers: number): Promise<L
 }
 
 /** Creates `count` end-of-day runners, each of which prefers the server of a different zone. */
-function runnersOf(cluster: LocalCluster, { ledger }: Institution, count: number): Runner[] {
+function runnersOf(cluster: LocalCluster, { ledger }: Institution, count: number): DemoRunner[] {
   return cluster.servers.slice(0, count).map((server) => {
     const addresses = addressesFrom(cluster, server.id);
-    const runner = new Runner({ ...PATIENCE, addresses }, ledger);
+    const runner = new DemoRunner({ ...LONG_RETRY, addresses }, ledger);
     cluster.once('stopping', () => runner.close());
     return runner;
   });
@@ -208,8 +208,8 @@ function runnersOf(cluster: LocalCluster, { ledger }: Institution, count: number
 async function runDay(
   day: Day,
   loans: readonly Loan[],
-  runners: readonly Runner[],
-): Promise<Sent[]> {
+  runners: readonly DemoRunner[],
+): Promise<SentOrder[]> {
   const orders = ordersOf(day - FIRST_DAY, loans.length).map((order) => ({
     ...order,
     id: id(),

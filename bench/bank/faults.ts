@@ -1,10 +1,10 @@
 import { type Day, formatDay } from '../../bank/index.ts';
 import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { FIRST_DAY } from './plan.ts';
-import type { Phase, Runner } from './runner.ts';
+import type { DemoRunner, JobPhase } from './runner.ts';
 
-export interface Kill {
-  readonly during: Phase;
+export interface ServerKill {
+  readonly during: JobPhase;
   readonly day: string;
   readonly server: number;
 }
@@ -13,14 +13,14 @@ export interface Kill {
  * Fault injection for the bank demo. Kills a leading server once in each of the four phases of the
  * end-of-day job, on four different days, and kills runners while they collect instalments.
  */
-export class Faults {
-  readonly kills: Kill[] = [];
+export class DemoFaults {
+  readonly kills: ServerKill[] = [];
   readonly #cluster: LocalCluster;
-  readonly #runners: readonly Runner[];
-  readonly #due: { readonly phase: Phase; readonly from: Day }[];
+  readonly #runners: readonly DemoRunner[];
+  readonly #due: { readonly phase: JobPhase; readonly from: Day }[];
   #dead: number | null = null;
 
-  constructor(cluster: LocalCluster, runners: readonly Runner[], days: number) {
+  constructor(cluster: LocalCluster, runners: readonly DemoRunner[], days: number) {
     this.#cluster = cluster;
     this.#runners = runners;
     const after = (share: number) => FIRST_DAY + Math.floor(days * share);
@@ -33,7 +33,7 @@ export class Faults {
   }
 
   /** The phases in which no server has been killed yet. */
-  get missed(): Phase[] {
+  get missed(): JobPhase[] {
     return this.#due.map(({ phase }) => phase);
   }
 
@@ -43,11 +43,11 @@ export class Faults {
    */
   async beforeDay(day: Day, unitOf: (accountId: bigint) => number): Promise<void> {
     // In a cycle of 3 days, kill no runner, then the first, then both.
-    for (const [i, runner] of this.#runners.entries()) runner.isDoomed = i < day % 3;
+    for (const [i, runner] of this.#runners.entries()) runner.diesNext = i < day % 3;
     const [next] = this.#due;
     if (next === undefined || day < next.from) return;
     const { units, registryLeaderServerId } = await this.#runners[0]!.client.topology();
-    const strike: Runner['onRequest'] = (phase, { unit, accountId } = {}) => {
+    const strike: DemoRunner['onRequest'] = (phase, { unit, accountId } = {}) => {
       const unitId = accountId === undefined ? unit : unitOf(accountId);
       const server =
         units.find(({ id }) => id === unitId)?.leaderServerId ?? registryLeaderServerId;

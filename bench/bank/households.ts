@@ -1,5 +1,5 @@
 import type { Change, NewInstalmentLoan } from '../../bank/index.ts';
-import { drawn, FIRST_DAY } from './plan.ts';
+import { FIRST_DAY, random } from './plan.ts';
 
 /**
  * A simulated borrower whose instalment loans all start on the day `start`. A merchant also has a
@@ -11,7 +11,7 @@ export interface Household {
   readonly habit: (typeof HABITS)[number];
   readonly start: number;
   readonly loans: readonly NewInstalmentLoan[];
-  readonly deeds: readonly Deed[];
+  readonly actions: readonly LoanAction[];
 }
 
 /**
@@ -23,7 +23,7 @@ export interface Household {
  * - a waiver: of at most `amount`;
  * - `undo`: reverses the write-off.
  */
-export interface Deed {
+export interface LoanAction {
   readonly kind:
     | 'salary'
     | 'repayment'
@@ -72,17 +72,17 @@ export function householdsOf(borrowers: number, days: number): Household[] {
   return Array.from({ length }, (_, i) => {
     const [kind, habit] = [KINDS[i % KINDS.length]!, HABITS[i % HABITS.length]!];
     const [party, start] = [BigInt(borrowers + 1 + i), FIRST_DAY + ((i * period) % (period + 1))];
-    const price = 100_00n * BigInt(50 + drawn(`price ${i}`, 300));
+    const price = 100_00n * BigInt(50 + random(`price ${i}`, 300));
     const loans = loansOf(kind, price, period).map((loan, at) => ({
       ...loan,
       party,
       start,
       number: at + 1,
-      ...(i % 3 === 1 && { firstDue: start + 1 + drawn(`first due day ${i}`, 2 * period) }),
+      ...(i % 3 === 1 && { firstDue: start + 1 + random(`first due day ${i}`, 2 * period) }),
     }));
     const household = { party, kind, habit, start, loans };
-    const deeds = deedsOf(household, period).filter(({ day }) => day < FIRST_DAY + days);
-    return { ...household, deeds };
+    const actions = actionsOf(household, period).filter(({ day }) => day < FIRST_DAY + days);
+    return { ...household, actions };
   });
 }
 
@@ -116,18 +116,23 @@ function loansOf(
   }
 }
 
-function deedsOf(household: Omit<Household, 'deeds'>, period: number): Deed[] {
+function actionsOf(household: Omit<Household, 'actions'>, period: number): LoanAction[] {
   const { party, kind, habit, start, loans } = household;
   const all = loans.reduce((sum, { principal }) => sum + principal, 0n);
   /** Returns a pseudo-random day within instalment period `index`, counted from 0. */
-  const dayIn = (index: number) => start + index * period + drawn(`day ${party} ${index}`, period);
-  const deeds: Deed[] = [];
-  const add = (what: Deed['kind'], index: number, amount = 0n, loan = 1, from = index) =>
-    deeds.push({ kind: what, day: dayIn(index), countsFrom: dayIn(from), loan, amount });
+  const dayIn = (index: number) => start + index * period + random(`day ${party} ${index}`, period);
+  const actions: LoanAction[] = [];
+  const add = (what: LoanAction['kind'], index: number, amount = 0n, loan = 1, from = index) =>
+    actions.push({ kind: what, day: dayIn(index), countsFrom: dayIn(from), loan, amount });
   const salaries = { jobless: 3, lost: 1 }[habit as string] ?? 2 * RENTS;
   const firstSalary = habit === 'restructured' || habit === 'forgiven' ? 4 : 0;
-  const change = (loan: number, index: number, terms: NonNullable<Deed['terms']>, from = index) =>
-    deeds.push({
+  const change = (
+    loan: number,
+    index: number,
+    terms: NonNullable<LoanAction['terms']>,
+    from = index,
+  ) =>
+    actions.push({
       kind: 'change',
       day: dayIn(index),
       countsFrom: dayIn(from),
@@ -175,5 +180,5 @@ function deedsOf(household: Omit<Household, 'deeds'>, period: number): Deed[] {
     }
   }
   if (kind === 'merchant') for (const index of [0, 4, 6, 9]) add('draw', index, 500_00n, 0);
-  return deeds.sort((a, b) => a.day - b.day);
+  return actions.sort((a, b) => a.day - b.day);
 }

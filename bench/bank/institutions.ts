@@ -49,7 +49,7 @@ const OPENINGS_TIMED = 20;
 const LOANS_EACH = 2;
 const DRAWN = 1_000_000n;
 const WRONG_SHOWN_MAX = 20;
-const PATIENCE = { retryWindowMs: 120_000 };
+const LONG_RETRY = { retryWindowMs: 120_000 };
 
 /**
  * Opens many institutions on a new cluster, and times the close of a business day: first for one,
@@ -57,7 +57,7 @@ const PATIENCE = { retryWindowMs: 120_000 };
  */
 export function benchInstitutions(options: InstitutionsOptions): Promise<InstitutionsReport> {
   return onCluster(options, { zones: 3 }, (cluster) =>
-    run(clientsOf(cluster, PATIENCE)[0]!, options),
+    run(clientsOf(cluster, LONG_RETRY)[0]!, options),
   );
 }
 

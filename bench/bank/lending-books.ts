@@ -13,7 +13,7 @@ import { formatAmount } from '../../client/index.ts';
 import { HOUSEHOLDS_AT_ONCE, type Lending } from './lending.ts';
 
 /** The demo's statistics on instalment loans. Amounts are formatted, as in `1,234.50`. */
-export interface LendingFigures {
+export interface LendingStats {
   readonly borrowers: number;
   readonly loans: number;
   readonly collections: number;
@@ -43,7 +43,7 @@ export interface LendingFigures {
 export async function readLending(
   institution: Institution,
   lending: Lending,
-): Promise<{ lines: string[]; figures: LendingFigures }> {
+): Promise<{ lines: string[]; stats: LendingStats }> {
   const { households, refused, writeOffs } = lending;
   const today = await institution.today();
   const standings = new Map<Loan, Standing>();
@@ -71,7 +71,7 @@ export async function readLending(
     changes.reduce((sum, one) => sum + (one.kind === kind ? one.amount! : 0n), 0n);
   const lost = sumOf('write-off');
   const { bands, writtenOff } = await loanBook(institution);
-  const figures = {
+  const stats = {
     borrowers: households.length,
     loans: standings.size,
     collections: lines.filter((line) => line.startsWith('collection,')).length,
@@ -107,7 +107,7 @@ export async function readLending(
       due: text(band.due),
     })),
   };
-  return { lines, figures };
+  return { lines, stats };
 }
 
 /**

@@ -19,8 +19,8 @@ import {
   writeOff,
 } from '../../bank/index.ts';
 import { id } from '../../client/index.ts';
-import type { Sent } from './books.ts';
-import type { Deed, Household } from './households.ts';
+import type { SentOrder } from './books.ts';
+import type { Household, LoanAction } from './households.ts';
 import { LIMIT } from './plan.ts';
 
 export const HOUSEHOLDS_AT_ONCE = 64;
@@ -37,7 +37,7 @@ export class Lending {
   /** The merchants' credit lines. */
   readonly lines: Loan[] = [];
   /** The draws that merchants were granted. `line` is an index into `lines`. */
-  readonly draws: (Omit<Sent, 'borrower'> & { readonly line: number })[] = [];
+  readonly draws: (Omit<SentOrder, 'borrower'> & { readonly line: number })[] = [];
   /** Draws that were refused because of arrears, in the CSV format of instalments.py. */
   readonly refused: string[] = [];
   /** Changes of terms that were refused, in the CSV format of instalments.py. */
@@ -68,23 +68,23 @@ export class Lending {
         loans[0] = (await openLoan(institution, line)).loan;
         this.lines.push(loans[0]);
       }
-      for (const asked of household.loans)
-        loans[asked.number] = (await openInstalmentLoan(institution, asked)).loan;
+      for (const request of household.loans)
+        loans[request.number] = (await openInstalmentLoan(institution, request)).loan;
       this.#loans.set(household, loans);
     });
   }
 
-  live(today: Day): Promise<void> {
+  runDay(today: Day): Promise<void> {
     return inParallel(this.households, HOUSEHOLDS_AT_ONCE, async (household) => {
       if (today === household.start)
         for (const { number, principal } of household.loans)
           await this.#drawAndSpend(this.loanOf(household, number), id(), principal);
-      for (const deed of household.deeds)
-        if (deed.day === today) await this.#do(this.loanOf(household, deed.loan), deed);
+      for (const action of household.actions)
+        if (action.day === today) await this.#do(this.loanOf(household, action.loan), action);
     });
   }
 
-  async #do(loan: Loan, { kind, day, countsFrom, amount, terms }: Deed): Promise<unknown> {
+  async #do(loan: Loan, { kind, day, countsFrom, amount, terms }: LoanAction): Promise<unknown> {
     const order = { id: id(), amount };
     switch (kind) {
       case 'salary':

@@ -13,14 +13,14 @@ export const FIRST_DAY = parseDay('firstDay', '2023-07-01');
 export const LIMIT = 10_000_000_000n;
 
 /** Number of credit-line products. They are numbered from 1. */
-export const PRODUCTS = 4;
+export const LINE_PRODUCTS = 4;
 export const DEPOSIT_CODES = { deposit: 2020, accrued: 2030, expense: 5010, tax: 2040 };
 const AMOUNT_MAX = 5_000_000;
 /** Average number of days between a borrower's draws or repayments. */
 const DAYS_BETWEEN_ORDERS = 40;
 const ORDERS_A_DAY_MIN = 4;
 
-export interface Order {
+export interface DemoOrder {
   /** Index of the borrower, counted from 0. */
   readonly borrower: number;
   readonly kind: 'draw' | 'repayment';
@@ -92,8 +92,8 @@ export function charterOf(days: number) {
 export function contractOf(borrower: number) {
   return {
     party: BigInt(borrower + 1),
-    product: 1 + drawn(`product ${borrower}`, PRODUCTS),
-    margin: 1_250 * (drawn(`margin ${borrower}`, 9) - 2),
+    product: 1 + random(`product ${borrower}`, LINE_PRODUCTS),
+    margin: 1_250 * (random(`margin ${borrower}`, 9) - 2),
     dueDate: 1 + ((borrower + 1) % 31),
   };
 }
@@ -102,9 +102,9 @@ export function contractOf(borrower: number) {
  * Returns a day's draws and repayments, at most one per borrower. On the first day every borrower
  * draws.
  */
-export function ordersOf(dayIndex: number, borrowers: number): Order[] {
+export function ordersOf(dayIndex: number, borrowers: number): DemoOrder[] {
   const amountOf = (borrower: number) =>
-    BigInt(1 + drawn(`amount ${dayIndex} ${borrower}`, AMOUNT_MAX));
+    BigInt(1 + random(`amount ${dayIndex} ${borrower}`, AMOUNT_MAX));
   if (dayIndex === 0)
     return Array.from({ length: borrowers }, (_, borrower) => ({
       borrower,
@@ -112,10 +112,10 @@ export function ordersOf(dayIndex: number, borrowers: number): Order[] {
       amount: amountOf(borrower),
     }));
   const length = Math.max(ORDERS_A_DAY_MIN, Math.round(borrowers / DAYS_BETWEEN_ORDERS));
-  const chosen = Array.from({ length }, (_, i) => drawn(`who ${dayIndex} ${i}`, borrowers));
+  const chosen = Array.from({ length }, (_, i) => random(`who ${dayIndex} ${i}`, borrowers));
   return [...new Set(chosen)].map((borrower) => ({
     borrower,
-    kind: drawn(`kind ${dayIndex} ${borrower}`, 2) === 0 ? 'draw' : 'repayment',
+    kind: random(`kind ${dayIndex} ${borrower}`, 2) === 0 ? 'draw' : 'repayment',
     amount: amountOf(borrower),
   }));
 }
@@ -124,6 +124,6 @@ export function ordersOf(dayIndex: number, borrowers: number): Order[] {
  * Returns a pseudo-random integer below `count` that depends only on the label `what`, so every run
  * gets the same.
  */
-export function drawn(what: string, count: number): number {
+export function random(what: string, count: number): number {
   return hash('sha256', what, 'buffer').readUInt32BE() % count;
 }

@@ -5,9 +5,9 @@ import { type ClientOptions, EvenkeelClient, type Ledger } from '../../client/in
  * A phase of the end-of-day job: taking the closing snapshot (`cut`), reading accounts, charging
  * interest, or collecting instalments.
  */
-export type Phase = 'cut' | 'reading' | 'charging' | 'collecting';
+export type JobPhase = 'cut' | 'reading' | 'charging' | 'collecting';
 type OnRequest = (
-  phase: Phase,
+  phase: JobPhase,
   about?: { unit?: number | undefined; accountId?: bigint; answer?: Promise<unknown> },
 ) => void;
 
@@ -50,10 +50,10 @@ class RunnerClient extends EvenkeelClient {
  * An end-of-day runner whose crash can be simulated: like a killed process, it loses its
  * connections with requests in flight, and all its cached state.
  */
-export class Runner {
+export class DemoRunner {
   onRequest: OnRequest = () => {};
   /** If true, the runner is killed just after it has sent its next instalment collection. */
-  isDoomed = false;
+  diesNext = false;
   deaths = 0;
   readonly #options: ClientOptions;
   readonly #ledger: Ledger;
@@ -99,8 +99,8 @@ export class Runner {
     const client = new RunnerClient(this.#options);
     client.onRequest = (phase, about) => {
       this.onRequest(phase, about);
-      if (phase !== 'collecting' || !this.isDoomed) return;
-      this.isDoomed = false;
+      if (phase !== 'collecting' || !this.diesNext) return;
+      this.diesNext = false;
       const die = () => {
         this.deaths += 1;
         this.close();

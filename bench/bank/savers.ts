@@ -10,9 +10,9 @@ import {
   openDeposit,
 } from '../../bank/index.ts';
 import { formatAmount, id } from '../../client/index.ts';
-import { drawn, FIRST_DAY } from './plan.ts';
+import { FIRST_DAY, random } from './plan.ts';
 
-export interface SaverFigures {
+export interface SaverStats {
   readonly deposits: number;
   readonly postings: number;
   readonly interest: string;
@@ -51,7 +51,7 @@ const PENALTY = 5_00n;
  */
 export class Savers {
   /** The lines of savers.csv: a header, then one for each action of a saver. */
-  readonly deeds = ['customer,day,kind,amount,product,maturity'];
+  readonly actions = ['customer,day,kind,amount,product,maturity'];
   readonly #institution: Institution;
   readonly #savers: Saver[];
 
@@ -60,30 +60,30 @@ export class Savers {
     const length = Math.max(4 * PRODUCTS.length, borrowers / BORROWERS_A_SAVER);
     this.#savers = Array.from({ length }, (_, i) => {
       const product = PRODUCTS[i % PRODUCTS.length]!;
-      const start = FIRST_DAY + drawn(`start of saver ${i}`, days >> 2);
-      const after = (what: string, most: number) => start + 1 + drawn(`${what} ${i}`, most);
+      const start = FIRST_DAY + random(`start of saver ${i}`, days >> 2);
+      const after = (what: string, most: number) => start + 1 + random(`${what} ${i}`, most);
       const maturity = product < FIRST_TERM_PRODUCT ? undefined : after('term', days);
       const closing = after('closing', 3 * days);
       return { party: BigInt(FIRST_PARTY + i), product, start, maturity, closing };
     });
   }
 
-  live(day: Day): Promise<void> {
+  runDay(day: Day): Promise<void> {
     return inParallel(this.#savers, SAVERS_AT_ONCE, async (saver) => {
       const { party, start, maturity, closing, deposit } = saver;
       if (day < start || day > closing || day >= (maturity ?? Number.POSITIVE_INFINITY)) return;
-      const amount = PENALTY + BigInt(drawn(`savings ${party} ${day}`, 20_000_00));
+      const amount = PENALTY + BigInt(random(`savings ${party} ${day}`, 20_000_00));
       if (deposit === undefined) await this.#open(saver, amount);
       else if (day === closing) {
         await closeDeposit(deposit, { penalty: maturity === undefined ? 0n : PENALTY });
-        this.#did(saver, day, 'close', maturity === undefined ? 0n : PENALTY);
+        this.#record(saver, day, 'close', maturity === undefined ? 0n : PENALTY);
       } else if (
         maturity === undefined &&
-        drawn(`move ${party} ${day}`, DAYS_BETWEEN_MOVES) === 0
+        random(`move ${party} ${day}`, DAYS_BETWEEN_MOVES) === 0
       ) {
-        const isOut = drawn(`way ${party} ${day}`, 3) === 0;
+        const isOut = random(`way ${party} ${day}`, 3) === 0;
         if (await this.#pay(deposit.account('principal'), isOut ? -amount : amount))
-          this.#did(saver, day, 'move', isOut ? -amount : amount);
+          this.#record(saver, day, 'move', isOut ? -amount : amount);
       }
     });
   }
@@ -92,7 +92,7 @@ export class Savers {
    * Reads the deposits from the ledger. Returns the report's statistics, and CSV lines to compare
    * with the output of deposits.py.
    */
-  async read(): Promise<{ figures: SaverFigures; lines: string[] }> {
+  async read(): Promise<{ stats: SaverStats; lines: string[] }> {
     const { ledger } = this.#institution;
     const lines: string[] = [];
     const sums = { postings: 0, interest: 0n, tax: 0n, closed: 0 };
@@ -115,15 +115,15 @@ export class Savers {
       formatAmount(sums.interest, ledger.scale),
       formatAmount(sums.tax, ledger.scale),
     ];
-    return { figures: { deposits: this.#savers.length, ...sums, interest, tax }, lines };
+    return { stats: { deposits: this.#savers.length, ...sums, interest, tax }, lines };
   }
 
   async #open(saver: Saver, amount: bigint): Promise<void> {
     const { party, product, start, maturity } = saver;
     await this.#pay((await openAccount(this.#institution, { party })).accountId, amount);
-    const asked = { party, number: 1, product, amount, maturity };
-    saver.deposit = (await openDeposit(this.#institution, asked)).deposit;
-    this.#did(saver, start, 'open', amount);
+    const request = { party, number: 1, product, amount, maturity };
+    saver.deposit = (await openDeposit(this.#institution, request)).deposit;
+    this.#record(saver, start, 'open', amount);
   }
 
   /**
@@ -134,17 +134,17 @@ export class Savers {
     const { client, ledger } = this.#institution;
     const cash = this.#institution.own('cash');
     const [debitAccountId, creditAccountId] = amount < 0n ? [accountId, cash] : [cash, accountId];
-    const way = { debitAccountId, creditAccountId, ledger: ledger.number, code: PAYMENT };
+    const fields = { debitAccountId, creditAccountId, ledger: ledger.number, code: PAYMENT };
     const { ok } = await client.transfer({
       id: id(),
-      ...way,
+      ...fields,
       amount: amount < 0n ? -amount : amount,
     });
     return ok;
   }
 
-  #did({ party, product, maturity }: Saver, day: Day, kind: string, amount: bigint): void {
-    this.deeds.push(
+  #record({ party, product, maturity }: Saver, day: Day, kind: string, amount: bigint): void {
+    this.actions.push(
       [party, formatDay(day), kind, amount, product, maturity && formatDay(maturity)].join(),
     );
   }

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import Sqlite from 'better-sqlite3';
 import { Hasher } from '../../ledger/audit/hasher.ts';
-import { kindOf } from '../../ledger/crossing-kind.ts';
+import { crossingKindOf } from '../../ledger/crossing-kind.ts';
 import * as entries from '../../ledger/entry-builder.ts';
 import * as layout from '../../ledger/layout.ts';
 import { Machine } from '../../ledger/machine/machine.ts';
@@ -111,7 +111,7 @@ function cross(home: Machine): void {
   for (const [far, rows] of Map.groupBy(open, (row) => row[OpenRowWord.farUnit]!)) {
     const items = rows.map((row) => {
       const [sequenceLo, record] = [row[OpenRowWord.sequence]!, row.subarray(OpenRowWord.record)];
-      return { sequenceLo, sequenceHi: 0, kind: kindOf(row), record, status: 0 };
+      return { sequenceLo, sequenceHi: 0, kind: crossingKindOf(row), record, status: 0 };
     });
     const decide = entries.decideSubBatch(home.unit, ...home.finishedThrough(far), items);
     apply(units[far - 1]!.machine, decide);

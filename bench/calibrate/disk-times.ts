@@ -20,7 +20,7 @@ const FILE_BYTES = 32 << 20;
  * The quantiles to report, 2.5 % apart. The last is 99.5 %, because on a shared machine the very
  * longest times are caused by other users.
  */
-const SHARES = Array.from({ length: 41 }, (_, i) => Math.min(0.995, i / 40));
+const QUANTILES = Array.from({ length: 41 }, (_, i) => Math.min(0.995, i / 40));
 
 const writeAt = promisify(write);
 const sync = promisify(fdatasync);
@@ -71,5 +71,5 @@ async function rounds(
 }
 
 function quantilesOf(ascending: readonly number[]): number[] {
-  return SHARES.map((share) => Math.round(quantile(ascending, share, 'above')));
+  return QUANTILES.map((share) => Math.round(quantile(ascending, share, 'above')));
 }

@@ -1,12 +1,12 @@
 import { mkdirSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { loneClientsOf } from '../../live/cluster/clients.ts';
+import { pinnedClientsOf } from '../../live/cluster/clients.ts';
 import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import type { ControlStatus } from '../../server/node/process/control.ts';
 import { type OnClusterOptions, onCluster } from '../on-cluster.ts';
-import { knownLoad, type Load, loadAtRate, loadFully, openLoad } from '../runner/load.ts';
+import { type Load, loadAtRate, loadFully, openLoad, reuseLoad } from '../runner/load.ts';
 import { type ThreadUsage, threadUsageBy, threadUsageOf } from '../threads.ts';
-import type { Sample } from './solve.ts';
+import type { CostSample } from './solve.ts';
 
 /** One calibration scenario: a number of units and a kind of load. */
 export interface Regime {
@@ -49,10 +49,10 @@ export const REGIMES: readonly Regime[] = [
   { units: 24, batch: 1, rate: 3_000 },
 ];
 
-export interface Samples {
-  readonly logic: Sample[];
-  readonly storage: Sample[];
-  readonly client: Sample[];
+export interface CostSamples {
+  readonly logic: CostSample[];
+  readonly storage: CostSample[];
+  readonly client: CostSample[];
 }
 
 export interface RegimeOptions extends Omit<OnClusterOptions, 'units'> {
@@ -72,8 +72,8 @@ const TICK_MS = 5;
  * Runs every scenario in REGIMES, and returns samples of operation counts with the CPU time that
  * servers and clients spent on them.
  */
-export async function measureRegimes(options: RegimeOptions): Promise<Samples> {
-  const samples: Samples = { logic: [], storage: [], client: [] };
+export async function measureRegimes(options: RegimeOptions): Promise<CostSamples> {
+  const samples: CostSamples = { logic: [], storage: [], client: [] };
   for (const units of new Set(REGIMES.map((regime) => regime.units))) {
     const regimes = REGIMES.filter((regime) => regime.units === units);
     await measureAll(units, regimes, options, samples);
@@ -85,13 +85,13 @@ function measureAll(
   units: number,
   regimes: readonly Regime[],
   options: RegimeOptions,
-  samples: Samples,
+  samples: CostSamples,
 ): Promise<void> {
   const { progress, seconds, signal } = options;
   const dataDir = `${options.dataDir}/units-${units}`;
   mkdirSync(dataDir);
   return onCluster({ ...options, dataDir, units }, { zones: 3, drill: true }, async (cluster) => {
-    const clients = loneClientsOf(cluster);
+    const clients = pinnedClientsOf(cluster);
     const mostCrossings = Math.max(...regimes.map(({ crossings = 0 }) => crossings));
     const load = await openLoad(clients, { accounts: ACCOUNTS, crossings: mostCrossings });
     for (const batch of new Set(regimes.map((regime) => regime.batch))) {
@@ -104,7 +104,7 @@ function measureAll(
       progress(`${units} units, ${regime.batch} a request, ${regime.rate} transfers/s`);
       const { gateway, crossings = 0 } = regime;
       const senders = gateway === undefined ? clients : [clients[gateway]!];
-      const own = await knownLoad(senders, { accounts: ACCOUNTS, crossings });
+      const own = await reuseLoad(senders, { accounts: ACCOUNTS, crossings });
       await measure(cluster, regime, () => book(regime, own, seconds), samples);
     }
   });
@@ -132,7 +132,7 @@ async function measure(
   cluster: LocalCluster,
   regime: Regime,
   load: () => Promise<number>,
-  samples: Samples,
+  samples: CostSamples,
 ): Promise<void> {
   const before = await snapshot(cluster);
   const transfers = await load();

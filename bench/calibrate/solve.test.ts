@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { meanError, predicted, type Sample, solveCosts } from './solve.ts';
+import { type CostSample, meanError, predicted, solveCosts } from './solve.ts';
 
 const NAMES = ['a', 'b', 'c'] as const;
 
@@ -25,7 +25,7 @@ describe('costs fitted to samples', () => {
   });
 
   it('are never negative, even if a sample with more operations cost less', () => {
-    const samples: Sample[] = [
+    const samples: CostSample[] = [
       { counts: { a: 1, b: 0 }, us: 100 },
       { counts: { a: 1, b: 50 }, us: 80 },
     ];

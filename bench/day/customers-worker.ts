@@ -2,15 +2,15 @@ import { randomInt } from 'node:crypto';
 import { workerData } from 'node:worker_threads';
 import { draw, Institution, type Loan } from '../../bank/index.ts';
 import { EvenkeelClient, id, type Ledger } from '../../client/index.ts';
-import { refuseNone } from '../accounts.ts';
+import { assertOk } from '../accounts.ts';
 import { runLoadThread } from '../runner/thread.ts';
-import { loanOf, type Plan } from './plan.ts';
+import { type DayPlan, loanOf } from './plan.ts';
 
 export interface CustomersTask {
   /** One list of server addresses for each client to create. */
   readonly addresses: readonly (readonly string[])[];
   readonly ledger: Ledger;
-  readonly plan: Plan;
+  readonly plan: DayPlan;
   readonly perSecond: number;
   /** Fraction of the payments that cross units. */
   readonly crossings: number;
@@ -44,7 +44,7 @@ async function book(institution: Institution): Promise<void> {
     return;
   }
   const [from, to] = [loan.account('current'), payeeOf(loan).account('current')];
-  refuseNone([await institution.client.transfer(loan.transfer(PAYMENT_CODE, from, to, 1n))]);
+  assertOk([await institution.client.transfer(loan.transfer(PAYMENT_CODE, from, to, 1n))]);
 }
 
 await runLoadThread(perSecond, (number) => book(institutions[number % institutions.length]!));

@@ -5,7 +5,7 @@ import type { Institution, Loan } from '../../bank/index.ts';
 import { transfersOfDraw } from '../../bank/loans/draw.ts';
 import { accountsOf, grantOf } from '../../bank/loans/open.ts';
 import { chain, id, isChainDone } from '../../client/index.ts';
-import { loanOf, type Plan } from './plan.ts';
+import { type DayPlan, loanOf } from './plan.ts';
 
 /** Loans opened per request. Their 5 accounts each make up the maximum of 8,190 events. */
 export const LOANS_A_REQUEST = 1_638;
@@ -19,10 +19,10 @@ const DRAWN_MIN = 10_000_000n;
  * Opens all credit lines of `plan` and draws on each. Books the same records as `openLoan` and
  * `draw`, but in large batches. `report` gets the number of loans done so far.
  */
-export async function fill(
+export async function fillLoans(
   institution: Institution,
-  plan: Plan,
-  tell: (loans: number) => void,
+  plan: DayPlan,
+  report: (loans: number) => void,
 ): Promise<void> {
   const { client } = institution;
   const length = Math.ceil(plan.borrowers / LOANS_A_REQUEST);
@@ -41,7 +41,7 @@ export async function fill(
       client.createTransfers(transfers),
     );
     done += loans.length;
-    tell(done);
+    report(done);
   });
 }
 

@@ -6,7 +6,7 @@ import { BACKDATED_DAYS_MAX } from '../../bank/institution/calendar.ts';
  * Size of a `bench day` run. All loans and their due dates derive from it, so each thread can
  * compute them on its own.
  */
-export interface Plan {
+export interface DayPlan {
   readonly borrowers: number;
   /** Number of borrowers whose interest is due in each round. No borrower is due in two rounds. */
   readonly due: number;
@@ -48,7 +48,7 @@ export function charterOf(days: number, today: Day) {
 }
 
 /** Returns the credit line of a borrower, counted from 0, without reading the ledger. */
-export function loanOf(institution: Institution, plan: Plan, borrower: number): Loan {
+export function loanOf(institution: Institution, plan: DayPlan, borrower: number): Loan {
   return new Loan(institution, BigInt(borrower + 1), {
     product: PRODUCT,
     margin: (borrower % MARGINS) * MARGIN_STEP,
@@ -62,8 +62,8 @@ export function loanOf(institution: Institution, plan: Plan, borrower: number): 
  * contiguous groups, and each round charges one from each group on its second day, so that the
  * charges are scattered over the books.
  */
-function dueDateOf({ borrowers, due, rounds }: Plan, borrower: number): number {
+function dueDateOf({ borrowers, due, rounds }: DayPlan, borrower: number): number {
   const group = Math.floor((borrower * due) / borrowers);
-  const place = borrower - Math.ceil((group * borrowers) / due);
-  return place < rounds ? FIRST_DATE + 2 * (place + 1) : FIRST_DATE;
+  const offset = borrower - Math.ceil((group * borrowers) / due);
+  return offset < rounds ? FIRST_DATE + 2 * (offset + 1) : FIRST_DATE;
 }

@@ -8,8 +8,14 @@ import { type OnClusterOptions, onCluster } from '../on-cluster.ts';
 import { withLoadThread } from '../runner/thread.ts';
 import { failuresByReason, round, timed } from '../runner/timings.ts';
 import type { CustomersTask } from './customers-worker.ts';
-import { fill } from './fill.ts';
-import { type ComparedPhase, comparedPhaseOf, type Phase, phaseOf, secondsOf } from './phases.ts';
+import { fillLoans } from './fill.ts';
+import {
+  type ComparedPhase,
+  comparedPhaseOf,
+  type PhaseStats,
+  phaseOf,
+  secondsOf,
+} from './phases.ts';
 import { charterOf } from './plan.ts';
 import { daysOf, type RunnerOptions, runRounds } from './runner.ts';
 import { startWork } from './work.ts';
@@ -31,10 +37,10 @@ export interface DayBenchReport {
   readonly fill_seconds: number;
   readonly requests: number;
   readonly refused_or_failed: number;
-  readonly alone: Phase;
+  readonly alone: PhaseStats;
   readonly reading: ComparedPhase;
   readonly charging: ComparedPhase;
-  readonly alone_before_cuts: Phase;
+  readonly alone_before_cuts: PhaseStats;
   readonly cut: ComparedPhase;
   readonly after_cut: ComparedPhase;
   readonly cuts: number;
@@ -61,7 +67,7 @@ export interface DayBenchReport {
  * Client options for opening the loans only: a long retry window, because large requests may wait
  * long on a busy machine.
  */
-const FILL_PATIENCE = { retryWindowMs: 120_000 };
+const FILL_RETRY = { retryWindowMs: 120_000 };
 const SETTLE_MS_MAX = 1_800_000;
 
 /**
@@ -120,11 +126,13 @@ export function benchDay(options: DayBenchOptions): Promise<DayBenchReport> {
 async function openBank(cluster: LocalCluster, options: DayBenchOptions) {
   const { plan, progress, onWait } = options;
   progress(`opening ${plan.borrowers} loans`);
-  const [client] = clientsOf(cluster, FILL_PATIENCE);
+  const [client] = clientsOf(cluster, FILL_RETRY);
   const charter = charterOf(daysOf(options), dateIn('UTC', Date.now()));
   const { institution } = await openInstitution(client!, charter);
   const span = await timed(() =>
-    fill(institution, plan, (loans) => onWait?.(`${loans} of ${plan.borrowers} loans are open`)),
+    fillLoans(institution, plan, (loans) =>
+      onWait?.(`${loans} of ${plan.borrowers} loans are open`),
+    ),
   );
   progress('waiting for the audit log');
   await cluster.seal(SETTLE_MS_MAX);
@@ -133,8 +141,8 @@ async function openBank(cluster: LocalCluster, options: DayBenchOptions) {
 
 async function check(runner: Institution, day: Day, { progress, onWait }: DayBenchOptions) {
   progress('checking the last day');
-  const tell = (count: number) => onWait?.(`${count} accounts are checked`);
-  const { result, seconds } = await timed(() => checkDay(runner, day, tell));
+  const report = (count: number) => onWait?.(`${count} accounts are checked`);
+  const { result, seconds } = await timed(() => checkDay(runner, day, report));
   const { accounts, wrong } = result;
   return { figures: { accounts, accounts_per_second: Math.round(accounts / seconds) }, wrong };
 }

@@ -2,25 +2,25 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { closeDay, type Day, formatDay, type Institution, TransferCode } from '../../bank/index.ts';
 import { PACED_MS_MAX } from '../../server/audit/log/seal-pace.ts';
 import type { OnClusterOptions } from '../on-cluster.ts';
-import { type Span, timed } from '../runner/timings.ts';
-import { inTurns } from '../runner/turns.ts';
-import type { Rounds } from './phases.ts';
-import type { Plan } from './plan.ts';
-import type { Work } from './work.ts';
+import { inRounds } from '../runner/rounds.ts';
+import { type TimeSpan, timed } from '../runner/timings.ts';
+import type { PhaseSpans } from './phases.ts';
+import type { DayPlan } from './plan.ts';
+import type { DayWork } from './work.ts';
 
 export interface RunnerOptions extends Pick<OnClusterOptions, 'progress' | 'onWait' | 'signal'> {
-  readonly plan: Plan;
+  readonly plan: DayPlan;
   /** Length of the baseline phase of each round, in which only the customers' load runs. */
   readonly seconds: number;
 }
 
-export interface Timeline {
-  readonly alone: Rounds;
-  readonly reading: Rounds;
-  readonly charging: Rounds;
-  readonly aloneBeforeCuts: Rounds;
-  readonly cuts: Rounds;
-  readonly afterCuts: Rounds;
+export interface DayTimeline {
+  readonly alone: PhaseSpans;
+  readonly reading: PhaseSpans;
+  readonly charging: PhaseSpans;
+  readonly aloneBeforeCuts: PhaseSpans;
+  readonly cuts: PhaseSpans;
+  readonly afterCuts: PhaseSpans;
   readonly lastDay: Day;
   readonly charges: number;
   /**
@@ -61,9 +61,9 @@ export function daysOf({ plan, seconds }: RunnerOptions): number {
  */
 export async function runRounds(
   runner: Institution,
-  work: Work,
+  work: DayWork,
   options: RunnerOptions,
-): Promise<Timeline> {
+): Promise<DayTimeline> {
   const { plan, seconds, progress, onWait, signal } = options;
   const done = { lastDay: runner.firstDay - 1, charges: 0, wrong: [] as string[] };
   const pause = (ms: number) => sleep(ms, null, { signal });
@@ -72,10 +72,10 @@ export async function runRounds(
     done.lastDay += 1;
     return closeDay([runner], { day: done.lastDay, withMissed: false, nowMs: Date.now() });
   };
-  const tell = (loans: number) => onWait?.(`${formatDay(done.lastDay)}: ${loans} loans are done`);
+  const report = (loans: number) => onWait?.(`${formatDay(done.lastDay)}: ${loans} loans are done`);
   const closeAndWork = async (due: number) => {
     await cut();
-    const { result: loans, ...span } = await timed(() => work(tell, signal));
+    const { result: loans, ...span } = await timed(() => work(report, signal));
     const charges = await chargesThrough(runner, done.lastDay);
     done.charges += charges;
     if (loans !== plan.borrowers || charges !== due)
@@ -87,7 +87,7 @@ export async function runRounds(
 
   progress('warming up');
   await pause(seconds * WARM_UP_TIMES * 1_000);
-  const worked = await inTurns(
+  const worked = await inRounds(
     { rounds: plan.rounds, progress },
     {
       alone: async () => {
@@ -101,10 +101,14 @@ export async function runRounds(
   // This close seals the last charges, which would otherwise slow the baseline of the timed closes.
   await cut();
   await pause(Math.min(PACED_MS_MAX, seconds * 2_000));
-  const [aloneBeforeCuts, cuts, afterCuts]: [Span[][], Span[][], Span[][]] = [[], [], []];
+  const [aloneBeforeCuts, cuts, afterCuts]: [TimeSpan[][], TimeSpan[][], TimeSpan[][]] = [
+    [],
+    [],
+    [],
+  ];
   for (let round = 1; round <= plan.rounds; round += 1) {
     progress(`cuts, round ${round} of ${plan.rounds}`);
-    const [before, during, after]: [Span[], Span[], Span[]] = [[], [], []];
+    const [before, during, after]: [TimeSpan[], TimeSpan[], TimeSpan[]] = [[], [], []];
     while (during.length < seconds * CUTS_A_SECOND) {
       before.push(await leaveAlone(BEFORE_CUT_MS));
       during.push(await timed(cut));

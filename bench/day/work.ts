@@ -12,7 +12,7 @@ export interface WorkData {
   readonly rates: Rates;
 }
 
-export interface WorkNews {
+export interface WorkProgress {
   readonly loans: number;
   readonly isDone: boolean;
 }
@@ -21,25 +21,25 @@ export interface WorkNews {
  * Does the outstanding end-of-day work of all closed days, and returns the number of loans
  * processed on the last one. `report` gets the running count.
  */
-export type Work = (tell: (loans: number) => void, signal?: AbortSignal) => Promise<number>;
+export type DayWork = (report: (loans: number) => void, signal?: AbortSignal) => Promise<number>;
 
 /**
  * Starts a worker thread for the end-of-day work. The real commands close a day at normal priority
  * and then work at the lowest, and a thread cannot raise its priority again for the next close.
  */
-export function startWork(cluster: LocalCluster, ledger: Ledger, rates: Rates): Work {
+export function startWork(cluster: LocalCluster, ledger: Ledger, rates: Rates): DayWork {
   const addresses = addressesFrom(cluster, cluster.servers[0]!.id);
   const workerData: WorkData = { addresses, ledger, rates };
   const worker = new Worker(WORK_WORKER, { workerData });
-  const news = on(worker, 'message', { close: ['exit'] }) as AsyncIterator<[WorkNews]>;
+  const messages = on(worker, 'message', { close: ['exit'] }) as AsyncIterator<[WorkProgress]>;
   cluster.once('stopping', () => void worker.terminate());
-  return async (tell, signal) => {
+  return async (report, signal) => {
     worker.postMessage('work');
-    for (let next = await news.next(); next.done !== true; next = await news.next()) {
+    for (let next = await messages.next(); next.done !== true; next = await messages.next()) {
       signal?.throwIfAborted();
       const [{ loans, isDone }] = next.value;
       if (isDone) return loans;
-      tell(loans);
+      report(loans);
     }
     throw new Error("the day's work has ended with its cluster");
   };

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { aim } from './faults.ts';
+import { aimFault } from './faults.ts';
 import { type FaultKind, planRound } from './plan.ts';
 
 const SERVERS = [
@@ -8,8 +8,8 @@ const SERVERS = [
   { id: 1, zone: 'hz1', leads: [] },
 ];
 
-function aimed(kind: FaultKind, rank: number | null): ReturnType<typeof aim> {
-  return aim({ ...planRound(1, 1, [kind]), rank, otherRank: 1 }, SERVERS);
+function aimed(kind: FaultKind, rank: number | null): ReturnType<typeof aimFault> {
+  return aimFault({ ...planRound(1, 1, [kind]), rank, otherRank: 1 }, SERVERS);
 }
 
 it('aims every rank at a server that leads, and null at the one that leads least', () => {
@@ -35,5 +35,5 @@ it.each([
     to: { server: Number(to) },
     oneWay: way === '>',
   }));
-  expect(aimed(kind, 0).blows.map(({ faults }) => faults)).toEqual([cuts]);
+  expect(aimed(kind, 0).steps.map(({ faults }) => faults)).toEqual([cuts]);
 });

@@ -1,9 +1,9 @@
-import type { Leading } from '../../live/checks/views.ts';
+import type { ServerLeadership } from '../../live/checks/views.ts';
 import type { Fault } from '../../sim/plan/faults.ts';
-import type { Round } from './plan.ts';
+import type { FailoverRound } from './plan.ts';
 
 /** One step of a failover round: faults that are injected at the same moment. */
-export interface Blow {
+export interface FaultStep {
   readonly faults: readonly Fault[];
   /**
    * How long the faults last. Null means until the round's last step is over and all servers are
@@ -15,9 +15,9 @@ export interface Blow {
 }
 
 /** A failover round's fault, resolved to specific servers. */
-export interface Aimed {
+export interface AimedFault {
   readonly text: string;
-  readonly blows: readonly Blow[];
+  readonly steps: readonly FaultStep[];
   /** The zones whose servers are victims of the fault. */
   readonly lostZones: readonly string[];
   /**
@@ -37,17 +37,17 @@ const SWALLOW_MS_MIN = 1_500;
  * Picks a round's victims, and returns the faults to inject into them. `servers` must be sorted by
  * the number of units that they lead, most first.
  */
-export function aim(round: Round, servers: readonly Leading[]): Aimed {
+export function aimFault(round: FailoverRound, servers: readonly ServerLeadership[]): AimedFault {
   const { rank, holdMs, betweenMs } = round;
   const leading = servers.filter(({ leads }) => leads.length > 0);
   const victim = rank === null ? servers.at(-1)! : leading[rank % leading.length]!;
   const others = servers.filter((server) => server !== victim);
   const other = others[round.otherRank]!;
   const hit =
-    (lost: readonly Leading[], felt = lost) =>
-    (text: string, ...blows: Blow[]): Aimed => ({
+    (lost: readonly ServerLeadership[], felt = lost) =>
+    (text: string, ...steps: FaultStep[]): AimedFault => ({
       text,
-      blows,
+      steps,
       lostZones: lost.map(({ zone }) => zone),
       affected: new Set(felt.flatMap(({ leads }) => leads)),
     });
@@ -55,12 +55,12 @@ export function aim(round: Round, servers: readonly Leading[]): Aimed {
   const [a, b] = [victim, other].map(
     ({ zone, leads }) => `${zone} (led ${leads.join(', ') || 'nothing'})`,
   );
-  const held = (...faults: Fault[]): Blow => ({ faults, forMs: holdMs });
-  const killed = (...all: Leading[]): Blow => ({
+  const held = (...faults: Fault[]): FaultStep => ({ faults, forMs: holdMs });
+  const killed = (...all: ServerLeadership[]): FaultStep => ({
     faults: all.map(({ id }) => ({ kind: 'crash', at: { server: id } })),
     forMs: 0,
   });
-  const cut = (from: Leading, to: Leading, oneWay: boolean): Fault => ({
+  const cut = (from: ServerLeadership, to: ServerLeadership, oneWay: boolean): Fault => ({
     kind: 'cut',
     from: { server: from.id },
     to: { server: to.id },
@@ -74,7 +74,7 @@ export function aim(round: Round, servers: readonly Leading[]): Aimed {
     case 'stop':
       return one(`SIGTERM ${a}, back after ${ms}`, held({ kind: 'stop', at }));
     case 'drain': {
-      const drain: Blow = { faults: [{ kind: 'drain', zone: victim.zone }], forMs: null };
+      const drain: FaultStep = { faults: [{ kind: 'drain', zone: victim.zone }], forMs: null };
       return one(`drained ${a}, stopped for ${ms}`, drain, held({ kind: 'stop', at }));
     }
     case 'kill twice':

@@ -1,4 +1,4 @@
-import { msText, timeText } from '../../sim/report/html/figure-text.ts';
+import { msText, timeText } from '../../sim/report/html/format.ts';
 import { logScale, type Scale } from '../../sim/report/html/scales.ts';
 import { element, line, path, svg, text, titled, xAxis } from '../../sim/report/html/svg.ts';
 import { FAULT_KINDS } from './plan.ts';

@@ -1,5 +1,5 @@
 /** The timing of one transfer as its client saw it. All times are on one clock. */
-export interface Asked {
+export interface TransferTiming {
   /** The units of the transfer's two accounts. */
   readonly units: readonly number[];
   readonly dueMs: number;
@@ -12,13 +12,13 @@ export interface Asked {
  * transfers. A refusal by the ledger's rules counts as a response.
  */
 export function longestGapMs(
-  asked: readonly Asked[],
+  sent: readonly TransferTiming[],
   units: ReadonlySet<number>,
   window: { readonly fromMs: number; readonly toMs: number },
 ): number {
   let longest = 0;
   for (const unit of units) {
-    const times = asked
+    const times = sent
       .filter(({ units: touched }) => touched.includes(unit))
       .flatMap(({ answeredMs }) => (answeredMs === null ? [] : [answeredMs]))
       .filter((atMs) => atMs > window.fromMs && atMs < window.toMs)
@@ -36,9 +36,9 @@ export function longestGapMs(
  * Returns the highest latency, from the scheduled send time, of the answered transfers that touch
  * one of `units`.
  */
-export function slowestMs(asked: readonly Asked[], units: ReadonlySet<number>): number {
+export function slowestMs(sent: readonly TransferTiming[], units: ReadonlySet<number>): number {
   let slowest = 0;
-  for (const { units: touched, dueMs, answeredMs } of asked) {
+  for (const { units: touched, dueMs, answeredMs } of sent) {
     if (answeredMs === null || !touched.some((unit) => units.has(unit))) continue;
     slowest = Math.max(slowest, answeredMs - dueMs);
   }

@@ -1,14 +1,14 @@
 import { documentOf } from '../../sim/report/html/document.ts';
-import { count, msText, timeText } from '../../sim/report/html/figure-text.ts';
+import { count, msText, timeText } from '../../sim/report/html/format.ts';
 import { escaped, passed, section, table, tiles } from '../../sim/report/html/html.ts';
 import { CHART_STYLE, gapChart } from './gap-chart.ts';
 import { FAULTS } from './plan.ts';
 import {
   type FailoverReport,
+  type GapStats,
   gapsOf,
   isOk,
   type RoundReport,
-  type Spread,
   spread,
   summarize,
 } from './report.ts';
@@ -92,7 +92,7 @@ hit. Each mark is a round. The axis is logarithmic.</figcaption></figure>`,
 }
 
 function faultsSection(rounds: readonly RoundReport[]): string {
-  const cells = (gaps: Spread | null) => [gaps?.p50, gaps?.p99, gaps?.max].map(gapText);
+  const cells = (gaps: GapStats | null) => [gaps?.p50, gaps?.p99, gaps?.max].map(gapText);
   const heads = ['other zones', 'zone hit'].flatMap((whose) => [`${whose}, p50`, 'p99', 'max']);
   const rows = summarize(rounds).map(({ kind, rounds: all, bitten, others, own, failed }) => [
     { html: `<b>${kind}</b><br><span class="quiet">${escaped(FAULTS[kind])}</span>` },

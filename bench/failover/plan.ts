@@ -1,4 +1,4 @@
-import { Draw } from './draw.ts';
+import { SeededRng } from './seeded-rng.ts';
 
 /**
  * The kinds of fault that `bench failover` injects, one per round, each with its description for
@@ -27,7 +27,7 @@ export const FAULT_KINDS = Object.keys(FAULTS) as FaultKind[];
  * The random choices for one round of `bench failover`. Victims are given as ranks, because the
  * leaders are not known until the round starts.
  */
-export interface Round {
+export interface FailoverRound {
   /** Round number, counted from 1. */
   readonly number: number;
   readonly kind: FaultKind;
@@ -56,10 +56,14 @@ export interface Round {
 const FOLLOWER_SHARE = 0.08;
 
 /** Derives round `number` from the seed. Every kind of fault occurs once before any is repeated. */
-export function planRound(seed: number, number: number, kinds: readonly FaultKind[]): Round {
+export function planRound(
+  seed: number,
+  number: number,
+  kinds: readonly FaultKind[],
+): FailoverRound {
   const cycle = Math.floor((number - 1) / kinds.length);
-  const deck = new Draw(seed, `cycle ${cycle}`).shuffled(kinds);
-  const draw = new Draw(seed, `round ${number}`);
+  const deck = new SeededRng(seed, `cycle ${cycle}`).shuffled(kinds);
+  const draw = new SeededRng(seed, `round ${number}`);
   return {
     number,
     kind: deck[(number - 1) % kinds.length]!,

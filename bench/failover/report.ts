@@ -1,8 +1,8 @@
 import { quantile } from '../../sim/report/quantile.ts';
-import { FAULT_KINDS, type FaultKind, type Round } from './plan.ts';
+import { FAULT_KINDS, type FailoverRound, type FaultKind } from './plan.ts';
 
 /** The fault of one failover round, and what the clients saw. */
-export interface RoundReport extends Round {
+export interface RoundReport extends FailoverRound {
   /** Description of the fault, naming the zones that it hit. */
   readonly text: string;
   /** Whether the fault took effect and hit at least one unit's leader. */
@@ -53,7 +53,7 @@ export interface FailoverReport {
   readonly wrong: readonly string[];
 }
 
-export interface Spread {
+export interface GapStats {
   readonly p50: number;
   readonly p99: number;
   readonly max: number;
@@ -68,9 +68,9 @@ export interface KindSummary {
    * Percentiles, over the rounds, of the longest time without a response among the clients whose
    * own zone was not hit. Null if there were none.
    */
-  readonly others: Spread | null;
-  readonly own: Spread | null;
-  readonly slowest: Spread | null;
+  readonly others: GapStats | null;
+  readonly own: GapStats | null;
+  readonly slowest: GapStats | null;
   readonly failed: number;
 }
 
@@ -78,7 +78,7 @@ export interface KindSummary {
  * Percentage of rounds in which the fault must hit a leader, or the run proves too little and
  * fails.
  */
-const BITTEN_PERCENT_MIN = 60;
+const HIT_PERCENT_MIN = 60;
 
 export function summarize(rounds: readonly RoundReport[]): KindSummary[] {
   return FAULT_KINDS.flatMap((kind) => {
@@ -114,9 +114,9 @@ export function gapsOf(rounds: readonly RoundReport[], lost: boolean): number[] 
   });
 }
 
-export function enoughBitten(rounds: readonly RoundReport[]): boolean {
+export function enoughHits(rounds: readonly RoundReport[]): boolean {
   const bitten = rounds.filter((round) => round.bitten).length;
-  return bitten * 100 >= rounds.length * BITTEN_PERCENT_MIN;
+  return bitten * 100 >= rounds.length * HIT_PERCENT_MIN;
 }
 
 /** Whether all checks passed, and enough faults hit a leader. */
@@ -125,12 +125,12 @@ export function isOk(report: FailoverReport): boolean {
     report.rounds.length > 0 &&
     report.wrong.length === 0 &&
     report.rounds.every(({ wrong }) => wrong.length === 0) &&
-    enoughBitten(report.rounds)
+    enoughHits(report.rounds)
   );
 }
 
 /** Returns the median, p99 and maximum of `values`, or null if there are none. */
-export function spread(values: readonly number[]): Spread | null {
+export function spread(values: readonly number[]): GapStats | null {
   if (values.length === 0) return null;
   const ascending = values.toSorted((a, b) => a - b);
   return { p50: quantile(ascending, 0.5), p99: quantile(ascending, 0.99), max: ascending.at(-1)! };

@@ -1,25 +1,25 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Topology } from '../../client/index.ts';
-import { Told } from '../../live/checks/told.ts';
-import { Checks, named } from '../../live/checks/told-checks.ts';
-import { isAnswered } from '../../live/drill/answers.ts';
+import { ClientResults } from '../../live/checks/client-results.ts';
+import { firstProblems, ResultChecks } from '../../live/checks/result-checks.ts';
 import {
-  type Engine,
+  type DrillEngine,
+  type DrillSetup,
   type EngineOptions,
-  type Setup,
   withEngine,
 } from '../../live/drill/engine.ts';
-import { type Goal, settle } from '../../live/drill/settle.ts';
+import { isAnswered } from '../../live/drill/idempotency.ts';
+import { type SettleGoal, settle } from '../../live/drill/settle.ts';
 import { until } from '../../live/until.ts';
 import { Outcome } from '../../sim/load/request-log.ts';
-import type { FaultSeen } from '../../sim/plan/plan.ts';
+import type { FaultRecord } from '../../sim/plan/plan.ts';
 import { watchExits } from '../server-exit.ts';
-import { Draw } from './draw.ts';
-import { aim, type Blow } from './faults.ts';
-import { type Asked, longestGapMs, slowestMs } from './gaps.ts';
-import { type FaultKind, planRound, type Round } from './plan.ts';
+import { aimFault, type FaultStep } from './faults.ts';
+import { longestGapMs, slowestMs, type TransferTiming } from './gaps.ts';
+import { type FailoverRound, type FaultKind, planRound } from './plan.ts';
 import type { FailoverReport, RoundReport } from './report.ts';
-import { ACCOUNTS_PER_UNIT, Transfers } from './transfers.ts';
+import { SeededRng } from './seeded-rng.ts';
+import { ACCOUNTS_PER_UNIT, FailoverLoad } from './transfers.ts';
 
 export interface FailoverOptions extends EngineOptions {
   readonly units: number;
@@ -46,9 +46,9 @@ const AFTER_MS = 500;
  * Time after which clients give up on a transfer. It is short, so that some outcomes stay unknown
  * and have to be resolved later.
  */
-const PATIENCE_MS = 2_500;
+const GIVE_UP_MS = 2_500;
 const FLOWING_MS_MAX = 30_000;
-const WELL_MS_MAX = 6_000;
+const HEALTHY_MS_MAX = 6_000;
 const POLL_MS = 10;
 
 /**
@@ -57,8 +57,8 @@ const POLL_MS = 10;
  */
 export function benchFailover(options: FailoverOptions): Promise<FailoverReport> {
   const { seed, units } = options;
-  const load = { accounts: units * ACCOUNTS_PER_UNIT, patienceMs: PATIENCE_MS };
-  const setup: Setup = { seed, units, load, topology: '1-1-1', weights: '1:1:0' };
+  const load = { accounts: units * ACCOUNTS_PER_UNIT, patienceMs: GIVE_UP_MS };
+  const setup: DrillSetup = { seed, units, load, topology: '1-1-1', weights: '1:1:0' };
   options.progress('starting three zones');
   const failure = new AbortController();
   const signal = AbortSignal.any([options.signal, failure.signal]);
@@ -70,17 +70,17 @@ export function benchFailover(options: FailoverOptions): Promise<FailoverReport>
 
 class Rounds {
   readonly #options: FailoverOptions;
-  readonly #engine: Engine;
-  readonly #transfers: Transfers;
-  readonly #told = new Told();
-  readonly #checks: Checks;
+  readonly #engine: DrillEngine;
+  readonly #transfers: FailoverLoad;
+  readonly #told = new ClientResults();
+  readonly #checks: ResultChecks;
   #unknownResolved = 0;
 
-  constructor(options: FailoverOptions, engine: Engine) {
+  constructor(options: FailoverOptions, engine: DrillEngine) {
     this.#options = options;
     this.#engine = engine;
-    this.#transfers = new Transfers(engine.load.accounts);
-    this.#checks = new Checks(engine.cluster, this.#told);
+    this.#transfers = new FailoverLoad(engine.load.accounts);
+    this.#checks = new ResultChecks(engine.cluster, this.#told);
   }
 
   async run(): Promise<FailoverReport> {
@@ -99,7 +99,7 @@ class Rounds {
     progress('comparing everything that was acknowledged, and the books of all zones');
     const wrong = await this.#checks.compare([...acknowledged.keys(), ...refused]);
     wrong.push(...(await this.#checks.compareSums(this.#transfers.accountIds)));
-    this.#engine.checkSeen();
+    this.#engine.checkReported();
     await this.#engine.cluster.stop();
     wrong.push(...this.#checks.checkFiles(), ...this.#takeFindings());
     return {
@@ -111,39 +111,39 @@ class Rounds {
       refused: refused.size,
       unknownResolved: this.#unknownResolved,
       rounds,
-      wrong: named(wrong),
+      wrong: firstProblems(wrong),
     };
   }
 
-  async #round(round: Round): Promise<RoundReport> {
+  async #round(round: FailoverRound): Promise<RoundReport> {
     const engine = this.#engine;
     const { load, views } = engine;
     const firstRow = load.requests.count;
     const knownBefore = this.#told.acknowledged.size;
     await this.#startLoad(round);
     const before = views.all;
-    const { text, blows, lostZones, affected } = aim(round, views.leading);
-    const seen = await this.#strike(blows);
+    const { text, steps, lostZones, affected } = aimFault(round, views.leading);
+    const seen = await this.#strike(steps);
     await sleep(AFTER_MS);
     const window = { fromMs: seen[0]![0]!.atMs, toMs: engine.nowMs() };
     load.stop();
     await this.#settle('answered');
     const zones = engine.cluster.servers.map(({ zone }, client) => {
-      const asked = this.#askedBy(client, firstRow);
+      const sent = this.#sentBy(client, firstRow);
       return {
         zone,
         lost: lostZones.includes(zone),
-        gapMs: Math.round(longestGapMs(asked, affected, window)),
-        slowestMs: Math.round(slowestMs(asked, affected)),
+        gapMs: Math.round(longestGapMs(sent, affected, window)),
+        slowestMs: Math.round(slowestMs(sent, affected)),
       };
     });
     const { resolved, errors } = await load.resolve(firstRow);
     this.#unknownResolved += resolved;
-    const levelMs = Math.round(await views.untilLevel());
+    const levelMs = Math.round(await views.untilCaughtUp());
     const elections = electionsBetween(before, views.all, affected);
     const wrong = [...this.#takeFindings(), ...errors, ...(await this.#check(firstRow))];
-    // A step without a duration is a drain, and `strike` has waited for it to take effect.
-    const happened = seen.every((all, i) => blows[i]!.forMs === null || all.some(({ bit }) => bit));
+    // A step without a duration is a drain, and `inject` has waited for it to take effect.
+    const happened = seen.every((all, i) => steps[i]!.forMs === null || all.some(({ bit }) => bit));
     return {
       text,
       bitten: happened && affected.size > 0,
@@ -154,36 +154,36 @@ class Rounds {
       elections,
       acknowledged: this.#told.acknowledged.size - knownBefore,
       levelMs,
-      wrong: named(wrong),
+      wrong: firstProblems(wrong),
     };
   }
 
   /** Starts the round's load, and returns when the fault is due and every unit has a leader. */
-  async #startLoad({ number, leadMs }: Round): Promise<void> {
+  async #startLoad({ number, leadMs }: FailoverRound): Promise<void> {
     const { seed, units, perSecond } = this.#options;
     const { cluster, load, views } = this.#engine;
     const firstRow = load.requests.count;
     // A client sticks to the server that it failed over to, so use new ones that start at their own
     // zones.
     load.replaceClients();
-    const draw = new Draw(seed, `load ${number}`);
+    const draw = new SeededRng(seed, `load ${number}`);
     load.start(this.#transfers.traffic(this.#engine.nowMs(), perSecond, draw));
     await until('answers from all units', FLOWING_MS_MAX, () => {
       views.throwIfStopped();
       return cluster.servers.every((_, client) => {
-        const answered = this.#askedBy(client, firstRow).filter((one) => one.answeredMs !== null);
+        const answered = this.#sentBy(client, firstRow).filter((one) => one.answeredMs !== null);
         return new Set(answered.flatMap((one) => one.units)).size === units;
       });
     });
     // A server is unhealthy for 3 s after a pause, and a fault in that time would be a double
     // fault. On an overloaded machine it may stay unhealthy, so the wait is bounded.
-    const untilMs = this.#engine.nowMs() + WELL_MS_MAX;
-    const isUnwell = async () => (await views.look()).some(({ ailment }) => ailment !== '');
-    while ((await isUnwell()) && this.#engine.nowMs() < untilMs) await sleep(POLL_MS);
+    const untilMs = this.#engine.nowMs() + HEALTHY_MS_MAX;
+    const isUnhealthy = async () => (await views.refresh()).some(({ ailment }) => ailment !== '');
+    while ((await isUnhealthy()) && this.#engine.nowMs() < untilMs) await sleep(POLL_MS);
     await sleep(leadMs);
     await until('a leader of every unit', FLOWING_MS_MAX, async () => {
       views.throwIfStopped();
-      await views.look();
+      await views.refresh();
       return views.leading.flatMap(({ leads }) => leads).length === units;
     });
   }
@@ -192,10 +192,10 @@ class Rounds {
    * Injects the round's faults step by step, and returns when they are healed and all servers are
    * ready.
    */
-  async #strike(blows: readonly Blow[]): Promise<FaultSeen[][]> {
-    const seen: FaultSeen[][] = [];
-    for (const { faults, forMs, thenMs = 0 } of blows) {
-      seen.push(await this.#engine.faults.strike(faults, forMs));
+  async #strike(steps: readonly FaultStep[]): Promise<FaultRecord[][]> {
+    const seen: FaultRecord[][] = [];
+    for (const { faults, forMs, thenMs = 0 } of steps) {
+      seen.push(await this.#engine.faults.inject(faults, forMs));
       await sleep(thenMs);
     }
     await this.#settle('ready');
@@ -216,11 +216,15 @@ class Rounds {
       if (load.requests.outcome[row] !== (mustFail ? Outcome.ok : Outcome.refused)) return [];
       return [`${load.answerText(row)}, and had to be ${mustFail ? 'refused' : 'booked'}`];
     });
-    const ids = load.tell(this.#told, firstRow);
-    return [...wrong, ...(await this.#checks.compare(ids)), ...(await this.#checks.askAgain(ids))];
+    const ids = load.recordInto(this.#told, firstRow);
+    return [
+      ...wrong,
+      ...(await this.#checks.compare(ids)),
+      ...(await this.#checks.resendSample(ids)),
+    ];
   }
 
-  #askedBy(client: number, firstRow: number): Asked[] {
+  #sentBy(client: number, firstRow: number): TransferTiming[] {
     const { load } = this.#engine;
     const { requests, accounts } = load;
     const rows = load.rows(firstRow).filter((row) => requests.client[row] === client);
@@ -231,7 +235,7 @@ class Rounds {
     }));
   }
 
-  async #settle(goal: Goal): Promise<void> {
+  async #settle(goal: SettleGoal): Promise<void> {
     this.#engine.findings.push(...(await settle(this.#engine, [goal])).findings);
   }
 

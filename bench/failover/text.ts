@@ -1,14 +1,14 @@
-import { count } from '../../sim/report/html/figure-text.ts';
+import { count } from '../../sim/report/html/format.ts';
 import { histogram } from './gaps.ts';
 import { FAULTS } from './plan.ts';
 import {
-  enoughBitten,
+  enoughHits,
   type FailoverReport,
+  type GapStats,
   gapsOf,
   isOk,
   type KindSummary,
   type RoundReport,
-  type Spread,
   summarize,
 } from './report.ts';
 
@@ -31,7 +31,7 @@ export function reportText(report: FailoverReport, again: string): string {
   return [
     ...summarize(rounds).flatMap((summary) => kindLines(summary, rounds)),
     '',
-    `${rounds.length} rounds in ${seconds} s; ${bitten} hit a leader, in ${rounds.length - bitten} the target led nothing or the fault did not happen${enoughBitten(rounds) ? '' : ': TOO FEW'}`,
+    `${rounds.length} rounds in ${seconds} s; ${bitten} hit a leader, in ${rounds.length - bitten} the target led nothing or the fault did not happen${enoughHits(rounds) ? '' : ': TOO FEW'}`,
     `${count(acknowledged)} acknowledged, ${count(refused)} refused, ${count(unknownResolved)} unknown to their client and settled by asking again`,
     ...wrong.map((what) => `WRONG ${what}`),
     isOk(report)
@@ -59,6 +59,6 @@ function kindLines(summary: KindSummary, rounds: readonly RoundReport[]): string
   ];
 }
 
-function spreadText(spread: Spread | null): string {
+function spreadText(spread: GapStats | null): string {
   return spread === null ? '-' : `p50 ${spread.p50}, p99 ${spread.p99}, max ${spread.max} ms`;
 }

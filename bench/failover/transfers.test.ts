@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
-import { Accounts } from '../../sim/load/accounts.ts';
-import { Draw } from './draw.ts';
-import { ACCOUNTS_PER_UNIT, Transfers } from './transfers.ts';
+import { LoadAccounts } from '../../sim/load/accounts.ts';
+import { SeededRng } from './seeded-rng.ts';
+import { ACCOUNTS_PER_UNIT, FailoverLoad } from './transfers.ts';
 
 it.each([1, 4, 37])('cycles through %i units from every zone, at even intervals', (units) => {
-  const accounts = new Accounts(units * ACCOUNTS_PER_UNIT, units);
-  const transfers = new Transfers(accounts);
-  const { arrivals, mix } = transfers.traffic(500, 100, new Draw(1, 'load'));
+  const accounts = new LoadAccounts(units * ACCOUNTS_PER_UNIT, units);
+  const transfers = new FailoverLoad(accounts);
+  const { arrivals, mix } = transfers.traffic(500, 100, new SeededRng(1, 'load'));
   let refused = 0;
   for (let number = 0; number < 900; number += 1) {
     const turn = Math.floor(number / 3);

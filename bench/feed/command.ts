@@ -10,7 +10,7 @@ interface FeedEnd {
   readonly residentMibMax: number;
 }
 
-export interface Scraped {
+export interface FeedScrape {
   readonly isTargetUp: boolean;
   readonly events: number;
   readonly lagSeconds: number;
@@ -41,7 +41,7 @@ export class FeedCommand {
    * Keeps the feed running while `work` runs. `work` gets a function that scrapes the feed's
    * metrics.
    */
-  async following<T>(work: (scrape: () => Promise<Scraped>) => Promise<T>): Promise<T> {
+  async following<T>(work: (scrape: () => Promise<FeedScrape>) => Promise<T>): Promise<T> {
     const address = `127.0.0.1:${(await freePorts(1))[0]}`;
     const { child, ended } = this.#start(['--metrics-listen', address]);
     const scrape = async () => scraped(await (await fetch(`http://${address}/metrics`)).text());
@@ -61,12 +61,12 @@ export class FeedCommand {
     const options = { signal: this.#signal };
     // Don't pass on the error of `execFile`: it shows the command line, which may contain a
     // password.
-    const child = execFile(file!, [...args, ...flags, '--json'], options, (error, out, said) => {
+    const child = execFile(file!, [...args, ...flags, '--json'], options, (error, out, stderr) => {
       if (error === null) resolve(JSON.parse(out));
-      else reject(new RangeError(`the feed has failed: ${said.trim().split('\n').at(-1)}`));
+      else reject(new RangeError(`the feed has failed: ${stderr.trim().split('\n').at(-1)}`));
     });
-    child.stderr!.on('data', (said: string) => {
-      const failure = TARGET_FAILED.exec(said)?.[0];
+    child.stderr!.on('data', (stderr: string) => {
+      const failure = TARGET_FAILED.exec(stderr)?.[0];
       if (failure === undefined) return;
       reject(new RangeError(`the benchmark stopped because the feed reported: ${failure}`));
       child.kill('SIGTERM');
@@ -75,7 +75,7 @@ export class FeedCommand {
   }
 }
 
-function scraped(text: string): Scraped {
+function scraped(text: string): FeedScrape {
   const values = (name: string) =>
     [...text.matchAll(new RegExp(`^evenkeel_feed_${name}\\{.*\\} (.*)$`, 'gm'))].map(([, value]) =>
       Number(value),

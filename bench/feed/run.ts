@@ -3,13 +3,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { EvenkeelClient } from '../../client/index.ts';
 import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { Feed } from '../../tools/feed/feed.ts';
-import type { Target } from '../../tools/feed/target.ts';
+import type { FeedTarget } from '../../tools/feed/target.ts';
 import { type OnClusterOptions, onCluster, SETTLE_MS_MAX } from '../on-cluster.ts';
 import { loadAtRate, loadCount, loadFully, openLoad } from '../runner/load.ts';
+import { inRounds } from '../runner/rounds.ts';
 import { round, timed } from '../runner/timings.ts';
-import { inTurns } from '../runner/turns.ts';
 import { serversCpuSeconds } from '../usage.ts';
-import { FeedCommand, type Scraped } from './command.ts';
+import { FeedCommand, type FeedScrape } from './command.ts';
 
 export interface FeedBenchOptions extends OnClusterOptions {
   /** The feed's target and its flags, as arguments of `evenkeel feed`. */
@@ -97,7 +97,7 @@ export function benchFeed(options: FeedBenchOptions): Promise<FeedBenchReport> {
     await loadCount(load, UNIT_TRANSFERS_MIN * options.units);
     // Books get slower as they grow, so the two cases alternate in going first.
     const cases = { alone: rate, stalled: () => besideStalledFeed(cluster, rate) };
-    const { alone, stalled } = await inTurns({ ...options, alternates: true }, cases);
+    const { alone, stalled } = await inRounds({ ...options, alternates: true }, cases);
     await cluster.seal(SETTLE_MS_MAX);
     progress('the feed catches up');
     const caughtUp = await catchUp(cluster, command);
@@ -124,7 +124,7 @@ export function benchFeed(options: FeedBenchOptions): Promise<FeedBenchReport> {
 /** Runs `work` while a feed is attached whose target never completes a write. */
 async function besideStalledFeed<T>(cluster: LocalCluster, work: () => Promise<T>): Promise<T> {
   const stall = Promise.withResolvers<void>();
-  const target: Target = {
+  const target: FeedTarget = {
     positions: new Map(),
     after: 0n,
     batchEvents: 1_000,
@@ -184,7 +184,7 @@ async function catchUp(cluster: LocalCluster, command: FeedCommand) {
  * reached.
  */
 async function follow(
-  scrape: () => Promise<Scraped>,
+  scrape: () => Promise<FeedScrape>,
   load: () => Promise<number>,
 ): Promise<Following> {
   const before = await scrape();

@@ -1,15 +1,15 @@
 import { derivedId } from '../../bank/basics/derived-id.ts';
 import { type Agreement, type Day, type Institution, Loan } from '../../bank/index.ts';
 import { userDataOfAgreement } from '../../bank/instalments/agreement.ts';
-import { userDataOfStep } from '../../bank/instalments/steps.ts';
+import { userDataOfEvent } from '../../bank/instalments/events.ts';
 import { transfersOfDraw } from '../../bank/loans/draw.ts';
 import { accountsOf, grantOf } from '../../bank/loans/open.ts';
-import { firstIdOfVersion, markOf, type Version } from '../../bank/loans/version.ts';
+import { firstIdOfVersion, type LoanVersion, versionRecord } from '../../bank/loans/version.ts';
 import { scheduleOf } from '../../bank/schedule/plan.ts';
 import { chain, id, type NewTransfer } from '../../client/index.ts';
 import { createChains, LOANS_A_REQUEST } from '../day/fill.ts';
 
-export type Kind = 'lines' | 'instalments';
+export type BenchLoanKind = 'lines' | 'instalments';
 
 /** Number of days of the month on which loans fall due: the 1st to the 28th. */
 export const DATES = 28;
@@ -32,7 +32,7 @@ const PAYMENT_CODE = 100;
  */
 export function loansOfDate(
   institution: Institution,
-  kind: Kind,
+  kind: BenchLoanKind,
   perDate: number,
   date: number,
 ): Loan[] {
@@ -59,7 +59,7 @@ export function lateAmong(loans: readonly Loan[]): Loan[] {
 export async function lend(
   institution: Institution,
   loans: readonly Loan[],
-  tell: (loans: number) => void,
+  report: (loans: number) => void,
 ): Promise<void> {
   const { client } = institution;
   for (let first = 0; first < loans.length; first += LOANS_A_REQUEST) {
@@ -69,7 +69,7 @@ export async function lend(
       (accounts) => client.createAccounts(accounts),
     );
     await bookChains(institution, some.flatMap(firstChainsOf));
-    tell(first + some.length);
+    report(first + some.length);
   }
   await bookChains(
     institution,
@@ -121,7 +121,7 @@ function firstChainsOf(loan: Loan): NewTransfer[][] {
 
 function markOfDraw(loan: Loan, amount: bigint): NewTransfer {
   const day: Day = loan.openedOn;
-  const version = { number: 0, undrawn: { id: loan.account('undrawn') } } as Version;
-  const step = userDataOfStep({ kind: 'draw', day, amount, bookedOn: day });
-  return { ...markOf(loan, version), ...step, id: firstIdOfVersion(loan, version) };
+  const version = { number: 0, undrawn: { id: loan.account('undrawn') } } as LoanVersion;
+  const step = userDataOfEvent({ kind: 'draw', day, amount, bookedOn: day });
+  return { ...versionRecord(loan, version), ...step, id: firstIdOfVersion(loan, version) };
 }

@@ -12,15 +12,22 @@ import { allowNumberedLoans } from '../../bank/institution/version.ts';
 import { dueDay } from '../../bank/interest/periods.ts';
 import { inBatches } from '../../bank/loans/uncharged.ts';
 import { SETTLE_MS_MAX } from '../on-cluster.ts';
-import { inTurns } from '../runner/turns.ts';
-import { DATES, type Kind, lateAmong, lend, loansOfDate, payInPart } from './book.ts';
-import { type Cpu, charterFor, closeThrough, cpuOf, cpuOfOne, type Stage } from './stage.ts';
+import { inRounds } from '../runner/rounds.ts';
+import { type BenchLoanKind, DATES, lateAmong, lend, loansOfDate, payInPart } from './book.ts';
+import {
+  type CpuTime,
+  charterFor,
+  closeThrough,
+  cpuOf,
+  cpuOfOne,
+  type LoanBench,
+} from './stage.ts';
 
 /**
  * Average CPU time of one business day, including its close, for each lender: with credit lines,
  * with instalment loans, and without loans.
  */
-export interface DayCpu extends Record<Kind | 'empty', Cpu> {
+export interface DayCpu extends Record<BenchLoanKind | 'empty', CpuTime> {
   readonly wrong: readonly string[];
 }
 
@@ -51,7 +58,7 @@ const DAYS_MAX = 92;
  * Measures the CPU time of the end-of-day work in the month of the second instalments. A lender
  * without loans gives the fixed cost of a day.
  */
-export async function measureDays(stage: Stage, perDate: number): Promise<DayCpu> {
+export async function measureDays(stage: LoanBench, perDate: number): Promise<DayCpu> {
   const { cluster, progress, onWait, signal } = stage;
   progress('opening loans');
   const lines = await openLender(stage, 7001, 'lines', perDate);
@@ -98,7 +105,7 @@ export async function measureDays(stage: Stage, perDate: number): Promise<DayCpu
         await cluster.seal(SETTLE_MS_MAX);
       });
   };
-  const cpu = await inTurns(
+  const cpu = await inRounds(
     { rounds: ROUNDS, alternates: true, progress },
     { lines: days(lines), empty: days(empty), instalments: days(instalments) },
   );
@@ -111,9 +118,9 @@ export async function measureDays(stage: Stage, perDate: number): Promise<DayCpu
 }
 
 async function openLender(
-  { client }: Stage,
+  { client }: LoanBench,
   ledger: number,
-  kind: Kind,
+  kind: BenchLoanKind,
   perDate: number,
 ): Promise<Lender> {
   const charter = charterFor(perDate === 0 ? 'empty' : kind, ledger, DAYS_MAX);

@@ -17,9 +17,16 @@ import {
 import { id } from '../../client/index.ts';
 import { MAIN } from '../../package/files.ts';
 import { onCluster, SETTLE_MS_MAX } from '../on-cluster.ts';
-import { inTurns } from '../runner/turns.ts';
+import { inRounds } from '../runner/rounds.ts';
 import { DATES } from './book.ts';
-import { type Cpu, charterFor, closeThrough, cpuOf, cpuOfOne, type Stage } from './stage.ts';
+import {
+  type CpuTime,
+  charterFor,
+  closeThrough,
+  cpuOf,
+  cpuOfOne,
+  type LoanBench,
+} from './stage.ts';
 
 // Measures the CPU time of runner and servers for the end-of-day work, averaged over a month: for
 // savings with tax, and for as many credit lines. An institution with neither gives the fixed cost
@@ -41,13 +48,13 @@ const options = {
 };
 const cpu = await onCluster(options, { zones: 3 }, async (cluster, [client]) => {
   const stage = { ...options, cluster, client: client! };
-  const turns = {
+  const cases = {
     lines: await daysOf(stage, 7001, CUSTOMERS, lend),
     deposits: await daysOf(stage, 7002, CUSTOMERS, save),
     empty: await daysOf(stage, 7003, 0, lend),
   };
   await cluster.seal(SETTLE_MS_MAX);
-  return inTurns({ rounds: ROUNDS, alternates: true, progress: options.progress }, turns);
+  return inRounds({ rounds: ROUNDS, alternates: true, progress: options.progress }, cases);
 }).finally(() => rmSync(options.dataDir, { recursive: true }));
 const [lines, deposits, empty] = [cpu.lines, cpu.deposits, cpu.empty].map((rounds) => {
   const { own, servers } = cpuOfOne(rounds, ROUNDS * DAYS_A_ROUND);
@@ -63,11 +70,11 @@ console.log(
  * DAYS_A_ROUND days, and returns their CPU time.
  */
 async function daysOf(
-  stage: Stage,
+  stage: LoanBench,
   ledger: number,
   customers: number,
   open: (institution: Institution, party: bigint) => Promise<unknown>,
-): Promise<() => Promise<Cpu>> {
+): Promise<() => Promise<CpuTime>> {
   const name = `bank-${ledger}`;
   const from = formatDay(charterFor(name, ledger, ROUNDS * DAYS_A_ROUND).firstDay);
   const terms = { product: LINE, from, rate: '8.25%', dayCount: 'ACT/360' };
@@ -102,14 +109,14 @@ async function lend(institution: Institution, party: bigint): Promise<unknown> {
   // Within the measured days, no credit line is charged twice and no deposit is credited interest
   // twice.
   const dueDate = 6 + (Number(party) % (DATES - 5));
-  const asked = { party, product: LINE, margin: 0, dueDate, limit: AMOUNT };
-  return draw((await openLoan(institution, asked)).loan, { id: id(), amount: AMOUNT });
+  const request = { party, product: LINE, margin: 0, dueDate, limit: AMOUNT };
+  return draw((await openLoan(institution, request)).loan, { id: id(), amount: AMOUNT });
 }
 
 async function save(institution: Institution, party: bigint): Promise<unknown> {
   const { accountId } = await openAccount(institution, { party });
-  const way = { debitAccountId: institution.own('cash'), creditAccountId: accountId };
+  const sides = { debitAccountId: institution.own('cash'), creditAccountId: accountId };
   const { number: ledger } = institution.ledger;
-  await institution.client.transfer({ id: id(), ...way, amount: AMOUNT, ledger, code: 99 });
+  await institution.client.transfer({ id: id(), ...sides, amount: AMOUNT, ledger, code: 99 });
   return openDeposit(institution, { party, number: 1, product: SAVINGS, amount: AMOUNT });
 }

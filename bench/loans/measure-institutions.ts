@@ -10,8 +10,8 @@ import { MAIN } from '../../package/files.ts';
 import { createChains } from '../day/fill.ts';
 import { loanOf } from '../day/plan.ts';
 import { onCluster, SETTLE_MS_MAX } from '../on-cluster.ts';
-import { inTurns } from '../runner/turns.ts';
-import { type Cpu, charterFor, cpuOf, cpuOfOne, type Stage } from './stage.ts';
+import { inRounds } from '../runner/rounds.ts';
+import { type CpuTime, charterFor, cpuOf, cpuOfOne, type LoanBench } from './stage.ts';
 
 // Measures the CPU time of client and server to load one institution and read its loan book, beside
 // 1 other institution and beside 999. Each case has its own server, and the two alternate:
@@ -24,7 +24,7 @@ const OPENED_AT_ONCE = 32;
 const folder = mkdtempSync(join(tmpdir(), 'evenkeel-measure-'));
 const cpu = await beside(1, (few) =>
   beside(999, (many) =>
-    inTurns({ rounds: 1 + ROUNDS, alternates: true, progress: () => {} }, { few, many }),
+    inRounds({ rounds: 1 + ROUNDS, alternates: true, progress: () => {} }, { few, many }),
   ),
 ).finally(() => rmSync(folder, { recursive: true }));
 // The first round is only a warm-up.
@@ -35,7 +35,10 @@ const [few, many] = [cpu.few, cpu.many].map((rounds) => {
 const ratio = (many / few).toFixed(2);
 console.log(`${few.toFixed(1)} ms beside 1, ${many.toFixed(1)} ms beside 999: ${ratio} times`);
 
-function beside<T>(others: number, work: (round: () => Promise<Cpu>) => Promise<T>): Promise<T> {
+function beside<T>(
+  others: number,
+  work: (round: () => Promise<CpuTime>) => Promise<T>,
+): Promise<T> {
   const options = {
     dataDir: mkdtempSync(join(folder, `beside-${others}-`)),
     units: 4,
@@ -59,7 +62,7 @@ function beside<T>(others: number, work: (round: () => Promise<Cpu>) => Promise<
   });
 }
 
-async function read({ client }: Stage, ledger: Ledger): Promise<void> {
+async function read({ client }: LoanBench, ledger: Ledger): Promise<void> {
   for (let i = 0; i < READS_A_ROUND; i += 1) {
     let found = 0;
     await loanBook(await Institution.load(client, ledger), (loans) => (found = loans));

@@ -9,20 +9,27 @@ import {
 import { collect } from '../../bank/instalments/collect.ts';
 import { dueDay } from '../../bank/interest/periods.ts';
 import { id } from '../../client/index.ts';
-import { refuseNone } from '../accounts.ts';
+import { assertOk } from '../accounts.ts';
 import { SETTLE_MS_MAX } from '../on-cluster.ts';
-import { inTurns } from '../runner/turns.ts';
+import { inRounds } from '../runner/rounds.ts';
 import { paidIn } from './book.ts';
-import { type Cpu, charterFor, closeThrough, cpuOf, cpuOfOne, type Stage } from './stage.ts';
+import {
+  type CpuTime,
+  charterFor,
+  closeThrough,
+  cpuOf,
+  cpuOfOne,
+  type LoanBench,
+} from './stage.ts';
 
 /** CPU time to read a loan's status once, in the loan's first month and in its last. */
-export type Ages = Record<'first' | 'last', Cpu>;
+export type CpuByAge = Record<'first' | 'last', CpuTime>;
 
 export interface ReadCpu {
   /** CPU time per read if the institution and the loan are loaded each time, as a command does. */
-  readonly fresh: Ages;
+  readonly fresh: CpuByAge;
   /** CPU time per read if the institution and the loan stay loaded, as in a service. */
-  readonly kept: Ages;
+  readonly kept: CpuByAge;
   readonly wrong: readonly string[];
 }
 
@@ -38,7 +45,7 @@ const RATE_STEP = 2_500;
  * `months`. Each has an institution of its own age, because past rates and closed days add to the
  * cost.
  */
-export async function measureReads(stage: Stage, months: number): Promise<ReadCpu> {
+export async function measureReads(stage: LoanBench, months: number): Promise<ReadCpu> {
   const { client, cluster, progress, signal } = stage;
   progress(`collecting a loan for ${months} months`);
   const first = await agedLoan(stage, 7004, months, 0);
@@ -55,7 +62,7 @@ export async function measureReads(stage: Stage, months: number): Promise<ReadCp
       signal?.throwIfAborted();
       for (let i = 0; i < READS_A_ROUND; i += 1) await standingOf(await load());
     });
-  const cpu = await inTurns(
+  const cpu = await inRounds(
     { rounds: 1 + ROUNDS, alternates: true, progress },
     {
       'first month, fresh': reads(() => reload(first)),
@@ -78,14 +85,19 @@ export async function measureReads(stage: Stage, months: number): Promise<ReadCp
  * and then collects its instalments, as a late runner would. Skips the daily interest totals,
  * because reading a loan does not use them.
  */
-async function agedLoan(stage: Stage, ledger: number, count: number, paid: number): Promise<Loan> {
+async function agedLoan(
+  stage: LoanBench,
+  ledger: number,
+  count: number,
+  paid: number,
+): Promise<Loan> {
   const { client, onWait, signal } = stage;
   const charter = charterFor(`month-${paid + 1}`, ledger, 31 * (paid + 1));
   const { institution } = await openInstitution(client, charter);
-  const asked = { party: 1n, number: 1, product: 1, principal: PRINCIPAL, count };
-  const { loan } = await openInstalmentLoan(institution, { ...asked, every: 1, step: 'months' });
+  const request = { party: 1n, number: 1, product: 1, principal: PRINCIPAL, count };
+  const { loan } = await openInstalmentLoan(institution, { ...request, every: 1, step: 'months' });
   await draw(loan, { id: id(), amount: PRINCIPAL });
-  refuseNone([await client.transfer(paidIn(loan, 10n * PRINCIPAL))]);
+  assertOk([await client.transfer(paidIn(loan, 10n * PRINCIPAL))]);
   const timing = loan.contract.instalments!;
   const today = dueDay(timing, paid) + DAYS_INTO_MONTH;
   const terms = [...charter.terms];

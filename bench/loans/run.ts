@@ -4,7 +4,7 @@ import { round } from '../runner/timings.ts';
 import { DATES } from './book.ts';
 import { measureDays } from './days.ts';
 import { measureReads } from './reads.ts';
-import type { Cpu } from './stage.ts';
+import type { CpuTime } from './stage.ts';
 
 export interface LoansBenchOptions extends OnClusterOptions {
   /**
@@ -24,7 +24,7 @@ export interface CpuMs {
  * The CPU times of two cases. `ratio` is `compared` divided by `base`, for client and servers
  * together.
  */
-export interface Comparison {
+export interface CpuComparison {
   readonly base: CpuMs;
   readonly compared: CpuMs;
   readonly ratio: number;
@@ -39,11 +39,11 @@ export interface LoansBenchReport {
    * CPU time of a business day with instalment loans, compared with credit lines. `empty_day` is
    * subtracted from both.
    */
-  readonly day: Comparison;
+  readonly day: CpuComparison;
   readonly empty_day: CpuMs;
   /** CPU time to load and read a loan in its last month, compared with its first. */
-  readonly fresh_read: Comparison;
-  readonly kept_read: Comparison;
+  readonly fresh_read: CpuComparison;
+  readonly kept_read: CpuComparison;
   readonly load_average: number;
   readonly wrong: readonly string[];
 }
@@ -70,15 +70,15 @@ export function benchLoans(options: LoansBenchOptions): Promise<LoansBenchReport
   });
 }
 
-function less(cpu: Cpu, fixed: Cpu): Cpu {
+function less(cpu: CpuTime, fixed: CpuTime): CpuTime {
   return { own: cpu.own - fixed.own, servers: cpu.servers - fixed.servers };
 }
 
-function comparisonOf(base: Cpu, compared: Cpu): Comparison {
+function comparisonOf(base: CpuTime, compared: CpuTime): CpuComparison {
   const ratio = round((compared.own + compared.servers) / (base.own + base.servers));
   return { base: shown(base), compared: shown(compared), ratio };
 }
 
-function shown({ own, servers }: Cpu): CpuMs {
+function shown({ own, servers }: CpuTime): CpuMs {
   return { client_ms: round(own), servers_ms: round(servers) };
 }

@@ -7,18 +7,18 @@ import type { OnClusterOptions } from '../on-cluster.ts';
 import { serversCpuSeconds } from '../usage.ts';
 
 /** The cluster, client and progress callbacks on which the loan benchmarks run. */
-export interface Stage extends Pick<OnClusterOptions, 'progress' | 'onWait' | 'signal'> {
+export interface LoanBench extends Pick<OnClusterOptions, 'progress' | 'onWait' | 'signal'> {
   readonly cluster: LocalCluster;
   readonly client: EvenkeelClient;
 }
 
 /** CPU time in ms of this process (`own`), which runs the bank library, and of all servers. */
-export interface Cpu {
+export interface CpuTime {
   readonly own: number;
   readonly servers: number;
 }
 
-export async function cpuOf({ cluster }: Stage, work: () => Promise<void>): Promise<Cpu> {
+export async function cpuOf({ cluster }: LoanBench, work: () => Promise<void>): Promise<CpuTime> {
   const [own, servers] = [process.cpuUsage(), serversCpuSeconds(cluster)];
   await work();
   const { user, system } = process.cpuUsage(own);
@@ -29,8 +29,8 @@ export async function cpuOf({ cluster }: Stage, work: () => Promise<void>): Prom
  * Returns the total CPU time of `rounds` divided by `count`, the number of operations that they did
  * together.
  */
-export function cpuOfOne(rounds: readonly Cpu[], count: number): Cpu {
-  const share = (part: keyof Cpu) => rounds.reduce((sum, cpu) => sum + cpu[part], 0) / count;
+export function cpuOfOne(rounds: readonly CpuTime[], count: number): CpuTime {
+  const share = (part: keyof CpuTime) => rounds.reduce((sum, cpu) => sum + cpu[part], 0) / count;
   return { own: share('own'), servers: share('servers') };
 }
 

@@ -13,7 +13,7 @@ const TICK_MS = 20;
 /**
  * Numbers of transfers that the heavy clients of `bench overload` have requested, sent and booked.
  */
-export interface Count {
+export interface LoadCounts {
   asked: number;
   booked: number;
   /** Number of transfers that the client library sent at least once. */
@@ -31,7 +31,7 @@ export interface Count {
 export class LargeClients {
   readonly #singles: Load;
   readonly #batches: Load;
-  count: Count = newCount();
+  count: LoadCounts = newCount();
 
   constructor(load: Load) {
     this.#singles = { ...load, batch: 1 };
@@ -47,8 +47,8 @@ export class LargeClients {
     const callers = this.#singles.clients.flatMap((_, client) =>
       client % 2 === 0 ? [client] : Array.from({ length: SINGLES_IN_FLIGHT }, () => client),
     );
-    const ask = (i: number) => this.#ask(callers[i]!, callers[i]! % 2 === 0 ? BATCH : 1);
-    return (await closedLoop(callers.length, afterSeconds(seconds), ask)).perSecond;
+    const send = (i: number) => this.#send(callers[i]!, callers[i]! % 2 === 0 ? BATCH : 1);
+    return (await closedLoop(callers.length, afterSeconds(seconds), send)).perSecond;
   }
 
   /**
@@ -62,10 +62,10 @@ export class LargeClients {
     await openLoop(perSecond, { count, paceMs: TICK_MS }, (transfer) => {
       // Each batch is followed by as many single transfers, and is sent when its first transfer is
       // due.
-      const place = transfer % (2 * BATCH);
-      if (place > 0 && place < BATCH) return;
-      if (place === 0) void this.#ask(2 * requests, BATCH);
-      else void this.#ask(2 * requests + 1, 1);
+      const slot = transfer % (2 * BATCH);
+      if (slot > 0 && slot < BATCH) return;
+      if (slot === 0) void this.#send(2 * requests, BATCH);
+      else void this.#send(2 * requests + 1, 1);
       requests += 1;
     });
   }
@@ -74,7 +74,7 @@ export class LargeClients {
    * Sends one request of `size` transfers and updates `count`. Returns the number booked, which is
    * 0 on failure.
    */
-  async #ask(client: number, size: number): Promise<number> {
+  async #send(client: number, size: number): Promise<number> {
     const { count } = this;
     let isSent = false;
     const onSent = () => {
@@ -95,6 +95,6 @@ export class LargeClients {
   }
 }
 
-function newCount(): Count {
+function newCount(): LoadCounts {
   return { asked: 0, booked: 0, sent: 0, sentEachTime: 0, failures: {} };
 }

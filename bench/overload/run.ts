@@ -8,14 +8,14 @@ import {
   type Latency,
   latencyOf,
   round,
-  type Span,
+  type TimeSpan,
   type Timings,
   timed,
   tookWithin,
 } from '../runner/timings.ts';
 import { withPeakMib } from '../usage.ts';
 import { CpuQuota } from './cpu-quota.ts';
-import { type Count, LargeClients } from './load.ts';
+import { LargeClients, type LoadCounts } from './load.ts';
 
 export interface OverloadOptions extends OnClusterOptions {
   readonly accounts: number;
@@ -62,13 +62,13 @@ export interface OverloadReport {
  * Retry window of the heavy clients, short as if a user were waiting. A longer one would only fill
  * the memory of this process, which shares its CPUs with the servers.
  */
-const PATIENCE_MS = 5_000;
+const RETRY_MS = 5_000;
 const WARM_UP_SECONDS = 8;
 const PEAK_SECONDS = 15;
 const CALM_SECONDS = 10;
 const AFTER_SECONDS = 20;
 const SMALL_PER_SECOND = 10;
-const MEMORY_LOOK_MS = 500;
+const MEMORY_POLL_MS = 500;
 
 /**
  * Measures throughput, fairness and recovery when servers are offered more load than they can
@@ -81,7 +81,7 @@ export function benchOverload(options: OverloadOptions): Promise<OverloadReport>
     const { addresses } = cluster;
     const large = Array.from(
       { length: options.clients },
-      () => new EvenkeelClient({ addresses, retryWindowMs: PATIENCE_MS }),
+      () => new EvenkeelClient({ addresses, retryWindowMs: RETRY_MS }),
     );
     try {
       const { accounts } = options;
@@ -89,7 +89,7 @@ export function benchOverload(options: OverloadOptions): Promise<OverloadReport>
       const load = { ...(await openLoad(clients, options)), clients: large };
       const task = { addresses, accounts, perSecond: SMALL_PER_SECOND, looksUp: false };
       const measuring = withSmallClient(cluster, task, () => overload(options, load, clients[0]!));
-      const [[seen, small], mib] = await withPeakMib(pids, MEMORY_LOOK_MS, measuring);
+      const [[seen, small], mib] = await withPeakMib(pids, MEMORY_POLL_MS, measuring);
       return { ...reportOf(options, seen, small), memory_mib: Math.round(mib) };
     } finally {
       for (const client of large) client.close();
@@ -104,9 +104,9 @@ export function benchOverload(options: OverloadOptions): Promise<OverloadReport>
  */
 interface Seen {
   readonly peak: number;
-  readonly calm: Span;
-  readonly surge: Span;
-  readonly count: Count;
+  readonly calm: TimeSpan;
+  readonly surge: TimeSpan;
+  readonly count: LoadCounts;
   readonly leadersMoved: number;
 }
 

@@ -1,12 +1,12 @@
 import { closedLoop } from '../runner/loops.ts';
-import type { Session } from './systems/system.ts';
-import { BATCH, type Payments, type Sums } from './workload.ts';
+import type { PeerSession } from './systems/system.ts';
+import { type AccountSums, BATCH, type Payments } from './workload.ts';
 
 const IN_FLIGHT = 4;
 
 /** Creates the accounts, funds the customers, and checks that the system refuses an overdraft. */
 export async function openBooks(
-  session: Omit<Session, 'settle'>,
+  session: Omit<PeerSession, 'settle'>,
   payments: Payments,
 ): Promise<void> {
   await session.createAccounts(payments.treasuryIds, false);
@@ -26,7 +26,7 @@ export async function openBooks(
  * sample of customers, and the expected statement length for one customer.
  */
 export async function checkSample(
-  session: Session,
+  session: PeerSession,
   payments: Payments,
   accepted: number,
 ): Promise<void> {
@@ -45,12 +45,12 @@ export async function checkSample(
 }
 
 /** Throws unless every customer's account has the expected debit and credit sums. */
-export function checkAll(session: Session, payments: Payments): Promise<void> {
+export function checkAll(session: PeerSession, payments: Payments): Promise<void> {
   return inBatches(payments, (customers) => checkCustomers(session, payments, customers));
 }
 
 function checkCustomers(
-  session: Session,
+  session: PeerSession,
   payments: Payments,
   customers: readonly number[],
 ): Promise<void> {
@@ -58,7 +58,7 @@ function checkCustomers(
   return checkSums(session, expected);
 }
 
-async function checkSums(session: Session, expected: readonly Sums[]): Promise<void> {
+async function checkSums(session: PeerSession, expected: readonly AccountSums[]): Promise<void> {
   const stored = await session.sums(expected.map(({ id }) => id));
   const byId = new Map(stored.map((sums) => [sums.id, sums]));
   for (const { id, debits, credits } of expected) {

@@ -3,11 +3,11 @@ import { median } from '../../sim/report/quantile.ts';
 import { closedLoop, type Throughput } from '../runner/loops.ts';
 import { latencyOf } from '../runner/timings.ts';
 import { checkAll, checkSample, openBooks } from './books.ts';
-import { counted, type Reading } from './counted.ts';
 import { type OpenRun, openLoopOf, runOpenLoops } from './open-loops.ts';
 import { memoryMib, signalAll, usageOf } from './processes.ts';
-import type { Measured, Plan, Run } from './report.ts';
-import type { Session, Site, System } from './systems/system.ts';
+import type { PeerRun, PeersPlan, SystemResults } from './report.ts';
+import { runUsage, type UsageSample } from './run-usage.ts';
+import type { PeerSession, PeerSystem, Site } from './systems/system.ts';
 import type { Payments, Workload } from './workload.ts';
 
 /**
@@ -31,19 +31,19 @@ const TIMED_CALLERS = 7;
  * processes are paused (SIGSTOP) between rounds.
  */
 export class Contender {
-  readonly system: System;
+  readonly system: PeerSystem;
   readonly #payments: Payments;
-  readonly #plan: Plan;
+  readonly #plan: PeersPlan;
   readonly #signal: AbortSignal;
-  readonly #runs: Run[] = [];
+  readonly #runs: PeerRun[] = [];
   readonly #openRuns: OpenRun[] = [];
   readonly #idleCores: number[] = [];
-  #session: Session | null = null;
+  #session: PeerSession | null = null;
   #accepted = 0;
   #emptyBytes = 0;
   #memoryMib = 0;
 
-  constructor(system: System, payments: Payments, plan: Plan, site: Site) {
+  constructor(system: PeerSystem, payments: Payments, plan: PeersPlan, site: Site) {
     this.system = system;
     this.#payments = payments;
     this.#plan = plan;
@@ -69,7 +69,7 @@ export class Contender {
     });
   }
 
-  async takeTurn(): Promise<void> {
+  async runRound(): Promise<void> {
     const [first] = this.#workloads;
     if (first === undefined) return;
     await this.#awake(async (session) => {
@@ -95,7 +95,7 @@ export class Contender {
     if (this.#runs.length > 0) await this.#awake((session) => checkAll(session, this.#payments));
   }
 
-  get measured(): Measured {
+  get measured(): SystemResults {
     const { name, version, durable, deferred, pids } = this.system;
     return {
       name,
@@ -121,11 +121,11 @@ export class Contender {
 
   #inFlight(workload: Workload): number {
     const { batches, callers } = this.#plan;
-    const asked = { batches, callers, hot: callers, one: 1 }[workload];
-    return Math.min(asked, this.system.inFlightMax?.[workload] ?? asked);
+    const wanted = { batches, callers, hot: callers, one: 1 }[workload];
+    return Math.min(wanted, this.system.inFlightMax?.[workload] ?? wanted);
   }
 
-  async #awake(work: (session: Session) => Promise<void>): Promise<void> {
+  async #awake(work: (session: PeerSession) => Promise<void>): Promise<void> {
     signalAll(this.system.pids, 'SIGCONT');
     try {
       this.#session = await this.system.connect();
@@ -147,7 +147,7 @@ export class Contender {
     await session?.close();
   }
 
-  async #run(session: Session, workload: Workload): Promise<Run> {
+  async #run(session: PeerSession, workload: Workload): Promise<PeerRun> {
     const before = this.#read();
     const loop = await this.#closedLoop(session, workload, this.#plan.seconds);
     await session.settle();
@@ -159,11 +159,11 @@ export class Contender {
       transfers: loop.answered,
       seconds: loop.seconds,
       latencyMs: latencyOf(loop.tookMs),
-      ...counted({ before, settled, sealed }, loop.seconds),
+      ...runUsage({ before, settled, sealed }, loop.seconds),
     };
   }
 
-  #read(): Reading {
+  #read(): UsageSample {
     const threads = this.system.threadUsage?.();
     return { ...usageOf(this.system.pids), threads, atMs: performance.now() };
   }
@@ -173,7 +173,7 @@ export class Contender {
    * the time to stop.
    */
   async #closedLoop(
-    session: Session,
+    session: PeerSession,
     workload: Workload,
     seconds: number,
   ): Promise<Throughput & { readonly tookMs: number[] }> {
@@ -199,7 +199,7 @@ export class Contender {
     return { ...loop, tookMs };
   }
 
-  async #openLoops(session: Session, seconds: number): Promise<OpenRun[]> {
+  async #openLoops(session: PeerSession, seconds: number): Promise<OpenRun[]> {
     const send = async (number: number): Promise<void> => {
       const accepted = await session.bookOne(this.#payments.between, number);
       this.#accepted += accepted;

@@ -1,7 +1,7 @@
-import { count } from '../../sim/report/html/figure-text.ts';
+import { count } from '../../sim/report/html/format.ts';
 import { logScale } from '../../sim/report/html/scales.ts';
 import { element, svg, text, titled, xAxis, yAxis } from '../../sim/report/html/svg.ts';
-import type { Measured } from './report.ts';
+import type { SystemResults } from './report.ts';
 import { figure } from './tables.ts';
 
 export const LATENCY_STYLE = `
@@ -22,8 +22,8 @@ const COLOURS = ['var(--line-a)', 'var(--line-b)', '#d9a441', '#5a9e6f', '#9a6fb
  * Returns an HTML figure that plots each system's open-loop latency against the offered rate. A
  * line ends at the last rate with which its system kept up.
  */
-export function latencyChart(systems: readonly Measured[]): string {
-  const pointsOf = ({ openLoops }: Measured) =>
+export function latencyChart(systems: readonly SystemResults[]): string {
+  const pointsOf = ({ openLoops }: SystemResults) =>
     openLoops
       .flatMap(({ perSecond, latencyMs }) => (latencyMs ? [{ perSecond, ...latencyMs }] : []))
       .sort((a, b) => a.perSecond - b.perSecond);
@@ -33,14 +33,14 @@ export function latencyChart(systems: readonly Measured[]): string {
   const times = all.flatMap(({ p50, p99 }) => [p50, p99]);
   const x = logScale(Math.min(...rates), Math.max(...rates), LEFT, RIGHT);
   const y = logScale(Math.min(...times), Math.max(...times), BOTTOM, TOP);
-  const lineOf = (system: Measured, quantile: 'p50' | 'p99'): string => {
-    const places = pointsOf(system).map((point) => ({
+  const lineOf = (system: SystemResults, quantile: 'p50' | 'p99'): string => {
+    const coords = pointsOf(system).map((point) => ({
       cx: x.at(point.perSecond),
       cy: y.at(point[quantile]),
       title: `${system.name}, ${quantile}: ${figure(point[quantile])} ms`,
     }));
-    const points = places.map(({ cx, cy }) => `${cx},${cy}`).join(' ');
-    const dots = places.map(({ title, ...at }) =>
+    const points = coords.map(({ cx, cy }) => `${cx},${cy}`).join(' ');
+    const dots = coords.map(({ title, ...at }) =>
       titled(title, element('circle', { ...at, r: 3 })),
     );
     return element('g', { class: quantile }, element('polyline', { points }) + dots.join(''));

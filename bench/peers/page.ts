@@ -8,9 +8,9 @@ import {
   legendOf,
   openLoopTable,
   promisesOf,
+  type ResultTable,
   spaceTable,
   speedTable,
-  type Table,
   threadsTable,
 } from './tables.ts';
 import type { Workload } from './workload.ts';
@@ -70,7 +70,7 @@ function openLoopSections(contest: Contest, rates: readonly number[]): string[] 
   ];
 }
 
-function sectionOf({ title, head, rows }: Table, ...charts: readonly string[]): string {
+function sectionOf({ title, head, rows }: ResultTable, ...charts: readonly string[]): string {
   return section(title, `<div class="charts">${charts.join('')}</div>`, table('', head, rows));
 }
 

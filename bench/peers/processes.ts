@@ -4,7 +4,7 @@ import { procStat } from '../../live/faults/proc-stat.ts';
 /** Linux reports a process's CPU time in ticks of 10 ms. */
 const TICK_US = 10_000;
 
-export interface Usage {
+export interface CpuUsage {
   readonly serverCpuUs: number;
   readonly clientCpuUs: number;
 }
@@ -13,11 +13,11 @@ export interface Usage {
  * Returns the cumulative CPU time of the servers `pids` with their children, and of this process as
  * the client.
  */
-export function usageOf(pids: readonly number[]): Usage {
+export function usageOf(pids: readonly number[]): CpuUsage {
   const all = [...pids, ...childrenOf(pids)];
   // Fields 14 to 17 of /proc/PID/stat: user and system time of the process and of its exited
   // children.
-  const ticks = ofLiving(all, (pid) => sum(procStat(pid).slice(11, 15).map(Number)));
+  const ticks = mapAlive(all, (pid) => sum(procStat(pid).slice(11, 15).map(Number)));
   const { user, system } = process.cpuUsage();
   return {
     serverCpuUs: sum(ticks) * TICK_US,
@@ -30,7 +30,7 @@ export function usageOf(pids: readonly number[]): Usage {
  */
 export function memoryMib(pids: readonly number[]): number {
   const all = [...pids, ...childrenOf(pids)];
-  const texts = ofLiving(all, (pid) => readFileSync(`/proc/${pid}/smaps_rollup`, 'utf8'));
+  const texts = mapAlive(all, (pid) => readFileSync(`/proc/${pid}/smaps_rollup`, 'utf8'));
   return sum(texts.map((text) => Number(/^Pss:\s+(\d+)/m.exec(text)?.[1] ?? 0))) / 1_024;
 }
 
@@ -39,20 +39,20 @@ export function memoryMib(pids: readonly number[]): number {
  * cannot start a child that would be missed.
  */
 export function signalAll(pids: readonly number[], signal: 'SIGSTOP' | 'SIGCONT'): void {
-  ofLiving(pids, (pid) => process.kill(pid, signal));
-  ofLiving(childrenOf(pids), (pid) => process.kill(pid, signal));
+  mapAlive(pids, (pid) => process.kill(pid, signal));
+  mapAlive(childrenOf(pids), (pid) => process.kill(pid, signal));
 }
 
 function childrenOf(pids: readonly number[]): number[] {
   const all = readdirSync('/proc').map(Number).filter(Number.isInteger);
-  return ofLiving(all, (pid) => (pids.includes(Number(procStat(pid)[1])) ? [pid] : [])).flat();
+  return mapAlive(all, (pid) => (pids.includes(Number(procStat(pid)[1])) ? [pid] : [])).flat();
 }
 
 /** Maps `read` over `pids`, skipping processes that have exited. */
-function ofLiving<T>(pids: readonly number[], ask: (pid: number) => T): T[] {
+function mapAlive<T>(pids: readonly number[], read: (pid: number) => T): T[] {
   return pids.flatMap((pid) => {
     try {
-      return [ask(pid)];
+      return [read(pid)];
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
       if (code === 'ENOENT' || code === 'ESRCH') return [];

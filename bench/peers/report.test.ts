@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { threadUsageBy } from '../threads.ts';
-import { contestOf, type Measured, spreadOf } from './report.ts';
+import { contestOf, type SystemResults, spreadOf } from './report.ts';
 import { openLoopTable, spaceTable, speedTable, threadsTable } from './tables.ts';
 
-function measured(name: string, counts: readonly number[], settledSeconds: number): Measured {
+function measured(name: string, counts: readonly number[], settledSeconds: number): SystemResults {
   const runs = counts.map((transfers, i) => ({
     workload: 'batches' as const,
     inFlight: 8,

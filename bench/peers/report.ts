@@ -2,15 +2,15 @@ import type { UnitCounts } from '../../server/core/topology.ts';
 import { median } from '../../sim/report/quantile.ts';
 import type { Latency } from '../runner/timings.ts';
 import { type ThreadUsage, threadUsageBy } from '../threads.ts';
-import type { Usage } from './processes.ts';
-import type { System } from './systems/system.ts';
+import type { CpuUsage } from './processes.ts';
+import type { PeerSystem } from './systems/system.ts';
 import type { Layout, Workload } from './workload.ts';
 
 /**
  * The parameters of a `bench peers` run. Its own `Layout` fields define the load that the other
  * systems get.
  */
-export interface Plan extends Layout {
+export interface PeersPlan extends Layout {
   /**
    * Further Evenkeel clusters with different numbers of units. Each is compared with the same runs
    * of the other systems.
@@ -31,7 +31,7 @@ export interface Plan extends Layout {
 }
 
 /** The full cost of the epoch seal (balance snapshot) that Evenkeel took after a run. */
-export interface Seal {
+export interface SealCost {
   readonly seconds: number;
   readonly serverCpuUs: number;
   /**
@@ -45,7 +45,7 @@ export interface Seal {
  * The measurement of one workload on one system in one round. CPU usage counts until the deferred
  * work was done. It and `settledSeconds` include a prorated share of Evenkeel's epoch seal.
  */
-export interface Run extends Usage {
+export interface PeerRun extends CpuUsage {
   readonly workload: Workload;
   readonly inFlight: number;
   readonly transfers: number;
@@ -55,7 +55,7 @@ export interface Run extends Usage {
   readonly settledSeconds: number;
   readonly latencyMs: Latency;
   /** Cost of the epoch seal after the run. Only for Evenkeel. */
-  readonly seal?: Seal;
+  readonly seal?: SealCost;
   /** The servers' CPU time by kind of thread. Only for Evenkeel. */
   readonly threads?: ThreadUsage;
 }
@@ -74,7 +74,8 @@ export interface OpenLoop {
 /**
  * All measurements of one system in `bench peers`. Disk and memory are summed over its replicas.
  */
-export interface Measured extends Pick<System, 'name' | 'version' | 'durable' | 'deferred'> {
+export interface SystemResults
+  extends Pick<PeerSystem, 'name' | 'version' | 'durable' | 'deferred'> {
   /** Number of transfers booked, including the warm-up, which `grownBytes` also covers. */
   readonly transfers: number;
   readonly grownBytes: number;
@@ -83,7 +84,7 @@ export interface Measured extends Pick<System, 'name' | 'version' | 'durable' | 
    * processes.
    */
   readonly memoryMib: number | null;
-  readonly runs: readonly Run[];
+  readonly runs: readonly PeerRun[];
   readonly openLoops: readonly OpenLoop[];
   /**
    * Median number of cores that all servers use without load. Null for an embedded library, or if
@@ -92,20 +93,20 @@ export interface Measured extends Pick<System, 'name' | 'version' | 'durable' | 
   readonly idleCores: number | null;
 }
 
-export interface Spread {
+export interface MedianRange {
   readonly median: number;
   readonly min: number;
   readonly max: number;
 }
 
 export interface Speed {
-  readonly perSecond: Spread;
+  readonly perSecond: MedianRange;
   /** Evenkeel's rate divided by this system's, round by round. Null for Evenkeel itself. */
-  readonly ratio: Spread | null;
+  readonly ratio: MedianRange | null;
 }
 
 /** Summary of one system's rounds at one workload. */
-export interface Result {
+export interface PeerResult {
   readonly system: string;
   readonly workload: Workload;
   readonly inFlight: number;
@@ -114,7 +115,7 @@ export interface Result {
   /** Latency percentiles, each the median over the rounds. */
   readonly latencyMs: Pick<Latency, 'p50' | 'p99'>;
   /** CPU time per transfer, of all replicas together and of the client. */
-  readonly perTransfer: Usage;
+  readonly perTransfer: CpuUsage;
   readonly threadsPerTransfer?: ThreadUsage;
 }
 
@@ -123,14 +124,14 @@ export interface Contest {
   readonly replicas: number;
   readonly units: number;
   readonly spareUnits?: number;
-  readonly results: readonly Result[];
-  readonly systems: readonly Measured[];
+  readonly results: readonly PeerResult[];
+  readonly systems: readonly SystemResults[];
 }
 
 /** Result of `bench peers`, as `--json` prints it. */
 export interface PeersReport {
   readonly machine: string;
-  readonly plan: Plan;
+  readonly plan: PeersPlan;
   readonly contests: readonly Contest[];
 }
 
@@ -138,7 +139,7 @@ export interface PeersReport {
 export function contestOf(
   replicas: number,
   { units, spareUnits }: UnitCounts,
-  systems: readonly Measured[],
+  systems: readonly SystemResults[],
 ): Contest {
   const workloads = new Set(systems[0]!.runs.map(({ workload }) => workload));
   const results = [...workloads].flatMap((workload) => {
@@ -150,13 +151,18 @@ export function contestOf(
   return { replicas, units, ...(spareUnits && { spareUnits }), results, systems };
 }
 
-function resultOf(system: string, runs: readonly Run[], evenkeel: readonly Run[]): Result {
-  const speed = (rate: (run: Run) => number): Speed => ({
+function resultOf(
+  system: string,
+  runs: readonly PeerRun[],
+  evenkeel: readonly PeerRun[],
+): PeerResult {
+  const speed = (rate: (run: PeerRun) => number): Speed => ({
     perSecond: spreadOf(runs.map(rate)),
     ratio:
       runs === evenkeel ? null : spreadOf(runs.map((run, i) => rate(evenkeel[i]!) / rate(run))),
   });
-  const sum = (field: keyof Usage | 'transfers') => runs.reduce((all, run) => all + run[field], 0);
+  const sum = (field: keyof CpuUsage | 'transfers') =>
+    runs.reduce((all, run) => all + run[field], 0);
   const ofThreads = (field: keyof ThreadUsage) =>
     runs.reduce((all, run) => all + run.threads![field], 0) / sum('transfers');
   const middle = (key: keyof Latency) => median(runs.map(({ latencyMs }) => latencyMs[key]));
@@ -175,7 +181,7 @@ function resultOf(system: string, runs: readonly Run[], evenkeel: readonly Run[]
   };
 }
 
-export function spreadOf(values: readonly number[]): Spread {
+export function spreadOf(values: readonly number[]): MedianRange {
   return { median: median(values), min: Math.min(...values), max: Math.max(...values) };
 }
 

@@ -3,27 +3,27 @@ import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
 import { availableParallelism, cpus, totalmem } from 'node:os';
 import { resolve } from 'node:path';
 import { mustBeOnDisk, type OnClusterOptions } from '../on-cluster.ts';
-import { inTurns } from '../runner/turns.ts';
+import { inRounds } from '../runner/rounds.ts';
 import { Contender } from './contender.ts';
 import {
   type Contest,
   contestOf,
-  type Measured,
+  type PeersPlan,
   type PeersReport,
-  type Plan,
   replicasText,
+  type SystemResults,
   unitsText,
 } from './report.ts';
 import { watchSpace } from './space.ts';
 import { type EvenkeelOptions, startEvenkeel } from './systems/evenkeel.ts';
 import { findPostgres } from './systems/postgres.ts';
 import { startSqlite } from './systems/sqlite.ts';
-import type { Site, Start, System } from './systems/system.ts';
+import type { PeerSystem, Site, StartPeer } from './systems/system.ts';
 import { findTigerBeetle } from './systems/tigerbeetle.ts';
 import { type Layout, type Payments, paymentsOn } from './workload.ts';
 
-export interface TurnsOptions extends Pick<OnClusterOptions, 'dataDir' | 'signal' | 'progress'> {
-  readonly plan: Plan;
+export interface MeasureOptions extends Pick<OnClusterOptions, 'dataDir' | 'signal' | 'progress'> {
+  readonly plan: PeersPlan;
   /**
    * If set, rounds stop early before the disk fills up, and this callback gets the number of rounds
    * that ran.
@@ -31,7 +31,7 @@ export interface TurnsOptions extends Pick<OnClusterOptions, 'dataDir' | 'signal
   readonly onRounds?: (rounds: number) => void;
 }
 
-export interface PeersOptions extends TurnsOptions, Pick<OnClusterOptions, 'command'> {
+export interface PeersOptions extends MeasureOptions, Pick<OnClusterOptions, 'command'> {
   /** Path of TigerBeetle's executable, or null to leave TigerBeetle out. */
   readonly tigerbeetle: string | null;
   /**
@@ -71,7 +71,7 @@ export async function benchPeers(options: PeersOptions): Promise<PeersReport> {
   };
   for (const replicas of plan.replicas) {
     const peers = options.sqlite && replicas === 1 ? [...servers, startSqlite] : servers;
-    const measured = await measureInTurns({ ...options, onRounds }, replicas, clusters, peers);
+    const measured = await measureSystems({ ...options, onRounds }, replicas, clusters, peers);
     const ofPeers = measured.slice(clusters.length).filter(({ runs }) => runs.length > 0);
     for (const [i, layout] of clusters.entries()) {
       contests.push(contestOf(replicas, layout, [measured[i]!, ...ofPeers]));
@@ -82,7 +82,7 @@ export async function benchPeers(options: PeersOptions): Promise<PeersReport> {
   return { machine, plan: { ...plan, turns }, contests };
 }
 
-function otherCheckout(main: string, units: number): Start {
+function otherCheckout(main: string, units: number): StartPeer {
   const name = `Other checkout, ${unitsText({ units })}`;
   const command = [process.execPath, main, 'server'];
   return (site) => startEvenkeel(site, { name, units, command, bundles: true });
@@ -92,19 +92,19 @@ function otherCheckout(main: string, units: number): Start {
  * Starts the Evenkeel `clusters` and the `peers`, and runs them one at a time in alternating
  * rounds. Returns their measurements, clusters first.
  */
-export function measureInTurns(
-  options: TurnsOptions,
+export function measureSystems(
+  options: MeasureOptions,
   replicas: 1 | 3,
   clusters: readonly (EvenkeelOptions & Layout)[],
-  peers: readonly Start[],
-): Promise<Measured[]> {
+  peers: readonly StartPeer[],
+): Promise<SystemResults[]> {
   const { plan } = options;
-  const tell = (text: string) => options.progress(`${replicasText(replicas)}, ${text}`);
+  const report = (text: string) => options.progress(`${replicasText(replicas)}, ${text}`);
   return withSites(options, replicas, async (newSite) => {
     const contenders: Contender[] = [];
-    const enter = (system: System, site: Site, payments: Payments) => {
+    const enter = (system: PeerSystem, site: Site, payments: Payments) => {
       site.signal.throwIfAborted();
-      tell(`opening ${payments.customers} accounts and warming up: ${system.name}`);
+      report(`opening ${payments.customers} accounts and warming up: ${system.name}`);
       const contender = new Contender(system, payments, plan, site);
       contenders.push(contender);
       return contender.warmUp();
@@ -112,7 +112,7 @@ export function measureInTurns(
     const loads: (() => Payments)[] = [];
     for (const cluster of clusters) {
       const site = newSite();
-      tell(`starting servers: ${cluster.name}`);
+      report(`starting servers: ${cluster.name}`);
       const evenkeel = await startEvenkeel(site, cluster);
       loads.push(() => paymentsOn(evenkeel.topology, cluster));
       await enter(evenkeel, site, loads.at(-1)!());
@@ -121,10 +121,10 @@ export function measureInTurns(
       const site = newSite();
       await enter(await start(site), site, loads[0]!());
     }
-    const cases = contenders.map((one) => [one.system.name, () => one.takeTurn()] as const);
+    const cases = contenders.map((one) => [one.system.name, () => one.runRound()] as const);
     const space = options.onRounds && { goesOn: watchSpace(options.dataDir) };
-    const taken = await inTurns(
-      { rounds: plan.turns, alternates: true, progress: tell, ...space },
+    const taken = await inRounds(
+      { rounds: plan.turns, alternates: true, progress: report, ...space },
       Object.fromEntries(cases),
     );
     options.onRounds?.(Object.values(taken)[0]!.length);
@@ -138,7 +138,7 @@ export function measureInTurns(
  * their folders removed.
  */
 async function withSites<T>(
-  options: TurnsOptions,
+  options: MeasureOptions,
   replicas: 1 | 3,
   work: (newSite: () => Site) => Promise<T>,
 ): Promise<T> {

@@ -1,15 +1,21 @@
-import { count, percent } from '../../sim/report/html/figure-text.ts';
+import { count, percent } from '../../sim/report/html/format.ts';
 import { median } from '../../sim/report/quantile.ts';
 import { SEAL_EVERY_SECONDS } from '../settle.ts';
 import { BEHIND_MS_MAX } from './open-loops.ts';
-import { type Contest, type PeersReport, replicasText, type Spread, unitsText } from './report.ts';
+import {
+  type Contest,
+  type MedianRange,
+  type PeersReport,
+  replicasText,
+  unitsText,
+} from './report.ts';
 import { WORKLOADS, type Workload } from './workload.ts';
 
 /**
  * A result table of `bench peers`, rendered alike as text, Markdown or HTML. The first column
  * labels the row.
  */
-export interface Table {
+export interface ResultTable {
   readonly title: string;
   readonly head: readonly string[];
   readonly rows: readonly (readonly string[])[];
@@ -19,7 +25,7 @@ export interface Table {
  * Minimum number of rounds for a result. With fewer the spread is unreliable, and the report calls
  * the run a trial.
  */
-export const TURNS_MIN = 5;
+export const ROUNDS_MIN = 5;
 const NONE = '-';
 
 export function legendOf({ plan }: PeersReport): string[] {
@@ -47,11 +53,14 @@ export function conditionsOf({ machine, plan }: PeersReport): string[] {
         `Evenkeel with ${unitsText(units)}: ${percent(crossings)} of the transfers are between units.`,
     ),
     `Rounds: ${plan.turns}, with ${plan.seconds} s a run.`,
-    ...(plan.turns < TURNS_MIN ? [`This is a trial: a result takes ${TURNS_MIN} rounds.`] : []),
+    ...(plan.turns < ROUNDS_MIN ? [`This is a trial: a result takes ${ROUNDS_MIN} rounds.`] : []),
   ];
 }
 
-export function speedTable({ replicas, results, ...units }: Contest, workload: Workload): Table {
+export function speedTable(
+  { replicas, results, ...units }: Contest,
+  workload: Workload,
+): ResultTable {
   return {
     title: `${replicasText(replicas)}, ${unitsText(units)}: ${WORKLOADS[workload]}`,
     head: [
@@ -80,7 +89,7 @@ export function speedTable({ replicas, results, ...units }: Contest, workload: W
   };
 }
 
-export function openLoopTable({ replicas, systems }: Contest, perSecond: number): Table {
+export function openLoopTable({ replicas, systems }: Contest, perSecond: number): ResultTable {
   return {
     title: `${replicasText(replicas)}: open loop, ${count(perSecond)} single transfers a second`,
     head: ['system', 'rounds', 'p50 ms', 'p99 ms', 'p99.9 ms', 'servers us'],
@@ -93,7 +102,7 @@ export function openLoopTable({ replicas, systems }: Contest, perSecond: number)
   };
 }
 
-export function spaceTable({ replicas, systems }: Contest): Table {
+export function spaceTable({ replicas, systems }: Contest): ResultTable {
   return {
     title: `${replicasText(replicas)}: disk, memory and idle CPU of a replica`,
     head: ['system', 'transfers', 'bytes on disk a transfer', 'memory MiB', 'idle, % of a core'],
@@ -108,7 +117,7 @@ export function spaceTable({ replicas, systems }: Contest): Table {
 }
 
 /** Returns the table of Evenkeel's CPU time by thread, with a row for each workload. */
-export function threadsTable({ replicas, results, systems, ...units }: Contest): Table {
+export function threadsTable({ replicas, results, systems, ...units }: Contest): ResultTable {
   const threads = ['logic', 'books', 'audit', 'flush', 'rest'] as const;
   const rows = results.flatMap(({ system, workload, threadsPerTransfer: used }) => {
     if (used === undefined || system !== systems[0]!.name) return [];
@@ -146,7 +155,7 @@ export function figure(value: number): string {
   return count(Number(value.toPrecision(3)));
 }
 
-function ratioText(ratio: Spread | null): string {
+function ratioText(ratio: MedianRange | null): string {
   if (ratio === null) return NONE;
   const text = (value: number) => (value < 10 ? value.toFixed(2) : figure(value));
   return `${text(ratio.median)} (${text(ratio.min)}-${text(ratio.max)})`;

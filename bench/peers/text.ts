@@ -4,9 +4,9 @@ import {
   legendOf,
   openLoopTable,
   promisesOf,
+  type ResultTable,
   spaceTable,
   speedTable,
-  type Table,
   threadsTable,
 } from './tables.ts';
 
@@ -31,7 +31,7 @@ export function reportMarkdown(report: PeersReport): string {
   });
 }
 
-function written(report: PeersReport, linesOf: (table: Table) => string[]): string {
+function written(report: PeersReport, linesOf: (table: ResultTable) => string[]): string {
   const list = (items: readonly string[]) => items.map((item) => `- ${item}`);
   const contests = report.contests.flatMap((contest) => [
     ...report.plan.workloads.map((workload) => linesOf(speedTable(contest, workload))),

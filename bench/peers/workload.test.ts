@@ -1,12 +1,17 @@
 import { expect, it } from 'vitest';
-import { drawMany, layoutOf, Payments, type Shape } from './workload.ts';
+import { drawMany, layoutOf, Payments, type TransferShape } from './workload.ts';
 
 /** The tens of an id are its unit, whose treasury ends with 0. */
 const IDS = [10n, 20n, 30n, 40n].map((first) => [first, first + 1n, first + 2n, first + 3n]);
 const CUSTOMER_IDS = IDS.flatMap((ids) => ids.slice(1));
 
 type Drawn = Record<'from' | 'to' | 'amount' | 'reference', bigint>;
-const shape: Shape<Drawn> = (_, from, to, amount, reference) => ({ from, to, amount, reference });
+const shape: TransferShape<Drawn> = (_, from, to, amount, reference) => ({
+  from,
+  to,
+  amount,
+  reference,
+});
 const crosses = ({ from, to }: Drawn) => from / 10n !== to / 10n;
 const drawn = (kind: 'between' | 'toHot', crossings = 0.1) =>
   drawMany(new Payments(IDS, crossings)[kind], shape, 2_000);

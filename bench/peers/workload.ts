@@ -27,7 +27,7 @@ const FIELDS = 4;
  * Builds a transfer in the form that one system's client takes, so that no system pays for a
  * conversion.
  */
-export type Shape<T> = (
+export type TransferShape<T> = (
   id: bigint,
   debitId: bigint,
   creditId: bigint,
@@ -35,9 +35,9 @@ export type Shape<T> = (
   reference: bigint,
 ) => T;
 /** Generates the next transfer, in the form that `shape` builds. */
-export type Draw = <T>(shape: Shape<T>) => T;
+export type Draw = <T>(shape: TransferShape<T>) => T;
 
-export interface Sums {
+export interface AccountSums {
   readonly id: bigint;
   readonly debits: bigint;
   readonly credits: bigint;
@@ -166,12 +166,12 @@ export class Payments {
 
   readonly toHot: Draw = (shape) => this.#pay(shape, this.coldCustomer(), 0);
 
-  get treasurySums(): Sums[] {
+  get treasurySums(): AccountSums[] {
     const debits = BigInt(this.#perUnit) * DEPOSIT;
     return this.treasuryIds.map((treasuryId) => ({ id: treasuryId, debits, credits: 0n }));
   }
 
-  sumsOf(customer: number): Sums {
+  sumsOf(customer: number): AccountSums {
     const at = customer * FIELDS;
     return {
       id: this.idOf(customer),
@@ -193,7 +193,7 @@ export class Payments {
     return 1 + this.#below(this.customers - 1);
   }
 
-  #pay<T>(shape: Shape<T>, debit: number, credit: number): T {
+  #pay<T>(shape: TransferShape<T>, debit: number, credit: number): T {
     const amount = 1 + this.#below(AMOUNTS.length);
     this.#numbers[debit * FIELDS + Field.debits]! += amount;
     this.#numbers[debit * FIELDS + Field.transfers]! += 1;
@@ -220,7 +220,7 @@ export class Payments {
   }
 }
 
-export function drawMany<T>(draw: Draw, shape: Shape<T>, count: number): T[] {
+export function drawMany<T>(draw: Draw, shape: TransferShape<T>, count: number): T[] {
   const transfers = new Array<T>(count);
   for (let i = 0; i < count; i += 1) transfers[i] = draw(shape);
   return transfers;

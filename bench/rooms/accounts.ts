@@ -1,6 +1,6 @@
 import { type EvenkeelClient, id, type NewTransfer } from '../../client/index.ts';
-import { accountsByUnit, LEDGER, refuseNone } from '../accounts.ts';
-import type { Draw } from '../failover/draw.ts';
+import { accountsByUnit, assertOk, LEDGER } from '../accounts.ts';
+import type { SeededRng } from '../failover/seeded-rng.ts';
 
 const CODE = 1;
 const ACCOUNTS_PER_UNIT = 8;
@@ -8,7 +8,7 @@ const AMOUNT_MAX = 1_000;
 const CROSSING_SHARE = 0.1;
 
 /** A transfer to send, with the units of its accounts. */
-export interface Offer {
+export interface NextTransfer {
   readonly transfer: NewTransfer;
   readonly units: readonly number[];
 }
@@ -24,7 +24,7 @@ export class RoomsAccounts {
   static async create(client: EvenkeelClient): Promise<RoomsAccounts> {
     const byUnit = accountsByUnit(await client.topology(), ACCOUNTS_PER_UNIT);
     const accounts = byUnit.flat().map((one) => ({ id: one, ledger: LEDGER, code: CODE }));
-    refuseNone(await client.createAccounts(accounts));
+    assertOk(await client.createAccounts(accounts));
     return new RoomsAccounts(byUnit);
   }
 
@@ -35,7 +35,7 @@ export class RoomsAccounts {
   /**
    * Generates a random transfer that debits an account in `unit`. One in 10 credits another unit.
    */
-  offer(unit: number, draw: Draw): Offer {
+  next(unit: number, draw: SeededRng): NextTransfer {
     const { length: units } = this.#byUnit;
     const crosses = units > 1 && draw.chance(CROSSING_SHARE);
     const far = crosses ? 1 + ((unit + draw.integer(0, units - 2)) % units) : unit;

@@ -1,7 +1,7 @@
-import { timeText } from '../../sim/report/html/figure-text.ts';
+import { timeText } from '../../sim/report/html/format.ts';
 import { logScale, type TimeScale, timeScale } from '../../sim/report/html/scales.ts';
 import { element, line, rect, svg, text, titled, yAxis } from '../../sim/report/html/svg.ts';
-import type { Figures, RoomsReport, Span } from './report.ts';
+import type { LoadSpan, RoomsReport, SpanStats } from './report.ts';
 import { phaseText } from './text.ts';
 
 export const CHART_STYLE = `
@@ -40,7 +40,7 @@ class Frame {
     return this.#time.at(atMs - this.fromMs);
   }
 
-  box(kind: string, { fromMs, toMs }: Span, y: number, height: number, title: string): string {
+  box(kind: string, { fromMs, toMs }: LoadSpan, y: number, height: number, title: string): string {
     return titled(title, rect(kind, this.x(fromMs), y, this.x(toMs) - this.x(fromMs), height));
   }
 
@@ -95,7 +95,7 @@ export function latencyChart(report: RoomsReport): string {
   const maxMs = Math.max(100, ...steps.map(({ slowestMs }) => slowestMs));
   const scale = logScale(1, maxMs, TOP + LATENCY_HEIGHT, TOP);
   const lines = (['slowestMs', 'p99Ms', 'p50Ms'] as const).map((figure) => {
-    const point = (step: Figures) =>
+    const point = (step: SpanStats) =>
       `${frame.x((step.fromMs + step.toMs) / 2)},${scale.at(step[figure])}`;
     return element('polyline', { class: figure, points: steps.map(point).join(' ') });
   });

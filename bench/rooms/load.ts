@@ -1,7 +1,7 @@
 import type { EvenkeelClient } from '../../client/index.ts';
-import { Told } from '../../live/checks/told.ts';
-import { Draw } from '../failover/draw.ts';
-import type { Asked } from '../failover/gaps.ts';
+import { ClientResults } from '../../live/checks/client-results.ts';
+import type { TransferTiming } from '../failover/gaps.ts';
+import { SeededRng } from '../failover/seeded-rng.ts';
 import { sendAtRate } from '../runner/loops.ts';
 import type { RoomsAccounts } from './accounts.ts';
 
@@ -17,13 +17,13 @@ interface LoadOptions {
  * timings. It starts when it is constructed.
  */
 export class SteadyLoad {
-  readonly told = new Told();
-  readonly asked: Asked[] = [];
+  readonly told = new ClientResults();
+  readonly sent: TransferTiming[] = [];
   /** One message for each transfer that was refused or failed. */
   readonly failures: string[] = [];
   readonly #options: LoadOptions;
   readonly #startMs = performance.now();
-  readonly #draw = new Draw(1, 'rooms');
+  readonly #draw = new SeededRng(1, 'rooms');
   readonly #ending = new AbortController();
   readonly #sending: Promise<unknown>;
 
@@ -31,7 +31,7 @@ export class SteadyLoad {
     this.#options = options;
     const { signal } = this.#ending;
     this.#sending = sendAtRate({ perSecond: options.perSecond, signal }, (number, dueMs) =>
-      this.#ask(1 + (number % options.units), dueMs - this.#startMs),
+      this.#send(1 + (number % options.units), dueMs - this.#startMs),
     );
   }
 
@@ -46,13 +46,13 @@ export class SteadyLoad {
     await this.#sending;
   }
 
-  async #ask(unit: number, dueMs: number): Promise<void> {
-    const { transfer, units } = this.#options.accounts.offer(unit, this.#draw);
-    const seen: Asked = { units, dueMs, answeredMs: null };
-    this.asked.push(seen);
+  async #send(unit: number, dueMs: number): Promise<void> {
+    const { transfer, units } = this.#options.accounts.next(unit, this.#draw);
+    const seen: TransferTiming = { units, dueMs, answeredMs: null };
+    this.sent.push(seen);
     try {
       const result = await this.#draw.pick(this.#options.clients).transfer(transfer);
-      this.told.note(transfer, result);
+      this.told.record(transfer, result);
       if (result.ok) seen.answeredMs = performance.now() - this.#startMs;
       else this.failures.push(`${transfer.id} was refused: ${result.status}`);
     } catch (error) {

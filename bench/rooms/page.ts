@@ -1,5 +1,5 @@
 import { documentOf } from '../../sim/report/html/document.ts';
-import { count, timeText } from '../../sim/report/html/figure-text.ts';
+import { count, timeText } from '../../sim/report/html/format.ts';
 import { escaped, section, table, tiles } from '../../sim/report/html/html.ts';
 import { CHART_STYLE, latencyChart, staysChart } from './charts.ts';
 import type { RoomsReport } from './report.ts';

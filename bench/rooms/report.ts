@@ -1,14 +1,14 @@
-import { type Asked, longestGapMs } from '../failover/gaps.ts';
+import { longestGapMs, type TransferTiming } from '../failover/gaps.ts';
 import { latencyOf } from '../runner/timings.ts';
 
 /** A time interval, in ms since the start of the load. */
-export interface Span {
+export interface LoadSpan {
   readonly fromMs: number;
   readonly toMs: number;
 }
 
 /** Counts and latencies of the transfers that were scheduled within a time interval. */
-export interface Figures extends Span {
+export interface SpanStats extends LoadSpan {
   readonly transfers: number;
   readonly failed: number;
   readonly p50Ms: number;
@@ -16,7 +16,7 @@ export interface Figures extends Span {
   readonly slowestMs: number;
 }
 
-export interface PhaseReport extends Figures {
+export interface PhaseReport extends SpanStats {
   readonly name: string;
   /**
    * Longest time in which some unit answered no transfer, among the pauses that began in this
@@ -25,13 +25,13 @@ export interface PhaseReport extends Figures {
   readonly pauseMs: number;
 }
 
-export type Part = 'leads' | 'votes' | 'follows';
+export type ReplicaRole = 'leads' | 'votes' | 'follows';
 
 /** A time interval during which a server held a replica of a unit in one role. */
-export interface Stay extends Span {
+export interface Stay extends LoadSpan {
   readonly unitId: number;
   readonly serverId: number;
-  readonly part: Part;
+  readonly part: ReplicaRole;
 }
 
 export interface RoomsReport {
@@ -48,7 +48,7 @@ export interface RoomsReport {
   readonly pauseMs: number;
   readonly phases: readonly PhaseReport[];
   /** Counts and latencies for each half second. */
-  readonly timeline: readonly Figures[];
+  readonly timeline: readonly SpanStats[];
   readonly stays: readonly Stay[];
   /** Problems that the checks found. Empty if all passed. */
   readonly wrong: readonly string[];
@@ -56,11 +56,15 @@ export interface RoomsReport {
 
 const TIMELINE_STEP_MS = 500;
 
-export function phaseOf(name: string, span: Span, asked: readonly Asked[]): PhaseReport {
-  const units = new Set(asked.flatMap((one) => one.units));
+export function phaseOf(
+  name: string,
+  span: LoadSpan,
+  sent: readonly TransferTiming[],
+): PhaseReport {
+  const units = new Set(sent.flatMap((one) => one.units));
   // A pause that begins in this phase counts in full, even if it ends in the next.
   const gaps = [...units].map((unit) => {
-    const next = asked.reduce(
+    const next = sent.reduce(
       (first, { units: touched, answeredMs: atMs }) =>
         atMs !== null && atMs >= span.toMs && touched.includes(unit)
           ? Math.min(first, atMs)
@@ -68,22 +72,25 @@ export function phaseOf(name: string, span: Span, asked: readonly Asked[]): Phas
       Infinity,
     );
     const toMs = Number.isFinite(next) ? next : span.toMs;
-    return longestGapMs(asked, new Set([unit]), { fromMs: span.fromMs, toMs });
+    return longestGapMs(sent, new Set([unit]), { fromMs: span.fromMs, toMs });
   });
-  return { name, ...figuresOf(span, asked), pauseMs: Math.round(Math.max(0, ...gaps)) };
+  return { name, ...statsOf(span, sent), pauseMs: Math.round(Math.max(0, ...gaps)) };
 }
 
-export function timelineOf(endMs: number, asked: readonly Asked[]): Figures[] {
-  const steps = Array.from({ length: Math.ceil(endMs / TIMELINE_STEP_MS) }, (): Asked[] => []);
-  for (const one of asked) steps[Math.floor(one.dueMs / TIMELINE_STEP_MS)]?.push(one);
+export function timelineOf(endMs: number, sent: readonly TransferTiming[]): SpanStats[] {
+  const steps = Array.from(
+    { length: Math.ceil(endMs / TIMELINE_STEP_MS) },
+    (): TransferTiming[] => [],
+  );
+  for (const one of sent) steps[Math.floor(one.dueMs / TIMELINE_STEP_MS)]?.push(one);
   return steps.map((step, i) => {
     const fromMs = i * TIMELINE_STEP_MS;
-    return figuresOf({ fromMs, toMs: Math.min(endMs, fromMs + TIMELINE_STEP_MS) }, step);
+    return statsOf({ fromMs, toMs: Math.min(endMs, fromMs + TIMELINE_STEP_MS) }, step);
   });
 }
 
-function figuresOf({ fromMs, toMs }: Span, asked: readonly Asked[]): Figures {
-  const due = asked.filter(({ dueMs }) => dueMs >= fromMs && dueMs < toMs);
+function statsOf({ fromMs, toMs }: LoadSpan, sent: readonly TransferTiming[]): SpanStats {
+  const due = sent.filter(({ dueMs }) => dueMs >= fromMs && dueMs < toMs);
   const times = due
     .flatMap(({ dueMs, answeredMs }) => (answeredMs === null ? [] : [answeredMs - dueMs]))
     .sort((a, b) => a - b);

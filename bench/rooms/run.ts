@@ -1,17 +1,17 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { EvenkeelClient } from '../../client/index.ts';
-import { Checks, named } from '../../live/checks/told-checks.ts';
-import { Views } from '../../live/checks/views.ts';
+import { firstProblems, ResultChecks } from '../../live/checks/result-checks.ts';
+import { ServerViews } from '../../live/checks/views.ts';
 import { ZONES } from '../../live/cluster/cluster-plan.ts';
 import { FURTHER_ZONES } from '../../live/cluster/joiner-plan.ts';
 import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import type { LocalServer } from '../../live/cluster/local-server.ts';
 import { until } from '../../live/until.ts';
-import { isSettled, registryViewOf, unitPlaces } from '../../tools/cluster/unit-places.ts';
+import { isSettled, registryViewOf, unitPlacements } from '../../tools/cluster/unit-placements.ts';
 import { type OnClusterOptions, onCluster } from '../on-cluster.ts';
 import { RoomsAccounts } from './accounts.ts';
 import { SteadyLoad } from './load.ts';
-import { phaseOf, type RoomsReport, type Span, timelineOf } from './report.ts';
+import { type LoadSpan, phaseOf, type RoomsReport, timelineOf } from './report.ts';
 import { Stays } from './stays.ts';
 import { phaseText } from './text.ts';
 
@@ -21,7 +21,7 @@ export interface RoomsOptions extends OnClusterOptions {
   readonly restMs: number;
 }
 
-const LOOK_MS = 100;
+const POLL_MS = 100;
 const SETTLE_MS_MAX = 300_000;
 /** Initial load that belongs to no phase, during which V8 compiles the servers' hot code. */
 const WARM_UP_MS = 3_000;
@@ -36,43 +36,43 @@ export function benchRooms(options: RoomsOptions): Promise<RoomsReport> {
     // Further servers would start on their own machines, so their start is not measured.
     options.progress('starting two more servers, which wait to be added');
     const joiners = await cluster.startJoiners(FURTHER_ZONES);
-    const views = new Views(cluster);
+    const views = new ServerViews(cluster);
     await until('the further servers', SETTLE_MS_MAX, async () => {
-      return (await views.look()).length === cluster.servers.length;
+      return (await views.refresh()).length === cluster.servers.length;
     });
     const load = new SteadyLoad({ ...options, clients, accounts });
     cluster.once('stopping', () => void load.stop());
-    const journey = new Journey(options, cluster, clients[0]!, views, load);
-    const seen = await journey.run(joiners);
+    const scenario = new Scenario(options, cluster, clients[0]!, views, load);
+    const seen = await scenario.run(joiners);
     options.progress('comparing everything that was acknowledged, and the books of all replicas');
-    const wrong = named([...load.failures, ...(await checked(cluster, accounts, load))]);
+    const wrong = firstProblems([...load.failures, ...(await checked(cluster, accounts, load))]);
     return { ok: wrong.length === 0, ...seen, wrong };
   });
 }
 
 async function checked(cluster: LocalCluster, accounts: RoomsAccounts, { told }: SteadyLoad) {
-  await new Views(cluster).untilLevel();
-  const checks = new Checks(cluster, told);
+  await new ServerViews(cluster).untilCaughtUp();
+  const checks = new ResultChecks(cluster, told);
   const wrong = await checks.compare([...told.acknowledged.keys(), ...told.refused]);
   wrong.push(...(await checks.compareSums(accounts.ids)));
   await cluster.stop();
   return [...wrong, ...checks.checkFiles()];
 }
 
-class Journey {
+class Scenario {
   readonly #options: RoomsOptions;
   readonly #cluster: LocalCluster;
   readonly #operator: EvenkeelClient;
-  readonly #views: Views;
+  readonly #views: ServerViews;
   readonly #load: SteadyLoad;
   readonly #stays = new Stays();
-  readonly #phases: (Span & { readonly name: string })[] = [];
+  readonly #phases: (LoadSpan & { readonly name: string })[] = [];
 
   constructor(
     options: RoomsOptions,
     cluster: LocalCluster,
     operator: EvenkeelClient,
-    views: Views,
+    views: ServerViews,
     load: SteadyLoad,
   ) {
     this.#options = options;
@@ -95,8 +95,8 @@ class Journey {
     await this.#phase('back to three', () => this.#shrink(joiners));
     await this.#phase('three again', () => this.#rest(restMs));
     await this.#load.stop();
-    const { asked, told, failures } = this.#load;
-    const phases = this.#phases.map(({ name, ...span }) => phaseOf(name, span, asked));
+    const { sent, told, failures } = this.#load;
+    const phases = this.#phases.map(({ name, ...span }) => phaseOf(name, span, sent));
     return {
       units,
       perSecond,
@@ -105,7 +105,7 @@ class Journey {
       failed: failures.length,
       pauseMs: Math.max(...phases.map(({ pauseMs }) => pauseMs)),
       phases,
-      timeline: timelineOf(phases.at(-1)!.toMs, asked),
+      timeline: timelineOf(phases.at(-1)!.toMs, sent),
       stays: this.#stays.all,
     };
   }
@@ -150,17 +150,17 @@ class Journey {
    * Runs a cluster change, and retries while it is refused for a transient reason, such as a
    * previous change in flight or a busy server that counts as unhealthy.
    */
-  async #change<T>(ask: () => Promise<T>): Promise<T> {
+  async #change<T>(change: () => Promise<T>): Promise<T> {
     const untilMs = performance.now() + SETTLE_MS_MAX;
     for (;;) {
       try {
-        return await ask();
+        return await change();
       } catch (error) {
-        const passes = /\b(change_in_flight|server_silent|no_room|quorum_at_risk):/.test(
+        const retries = /\b(change_in_flight|server_silent|no_room|quorum_at_risk):/.test(
           (error as Error).message,
         );
-        if (!passes || performance.now() > untilMs) throw error;
-        await this.#rest(LOOK_MS);
+        if (!retries || performance.now() > untilMs) throw error;
+        await this.#rest(POLL_MS);
       }
     }
   }
@@ -169,7 +169,7 @@ class Journey {
     return this.#watch('the units to reach their servers', () => {
       const views = this.#views.all;
       const members = registryViewOf(views).servers.map(({ id }) => id);
-      return unitPlaces(views).every(
+      return unitPlacements(views).every(
         (unit) => unit.isPlaced && isWanted(unit.servers, unit.id) && isSettled(unit, members),
       );
     });
@@ -182,8 +182,8 @@ class Journey {
 
   async #watch(what: string, isDone: () => boolean, withinMs = SETTLE_MS_MAX): Promise<void> {
     await until(what, withinMs, async () => {
-      await sleep(LOOK_MS, null, { signal: this.#options.signal });
-      this.#stays.note(await this.#views.look(), this.#load.nowMs);
+      await sleep(POLL_MS, null, { signal: this.#options.signal });
+      this.#stays.record(await this.#views.refresh(), this.#load.nowMs);
       return isDone();
     });
   }

@@ -1,5 +1,5 @@
 import type { Topology, TopologyUnit } from '../../client/index.ts';
-import type { Part, Stay } from './report.ts';
+import type { ReplicaRole, Stay } from './report.ts';
 
 /**
  * Builds, from polls of the servers' topology, the history of which server held each unit, in which
@@ -17,12 +17,12 @@ export class Stays {
     return this.#all;
   }
 
-  note(views: readonly Topology[], atMs: number): void {
+  record(views: readonly Topology[], atMs: number): void {
     for (const at of this.#open.values()) this.#all[at]!.toMs = atMs;
     const open = new Map<string, number>();
     for (const { serverId, units } of views) {
       for (const unit of units.filter(({ hasCopy }) => hasCopy)) {
-        const stay = { unitId: unit.id, serverId, part: partOf(unit), fromMs: atMs, toMs: atMs };
+        const stay = { unitId: unit.id, serverId, part: roleOf(unit), fromMs: atMs, toMs: atMs };
         const key = `${unit.id} ${serverId} ${stay.part}`;
         open.set(key, this.#open.get(key) ?? this.#all.push(stay) - 1);
       }
@@ -31,7 +31,7 @@ export class Stays {
   }
 }
 
-function partOf({ role }: TopologyUnit): Part {
+function roleOf({ role }: TopologyUnit): ReplicaRole {
   if (role === 'leader') return 'leads';
   return role === 'follower' || role === 'candidate' ? 'votes' : 'follows';
 }

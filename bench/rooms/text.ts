@@ -1,4 +1,4 @@
-import { count, timeText } from '../../sim/report/html/figure-text.ts';
+import { count, timeText } from '../../sim/report/html/format.ts';
 import type { RoomsReport } from './report.ts';
 
 export const PHASE_COLUMNS = [

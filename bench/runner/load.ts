@@ -1,8 +1,14 @@
 import type { CallOptions, EvenkeelClient, NewTransfer } from '../../client/index.ts';
-import { refuseNone } from '../accounts.ts';
+import { assertOk } from '../accounts.ts';
 import { openBooks } from '../peers/books.ts';
 import { sessionOf, transferOf } from '../peers/systems/evenkeel.ts';
-import { drawMany, layoutOf, type Payments, paymentsOn, type Shape } from '../peers/workload.ts';
+import {
+  drawMany,
+  layoutOf,
+  type Payments,
+  paymentsOn,
+  type TransferShape,
+} from '../peers/workload.ts';
 import { afterSeconds, closedLoop, sendAtRate, type Throughput } from './loops.ts';
 import type { Timings } from './timings.ts';
 
@@ -40,13 +46,13 @@ export async function openLoad(
   clients: readonly EvenkeelClient[],
   options: LoadOptions,
 ): Promise<Load> {
-  const load = await knownLoad(clients, options);
+  const load = await reuseLoad(clients, options);
   await openBooks(sessionOf(clients), load.payments);
   return load;
 }
 
 /** Returns a workload on accounts that an earlier `openLoad` has created. Books nothing. */
-export async function knownLoad(
+export async function reuseLoad(
   clients: readonly EvenkeelClient[],
   { accounts, batch = BATCH_MAX, crossings = null }: LoadOptions,
 ): Promise<Load> {
@@ -63,7 +69,7 @@ let references = 1_000_000_000;
 const TEXT =
   'Rent for January, flat 12, second floor, with heating, water and parking space'.padEnd(86, '.');
 
-const notedTransferOf: Shape<NewTransfer> = (id, debit, credit, amount, userData64) => {
+const notedTransferOf: TransferShape<NewTransfer> = (id, debit, credit, amount, userData64) => {
   const note = { reference: `INV-${references++}`, text: TEXT };
   return Object.assign(transferOf(id, debit, credit, amount, userData64), { note });
 };
@@ -104,18 +110,18 @@ export function loadAtRate(load: Load, perSecond: number, seconds: number): Prom
  * Books one request through client number `index`, modulo the number of clients, and returns its
  * number of transfers. Throws if any is refused.
  */
-export async function book(load: Load, turn: number, options?: CallOptions): Promise<number> {
+export async function book(load: Load, index: number, options?: CallOptions): Promise<number> {
   const { clients, payments, batch, notes } = load;
-  const client = clients[turn % clients.length]!;
+  const client = clients[index % clients.length]!;
   if (batch === 1) {
-    refuseNone([await client.transfer(drawTransfer(load), options)]);
+    assertOk([await client.transfer(drawTransfer(load), options)]);
   } else {
     const transfers = drawMany(
       payments.between,
       notes === true ? notedTransferOf : transferOf,
       batch,
     );
-    refuseNone(await client.createTransfers(transfers, options));
+    assertOk(await client.createTransfers(transfers, options));
   }
   return batch;
 }

@@ -50,7 +50,7 @@ export function afterSeconds(seconds: number): () => boolean {
   return () => performance.now() >= endMs;
 }
 
-export interface Rate {
+export interface RateOptions {
   readonly perSecond: number;
   /** Duration of the loop. If absent, the loop runs until `signal` is aborted. */
   readonly seconds?: number;
@@ -66,20 +66,20 @@ export interface Rate {
  * Sends one request of an open loop. `number` counts from 0, and `dueMs` is its scheduled send time
  * by `performance.now()`.
  */
-export type Send = (number: number, dueMs: number) => Promise<unknown>;
+export type SendRequest = (number: number, dueMs: number) => Promise<unknown>;
 
 /**
  * Open-loop load: sends each request at its scheduled time, however many are unanswered. Then waits
  * for all responses, and returns their timings.
  */
-export async function sendAtRate(rate: Rate, send: Send): Promise<Timings> {
+export async function sendAtRate(rate: RateOptions, send: SendRequest): Promise<Timings> {
   const { perSecond, seconds = Number.POSITIVE_INFINITY, recordsFailures } = rate;
   const timings: Timings = { dueMs: [], tookMs: [], failures: new Map() };
   const failing = new AbortController();
   const signal = AbortSignal.any([failing.signal, ...(rate.signal ? [rate.signal] : [])]);
   const unanswered = new Set<Promise<void>>();
   const { timeOrigin } = performance;
-  const ask = async (number: number, dueMs: number): Promise<void> => {
+  const timeOne = async (number: number, dueMs: number): Promise<void> => {
     try {
       await send(number, dueMs);
     } catch (error) {
@@ -91,7 +91,7 @@ export async function sendAtRate(rate: Rate, send: Send): Promise<Timings> {
   await openLoop(perSecond, { count: Math.floor(perSecond * seconds), signal }, (number, dueMs) => {
     timings.dueMs.push(timeOrigin + dueMs);
     timings.tookMs.push(Number.NaN);
-    const answer = ask(number, dueMs);
+    const answer = timeOne(number, dueMs);
     unanswered.add(answer);
     // A failed request stays in the set, so that the wait below throws its error.
     answer.then(
@@ -109,7 +109,7 @@ export async function sendAtRate(rate: Rate, send: Send): Promise<Timings> {
  */
 export async function sendDuring<T>(
   perSecond: number,
-  send: Send,
+  send: SendRequest,
   work: () => Promise<T>,
 ): Promise<[T, Timings]> {
   const over = new AbortController();

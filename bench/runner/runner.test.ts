@@ -2,8 +2,8 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { RefusedError } from '../accounts.ts';
 import { closedLoop, sendAtRate, sendDuring } from './loops.ts';
+import { inRounds } from './rounds.ts';
 import { failuresByReason, latencyOf, tookWithin } from './timings.ts';
-import { inTurns } from './turns.ts';
 
 it('a closed loop keeps its requests in flight, and counts all answers', async () => {
   let [sent, inFlight] = [0, 0];
@@ -73,5 +73,5 @@ it.each([
   let turn = 0;
   const next = () => Promise.resolve(++turn);
   const options = { rounds: 3, alternates, progress: () => {} };
-  expect(await inTurns(options, { a: next, b: next })).toEqual(expected);
+  expect(await inRounds(options, { a: next, b: next })).toEqual(expected);
 });

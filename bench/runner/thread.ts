@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { parentPort, Worker } from 'node:worker_threads';
 import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
-import { type Send, sendAtRate } from './loops.ts';
+import { type SendRequest, sendAtRate } from './loops.ts';
 import type { Timings } from './timings.ts';
 
 /**
@@ -26,7 +26,7 @@ export async function withLoadThread<T>(
  * The worker's side of `withLoadThread`: sends requests at a fixed rate until told to stop, then
  * posts their timings, including failures.
  */
-export async function runLoadThread(perSecond: number, send: Send): Promise<void> {
+export async function runLoadThread(perSecond: number, send: SendRequest): Promise<void> {
   const stopping = new AbortController();
   parentPort!.once('message', () => stopping.abort());
   parentPort!.postMessage('ready');

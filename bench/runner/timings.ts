@@ -23,7 +23,7 @@ export interface Latency {
   readonly p999: number;
 }
 
-export interface Span {
+export interface TimeSpan {
   readonly fromMs: number;
   readonly toMs: number;
 }
@@ -36,7 +36,7 @@ export function sharedNowMs(): number {
 /** Runs `work`, and returns its result with its start, end and duration. */
 export async function timed<T>(
   work: () => T | Promise<T>,
-): Promise<Span & { readonly result: T; readonly ms: number; readonly seconds: number }> {
+): Promise<TimeSpan & { readonly result: T; readonly ms: number; readonly seconds: number }> {
   const fromMs = sharedNowMs();
   const result = await work();
   const toMs = sharedNowMs();
@@ -47,7 +47,7 @@ export async function timed<T>(
  * Returns the latencies of the requests whose scheduled send time is within one of `spans`. Taking
  * all that overlap a short span would bias the sample towards slow requests.
  */
-export function tookWithin({ dueMs, tookMs }: Timings, spans: readonly Span[]): number[] {
+export function tookWithin({ dueMs, tookMs }: Timings, spans: readonly TimeSpan[]): number[] {
   return tookMs.filter((_, i) =>
     spans.some(({ fromMs, toMs }) => dueMs[i]! >= fromMs && dueMs[i]! < toMs),
   );

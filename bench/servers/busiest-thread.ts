@@ -4,15 +4,15 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type { EvenkeelClient, Topology } from '../../client/index.ts';
-import { areLevel, Views } from '../../live/checks/views.ts';
-import { connect, loneClientsOf } from '../../live/cluster/clients.ts';
+import { areCaughtUp, ServerViews } from '../../live/checks/views.ts';
+import { connectClients, pinnedClientsOf } from '../../live/cluster/clients.ts';
 import { ZONES } from '../../live/cluster/cluster-plan.ts';
 import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { until } from '../../live/until.ts';
 import { MAIN } from '../../package/files.ts';
-import { copiesOf, isSettled, unitPlaces } from '../../tools/cluster/unit-places.ts';
+import { isSettled, replicasOf, unitPlacements } from '../../tools/cluster/unit-placements.ts';
 import { type OnClusterOptions, onCluster, SETTLE_MS_MAX, whenAllowed } from '../on-cluster.ts';
-import { BATCH_MAX, knownLoad, loadCount, openLoad } from '../runner/load.ts';
+import { BATCH_MAX, loadCount, openLoad, reuseLoad } from '../runner/load.ts';
 import { NO_TIMED_SEALS, settle } from '../settle.ts';
 import { type ThreadUsage, threadUsageOf } from '../threads.ts';
 import { CLOCK_FILE, slowClocks } from './slow-clock.ts';
@@ -38,7 +38,7 @@ export interface Trial {
 interface Running extends ClusterShape {
   readonly cluster: LocalCluster;
   readonly clients: readonly EvenkeelClient[];
-  readonly views: Views;
+  readonly views: ServerViews;
   readonly pids: readonly number[];
 }
 
@@ -60,7 +60,7 @@ const IN_FLIGHT = 2;
 /** Approximate number of cores that a saturated server and its clients would use. */
 const CORES_PER_SERVER = 4;
 /** Interval between polls of the servers. It is long because polling costs them CPU time. */
-const LOOK_MS = 500;
+const POLL_MS = 500;
 /**
  * Long consensus timeouts. Many servers on one machine wait for its cores, and that must not move
  * any leader.
@@ -71,7 +71,7 @@ const CONSENSUS = {
   candidacyCityMs: { min: 3_200, max: 4_000 },
   candidacyRemoteMs: { min: 6_000, max: 7_000 },
 };
-const PATIENT = { silenceTimeoutMs: 120_000, stallTimeoutMs: 120_000, retryWindowMs: 300_000 };
+const LONG_WAITS = { silenceTimeoutMs: 120_000, stallTimeoutMs: 120_000, retryWindowMs: 300_000 };
 
 /**
  * Returns the busiest threads' CPU times, indexed by trial and then by cluster shape. All clusters
@@ -119,9 +119,15 @@ function onClusters<T>(
   return onCluster({ ...options, dataDir, units, command }, more, async (cluster) => {
     // Each client adds a listener for the cluster's shutdown.
     cluster.setMaxListeners(0);
-    const clients = loneClientsOf(cluster, PATIENT);
+    const clients = pinnedClientsOf(cluster, LONG_WAITS);
     const pids = cluster.servers.map(({ pid }) => pid!);
-    const running = { ...shape, cluster, clients, pids, views: new Views(cluster, PATIENT) };
+    const running = {
+      ...shape,
+      cluster,
+      clients,
+      pids,
+      views: new ServerViews(cluster, LONG_WAITS),
+    };
     await whenAllowed(() => clients[0]!.balanceUnits({ apply: true }));
     await placeUnits(running, false);
     await openLoad(clients, { accounts: ACCOUNTS });
@@ -135,7 +141,7 @@ function withZoneClients(running: Running, form: Trial['addresses']): Running {
     const own = cluster.servers.filter(({ plan }) => plan.zone === name).map((one) => one.address);
     return form === 'group' ? [own] : own;
   });
-  return { ...running, clients: connect(cluster, lists, PATIENT) };
+  return { ...running, clients: connectClients(cluster, lists, LONG_WAITS) };
 }
 
 async function placeUnits(
@@ -147,7 +153,7 @@ async function placeUnits(
     await whenAllowed(() => clients[0]!.setKeepers(hasFullReplica ? [far] : []));
     await whenAllowed(() => clients[0]!.balanceUnits({ apply: true }));
   }
-  await waitFor(views, 'the units to reach their servers', areHome);
+  await waitFor(views, 'the units to reach their servers', arePlaced);
 }
 
 async function loadTogether(
@@ -161,7 +167,7 @@ async function loadTogether(
   const runs = await Promise.all(
     all.map(async (running) => {
       const { clients, servers, units } = running;
-      const load = await knownLoad(clients, {
+      const load = await reuseLoad(clients, {
         accounts: ACCOUNTS,
         crossings: units > 1 ? share : null,
       });
@@ -175,7 +181,7 @@ async function loadTogether(
   await slowClocks(pids, 1);
   const times: Busiest[] = [];
   for (const { running, before, loaded } of runs) {
-    await waitFor(running.views, 'the books', areLevel);
+    await waitFor(running.views, 'the books', areCaughtUp);
     await settle(running.cluster, running.views);
     const settled = usageOf(running);
     const most = (after: ThreadUsage[], thread: keyof Busiest): number =>
@@ -190,19 +196,23 @@ async function loadTogether(
   return times;
 }
 
-function waitFor(views: Views, what: string, isSo: (all: Topology[]) => boolean): Promise<number> {
+function waitFor(
+  views: ServerViews,
+  what: string,
+  isSo: (all: Topology[]) => boolean,
+): Promise<number> {
   return until(what, 5 * SETTLE_MS_MAX, async () => {
-    await sleep(LOOK_MS);
-    return isSo(await views.look());
+    await sleep(POLL_MS);
+    return isSo(await views.refresh());
   });
 }
 
-function areHome(views: Topology[]): boolean {
+function arePlaced(views: Topology[]): boolean {
   const ids = views.map(({ serverId }) => serverId);
-  return unitPlaces(views).every(
+  return unitPlacements(views).every(
     (unit) =>
       isSettled(unit, ids) &&
       unit.latest?.leaderServerId === unit.servers[0] &&
-      copiesOf(views, unit.id).length === unit.holders.length,
+      replicasOf(views, unit.id).length === unit.holders.length,
   );
 }

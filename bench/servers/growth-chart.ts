@@ -26,10 +26,10 @@ export function growthChart(curves: readonly Curve[]): string {
   const y = countScale(Math.max(...all.map(({ bound }) => bound)), BOTTOM, TOP);
   const lines = curves.flatMap(({ name, colour, isDashed, points }, i) => {
     const look = { stroke: colour, 'stroke-dasharray': isDashed ? '5 4' : undefined };
-    const places = points.map(({ servers, bound }) => `${x.at(servers)},${y.at(bound)}`);
+    const coords = points.map(({ servers, bound }) => `${x.at(servers)},${y.at(bound)}`);
     const row = TOP + 8 + i * LINE_HEIGHT;
     return [
-      element('polyline', { ...look, points: places.join(' ') }),
+      element('polyline', { ...look, points: coords.join(' ') }),
       element('polyline', { ...look, points: `${RIGHT + 20},${row} ${RIGHT + 48},${row}` }),
       text('', RIGHT + 56, row + 4, name),
     ];

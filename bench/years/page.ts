@@ -1,10 +1,10 @@
 import { documentOf } from '../../sim/report/html/document.ts';
-import { count } from '../../sim/report/html/figure-text.ts';
+import { count } from '../../sim/report/html/format.ts';
 import { countScale, linear } from '../../sim/report/html/scales.ts';
 import { element, svg, text, xAxis, yAxis } from '../../sim/report/html/svg.ts';
-import type { WindowFigures, YearsReport } from './run.ts';
+import type { WindowStats, YearsReport } from './run.ts';
 
-export const FIGURES: Readonly<Record<string, (figures: WindowFigures) => number>> = {
+export const FIGURES: Readonly<Record<string, (figures: WindowStats) => number>> = {
   'disk, MB': ({ disk_mb }) => disk_mb,
   'new replica, CPU s': ({ new_replica }) => new_replica.cpu_seconds,
   'verify-books, CPU s': ({ verify_books }) => verify_books.cpu_seconds,

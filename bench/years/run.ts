@@ -2,15 +2,15 @@ import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { EvenkeelClient, NewTransfer } from '../../client/index.ts';
 import { booksFilesOf } from '../../live/checks/books-files.ts';
-import { Views } from '../../live/checks/views.ts';
+import { ServerViews } from '../../live/checks/views.ts';
 import { ZONES } from '../../live/cluster/cluster-plan.ts';
 import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { until } from '../../live/until.ts';
 import { storeFile } from '../../server/audit/log/store.ts';
 import { openToRead } from '../../server/books/file/connection.ts';
 import { pagesOf } from '../../server/books/file/pages.ts';
-import { refuseNone } from '../accounts.ts';
-import { type Cost, costOfCommands, type Started, startTimed } from '../command.ts';
+import { assertOk } from '../accounts.ts';
+import { type CommandCost, costOfCommands, startTimed, type TimedCommand } from '../command.ts';
 import { type OnClusterOptions, onCluster, SETTLE_MS_MAX, whenAllowed } from '../on-cluster.ts';
 import { BATCH_MAX, drawTransfer, type Load, openLoad } from '../runner/load.ts';
 import { closedLoop } from '../runner/loops.ts';
@@ -31,20 +31,20 @@ export interface YearsOptions extends OnClusterOptions {
  * Disk use and recovery costs after one window (period of history), measured once all earlier
  * windows are archived and deleted.
  */
-export interface WindowFigures {
+export interface WindowStats {
   readonly window: number;
   /** Size of one server's books and audit logs, including free pages. */
   readonly disk_mb: number;
-  readonly new_replica: Cost;
-  readonly verify_books: Cost;
-  readonly restore: Cost;
+  readonly new_replica: CommandCost;
+  readonly verify_books: CommandCost;
+  readonly restore: CommandCost;
 }
 
 /** Result of `bench years`, as `--json` prints it. */
 export interface YearsReport {
   readonly transfers: number;
   readonly accounts: number;
-  readonly windows: readonly WindowFigures[];
+  readonly windows: readonly WindowStats[];
   /**
    * The last line that the auditor's verifier printed for the proof of the very first transfer,
    * which was made from the archive.
@@ -74,7 +74,7 @@ export function benchYears(options: YearsOptions): Promise<YearsReport> {
   };
   return onCluster({ ...options, dataDir }, { zones: 3, overrides }, async (cluster, clients) => {
     const years = new Years(options, cluster, await openLoad(clients, options));
-    const windows: WindowFigures[] = [];
+    const windows: WindowStats[] = [];
     for (let window = 1, before = ''; window <= options.windows; window += 1) {
       options.progress(`window ${window} of ${options.windows}`);
       const end = await years.book();
@@ -90,9 +90,9 @@ class Years {
   readonly #options: YearsOptions;
   readonly #cluster: LocalCluster;
   readonly #load: Load;
-  readonly #views: Views;
+  readonly #views: ServerViews;
   readonly #operator: EvenkeelClient;
-  readonly #place: string;
+  readonly #backupDir: string;
   readonly #servers: string[];
   #first: bigint | null = null;
 
@@ -100,9 +100,9 @@ class Years {
     this.#options = options;
     this.#cluster = cluster;
     this.#load = load;
-    this.#views = new Views(cluster);
+    this.#views = new ServerViews(cluster);
     this.#operator = load.clients[0]!;
-    this.#place = join(options.dataDir, 'backup');
+    this.#backupDir = join(options.dataDir, 'backup');
     this.#servers = ['--servers', cluster.addresses.join()];
   }
 
@@ -120,7 +120,7 @@ class Years {
           return { ...transfer, id: transfer.id - ID_DAY };
         });
         this.#first ??= transfers[0]!.id;
-        refuseNone(await this.#load.clients[caller % 2]!.createTransfers(transfers));
+        assertOk(await this.#load.clients[caller % 2]!.createTransfers(transfers));
         return length;
       },
     );
@@ -128,17 +128,17 @@ class Years {
     return new Date().toISOString();
   }
 
-  async archiveAndMeasure(before: string): Promise<Omit<WindowFigures, 'window'>> {
+  async archiveAndMeasure(before: string): Promise<Omit<WindowStats, 'window'>> {
     const cluster = this.#cluster;
-    await this.#run('backup', this.#place, '--base', '--before', before);
-    const archive = ['archive', '--before', before, '--backup', this.#place, ...this.#servers];
+    await this.#run('backup', this.#backupDir, '--base', '--before', before);
+    const archive = ['archive', '--before', before, '--backup', this.#backupDir, ...this.#servers];
     const { stdout } = await this.#run(...archive, '--dry-run', '--json');
     await this.#run(
       ...archive,
       '--confirm',
       (JSON.parse(stdout) as { confirmation: string }).confirmation,
     );
-    await this.#views.untilLevel();
+    await this.#views.untilCaughtUp();
     for (const client of this.#load.clients) {
       await until('the rows to be deleted', SETTLE_MS_MAX, async () => {
         return (await client.topology()).archive!.deletingUnitIds.length === 0;
@@ -151,7 +151,7 @@ class Years {
     const bytes = [...files, ...stores].reduce((sum, file) => sum + bytesOf(file), 0);
     const restored = join(this.#options.dataDir, 'restored');
     const restore = await costOfCommands(() =>
-      this.#run('restore', this.#place, '--into', restored),
+      this.#run('restore', this.#backupDir, '--into', restored),
     );
     rmSync(restored, { recursive: true });
     const verify_books = await costOfCommands(async () => {
@@ -168,7 +168,7 @@ class Years {
   async proveFirst(): Promise<string> {
     const bundle = join(this.#options.dataDir, 'bundle');
     const policy = join(this.#options.dataDir, 'cluster', 'policy.txt');
-    const from = ['--backup', this.#place, ...this.#servers];
+    const from = ['--backup', this.#backupDir, ...this.#servers];
     await this.#run('audit', 'prove', 'transfer', `${this.#first}`, bundle, ...from);
     const verifier = [process.execPath, join(bundle, 'verify.mjs'), bundle, '--policy', policy];
     const { stdout } = await startTimed(verifier, this.#options.signal).ended;
@@ -179,7 +179,7 @@ class Years {
    * Adds an empty server, and measures its cost until it has all units and signed audit checkpoints
    * of them. Then removes it.
    */
-  async #addServer(): Promise<Cost> {
+  async #addServer(): Promise<CommandCost> {
     const cluster = this.#cluster;
     const { result: server, seconds } = await timed(async () => {
       const [joiner] = await cluster.startJoiners([ZONES.at(-1)!]);
@@ -196,10 +196,10 @@ class Years {
   }
 
   #backUp(): Promise<unknown> {
-    return this.#run('backup', this.#place, '--max-rate', '1000000', ...this.#servers);
+    return this.#run('backup', this.#backupDir, '--max-rate', '1000000', ...this.#servers);
   }
 
-  #run(...args: string[]): Started['ended'] {
+  #run(...args: string[]): TimedCommand['ended'] {
     return startTimed([...this.#options.evenkeel, ...args], this.#options.signal).ended;
   }
 }

@@ -5,7 +5,7 @@ import { parseServers, Trailer } from '../../proto/trailers.ts';
  * HTTP/2 headers or trailers. Node has such a type too, but the client's types must not need
  * `@types/node`.
  */
-export type Headers = Readonly<Record<string, string | string[] | undefined>>;
+export type GrpcHeaders = Readonly<Record<string, string | string[] | undefined>>;
 
 /** The status codes of gRPC to which the client reacts. */
 export const GrpcStatus = {
@@ -81,7 +81,7 @@ const REFUSALS = [
 const MESSAGE = /^message (\d+): /;
 
 /** Parses a call's gRPC trailers. */
-export function endOfTrailers(trailers: Headers): CallEnd {
+export function endOfTrailers(trailers: GrpcHeaders): CallEnd {
   const trailer = (name: string) => trailers[name]?.toString() ?? '';
   const numberIn = (text: string) => (/^\d+$/.test(text) ? Number(text) : undefined);
   const text = decodePercent(trailer('grpc-message'));
@@ -89,7 +89,7 @@ export function endOfTrailers(trailers: Headers): CallEnd {
   const message = numberIn(trailer(Trailer.message) || (MESSAGE.exec(text)?.[1] ?? ''));
   const nothingDone = trailer(Trailer.nothingDone);
   if (nothingDone === 'other_cluster') return otherCluster(text);
-  if (nothingDone === 'unavailable') return notAsked(text);
+  if (nothingDone === 'unavailable') return notSent(text);
   return {
     code: numberIn(trailer('grpc-status')) ?? GrpcStatus.unknown,
     details: text.replace(MESSAGE, ''),
@@ -107,7 +107,7 @@ export function endOfTrailers(trailers: Headers): CallEnd {
 }
 
 /** Whether a refusal of the caller came from an Evenkeel server, and not from a proxy. */
-export function isOwnRefusal({ details }: CallEnd): boolean {
+export function isServerRefusal({ details }: CallEnd): boolean {
   return REFUSALS.some((code) => details.startsWith(`${code}: `));
 }
 
@@ -124,7 +124,7 @@ export function unavailable(details: string): CallEnd {
 }
 
 /** Returns the failure of a call that no server has processed, which is safe to retry. */
-export function notAsked(details: string): CallEnd {
+export function notSent(details: string): CallEnd {
   return { code: GrpcStatus.unavailable, details, unprocessed: true };
 }
 
@@ -133,11 +133,11 @@ export function notAsked(details: string): CallEnd {
  * client's cluster.
  */
 export function otherCluster(details: string): CallEnd {
-  return { ...notAsked(details), nothingDone: 'other_cluster' };
+  return { ...notSent(details), nothingDone: 'other_cluster' };
 }
 
 /** Returns the failure for a malformed response, from a broken server or from another program. */
-export function unreadable(details: string): CallEnd {
+export function malformed(details: string): CallEnd {
   return { code: GrpcStatus.internal, details: `bad answer: ${details}` };
 }
 
@@ -185,7 +185,7 @@ export function endOfReset(http2Code: number): CallEnd {
     case constants.NGHTTP2_NO_ERROR:
       return { code: GrpcStatus.internal, details: 'the stream ended without a gRPC status' };
     case constants.NGHTTP2_REFUSED_STREAM:
-      return notAsked(details);
+      return notSent(details);
     case constants.NGHTTP2_CANCEL:
       return { code: GrpcStatus.cancelled, details };
     case constants.NGHTTP2_ENHANCE_YOUR_CALM:

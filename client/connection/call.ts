@@ -4,9 +4,9 @@ import {
   endOfHttpStatus,
   endOfReset,
   endOfTrailers,
-  notAsked,
+  malformed,
+  notSent,
   unavailable,
-  unreadable,
 } from './call-end.ts';
 import { FrameReader } from './frames.ts';
 import type { Keepalive } from './keepalive.ts';
@@ -30,7 +30,7 @@ export interface CallConnection {
  * One gRPC call on an HTTP/2 stream. Its methods never throw: every failure is reported through
  * `onEnd`.
  */
-export class Call {
+export class RpcCall {
   /** The response headers. Empty until they arrive. */
   headers: http2.IncomingHttpHeaders = {};
   readonly #stream: ClientHttp2Stream | null;
@@ -60,7 +60,7 @@ export class Call {
     try {
       stream = open();
     } catch (error) {
-      const end = notAsked(this.#connection.lostReason() ?? (error as Error).message);
+      const end = notSent(this.#connection.lostReason() ?? (error as Error).message);
       process.nextTick(() => this.#end(end));
       return null;
     }
@@ -84,7 +84,7 @@ export class Call {
     if (this.#isWaiting === isWaiting || this.#events === null) return;
     this.#isWaiting = isWaiting;
     if (isWaiting) this.#connection.keepalive.wait();
-    else this.#connection.keepalive.served();
+    else this.#connection.keepalive.endWait();
   }
 
   /** Writes one or more messages that already have their gRPC frame headers. */
@@ -128,7 +128,7 @@ export class Call {
       // The body is only an error page, so it is not read.
       this.#end(endOfHttpStatus(httpStatus));
     } else if (httpStatus === 200 && !type?.startsWith('application/grpc')) {
-      this.#end(unreadable(`HTTP status 200 with content type ${type}, which is not gRPC`));
+      this.#end(malformed(`HTTP status 200 with content type ${type}, which is not gRPC`));
     }
   }
 
@@ -138,7 +138,7 @@ export class Call {
     try {
       this.#frames.push(chunk, this.#onMessage);
     } catch (error) {
-      this.#end(unreadable((error as Error).message));
+      this.#end(malformed((error as Error).message));
     }
   }
 

@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { PauseHistory } from '../../proto/flow/pause-history.ts';
 import { until, useTurnClock } from '../../proto/testing/clock.ts';
-import { OwnCluster } from '../own-cluster.ts';
+import { ClusterPin } from '../cluster-pin.ts';
 import { GREETING, http2Server, rawServer } from '../testing/bad-servers.ts';
 import { FakeServer } from '../testing/fake-server.ts';
 import type { CallEnd } from './call-end.ts';
@@ -41,7 +41,7 @@ describe('a connection', () => {
     let unusable = 0;
     const connection = new Connection({
       cluster: knownCluster(),
-      onSucceeded: () => {},
+      onSuccessor: () => {},
       onForeign: () => {},
       address,
       connectTimeoutMs: 1_000,
@@ -171,8 +171,8 @@ describe('a connection', () => {
 });
 
 /** A client that knows its cluster sends no health check before its first call. */
-function knownCluster(): OwnCluster {
-  const cluster = new OwnCluster(undefined);
+function knownCluster(): ClusterPin {
+  const cluster = new ClusterPin(undefined);
   cluster.learn('any', { 'evenkeel-cluster': 'known' });
   return cluster;
 }

@@ -3,11 +3,11 @@ import { connect, type Socket } from 'node:net';
 import { connect as connectTls, type SecureContext } from 'node:tls';
 import type { PauseHistory } from '../../proto/flow/pause-history.ts';
 import { ANY_CLUSTER, ClusterHeader, TRACE_HEADER } from '../../proto/trailers.ts';
-import { isTurnedAway } from '../error.ts';
+import type { ClusterPin, Succession } from '../cluster-pin.ts';
+import { isCallerRefused } from '../error.ts';
 import { TIMER_MS_MAX } from '../options.ts';
-import type { OwnCluster, Succession } from '../own-cluster.ts';
 import { hostAndPort } from './address.ts';
-import { Call, type CallEvents } from './call.ts';
+import { type CallEvents, RpcCall } from './call.ts';
 import { type CallEnd, GrpcStatus } from './call-end.ts';
 import { frame } from './frames.ts';
 import { Keepalive } from './keepalive.ts';
@@ -37,12 +37,12 @@ export interface ConnectionOptions {
   readonly pauses: PauseHistory<string>;
   readonly tls?: ClientTls | undefined;
   readonly token?: ClientToken | undefined;
-  readonly cluster: OwnCluster;
+  readonly cluster: ClusterPin;
   /**
    * Called when the server turns out to belong to the successor of the client's cluster, after a
    * disaster promotion.
    */
-  readonly onSucceeded: (succession: Succession) => void;
+  readonly onSuccessor: (succession: Succession) => void;
   /** Called when the server turns out to belong to another cluster. */
   readonly onForeign: (reason: string) => void;
   /**
@@ -66,10 +66,10 @@ export class Connection {
    */
   readonly #socket: Socket;
   readonly #session: http2.ClientHttp2Session;
-  readonly #shown: SecureContext | undefined;
-  readonly #pulse: Keepalive;
+  readonly #tlsContext: SecureContext | undefined;
+  readonly #keepalive: Keepalive;
   readonly #opening: Promise<void>;
-  readonly #onLeaving = new Set<() => void>();
+  readonly #onGoAway = new Set<() => void>();
   #opened = false;
   #usable = true;
   #isForeign = false;
@@ -85,7 +85,7 @@ export class Connection {
     this.#options = options;
     const target = hostAndPort(address);
     const secure = options.tls?.optionsFor(target.host);
-    this.#shown = secure?.secureContext;
+    this.#tlsContext = secure?.secureContext;
     this.#socket = (secure ? connectTls({ ...target, ...secure }) : connect(target)).setNoDelay();
     this.#socket.once('error', (error) => {
       this.#distrust = distrustOf(this.#socket, error);
@@ -98,13 +98,13 @@ export class Connection {
       // MB is lifted.
       maxSessionMemory: Number.MAX_SAFE_INTEGER,
     });
-    this.#pulse = new Keepalive({
+    this.#keepalive = new Keepalive({
       session: this.#session,
       socket: this.#socket,
       silenceTimeoutMs,
       pauses: options.pauses,
       address,
-      ask: () => this.#checkHealth(),
+      sendProbe: () => this.#checkHealth(),
       onDead: () => this.destroy(`silent for ${silenceTimeoutMs} ms`),
     });
     const timer = setTimeout(
@@ -119,16 +119,16 @@ export class Connection {
         this.#session.setLocalWindowSize(WINDOW_BYTES);
         // The kernel accepts connections even for a hung process, so the keepalive watches for the
         // server's first SETTINGS frame.
-        this.#pulse.wait();
+        this.#keepalive.wait();
       });
       this.#session.once('remoteSettings', () => {
-        this.#pulse.served();
+        this.#keepalive.endWait();
         hasSettings = true;
         const open = () => {
           this.#opened = true;
           resolve();
         };
-        if (options.cluster.mustAsk) this.#askForCluster(open);
+        if (options.cluster.mustIdentify) this.#identify(open);
         else open();
       });
       this.#session.on('close', () => {
@@ -151,7 +151,7 @@ export class Connection {
         this.#lose(`the server hung up with HTTP/2 code ${code}: ${text?.toString() ?? ''}`);
       }
       this.#becomeUnusable();
-      for (const callback of this.#onLeaving) callback();
+      for (const callback of this.#onGoAway) callback();
     });
   }
 
@@ -192,17 +192,17 @@ export class Connection {
         },
         onEnd: (end) => {
           clearTimeout(timer);
-          if (end.code === GrpcStatus.ok || isTurnedAway(end)) resolve();
+          if (end.code === GrpcStatus.ok || isCallerRefused(end)) resolve();
           else fail(end.details);
         },
       });
       call.isWaiting = true;
-      const timer = setTimeout(() => fail('no answer to a health check'), this.#questionMs).unref();
+      const timer = setTimeout(() => fail('no answer to a health check'), this.#healthMs).unref();
     });
   }
 
   /** The timeout of a health check. The keepalive detects a silent server sooner. */
-  get #questionMs(): number {
+  get #healthMs(): number {
     return Math.min(2 * this.#options.connectTimeoutMs, TIMER_MS_MAX);
   }
 
@@ -210,15 +210,15 @@ export class Connection {
    * Starts a call. `timeoutMs` is only sent to the server, as `grpc-timeout`: the caller must
    * enforce it.
    */
-  call(path: string, events: CallEvents, timeoutMs?: number, trace?: string): Call {
+  call(path: string, events: CallEvents, timeoutMs?: number, trace?: string): RpcCall {
     const call = this.#call(path, events, timeoutMs, undefined, trace);
     call.isWaiting = true;
     return call;
   }
 
-  #call(path: string, events: CallEvents, timeoutMs?: number, meant?: string, trace = ''): Call {
-    const { cluster, onSucceeded, onForeign } = this.#options;
-    const sentCluster = meant ?? cluster.header;
+  #call(path: string, events: CallEvents, timeoutMs?: number, id?: string, trace = ''): RpcCall {
+    const { cluster, onSuccessor, onForeign } = this.#options;
+    const sentCluster = id ?? cluster.header;
     const headers: http2.OutgoingHttpHeaders = {
       ':method': 'POST',
       ':path': path,
@@ -239,16 +239,16 @@ export class Connection {
       if (!this.#usable) throw new Error('the server accepts no more calls');
       return this.#session.request(headers);
     };
-    return new Call(
+    return new RpcCall(
       open,
       { ...events, onEnd },
       {
-        keepalive: this.#pulse,
+        keepalive: this.#keepalive,
         // Node resets the streams of a lost socket before the session reports the loss.
         lostReason: () => this.#lostReason ?? (this.#socket.writable ? null : 'connection closed'),
         onHeaders: (answered) => {
           const succession = cluster.learn(sentCluster, answered);
-          if (succession !== null) onSucceeded(succession);
+          if (succession !== null) onSuccessor(succession);
         },
       },
     );
@@ -262,7 +262,7 @@ export class Connection {
     if (end.hasLapsed) this.#retire();
     if (end.code !== GrpcStatus.unauthenticated) return end;
     const { tls, token } = this.#options;
-    const hasNewFiles = tls?.context() !== this.#shown;
+    const hasNewFiles = tls?.context() !== this.#tlsContext;
     if (hasNewFiles) this.#retire();
     return token?.refused(sentToken) || hasNewFiles ? { ...end, isRenewable: true } : end;
   }
@@ -279,9 +279,9 @@ export class Connection {
    */
   #checkHealth(
     { onMessage = () => {}, onEnd = () => {} }: Partial<CallEvents> = {},
-    meant?: string,
-  ): Call {
-    const call = this.#call(HEALTH_CHECK, { onMessage, onEnd }, undefined, meant);
+    id?: string,
+  ): RpcCall {
+    const call = this.#call(HEALTH_CHECK, { onMessage, onEnd }, undefined, id);
     call.write(frame(Buffer.alloc(0)));
     call.finish();
     return call;
@@ -291,12 +291,12 @@ export class Connection {
    * Learns the server's cluster id from a health check, and then calls `open`. If a proxy refuses
    * or stalls the check, it opens anyway, because each request carries the cluster id too.
    */
-  #askForCluster(open: () => void): void {
+  #identify(open: () => void): void {
     const { cluster, onForeign } = this.#options;
     const onEnd = ({ code }: CallEnd) => {
       clearTimeout(timer);
       const isNameless = code === GrpcStatus.ok && !(ClusterHeader.cluster in call.headers);
-      const refusal = isNameless ? cluster.refusalOfNameless : null;
+      const refusal = isNameless ? cluster.legacyRefusal : null;
       if (refusal !== null) {
         this.#isForeign = true;
         onForeign(refusal);
@@ -308,24 +308,24 @@ export class Connection {
     const timer = setTimeout(() => {
       call.cancel();
       open();
-    }, this.#questionMs).unref();
+    }, this.#healthMs).unref();
   }
 
   /**
    * Registers a callback for the server's GOAWAY, which announces a shutdown. Calls in flight may
    * finish.
    */
-  onLeaving(callback: () => void): void {
-    this.#onLeaving.add(callback);
+  onGoAway(callback: () => void): void {
+    this.#onGoAway.add(callback);
   }
 
-  forgetLeaving(callback: () => void): void {
-    this.#onLeaving.delete(callback);
+  offGoAway(callback: () => void): void {
+    this.#onGoAway.delete(callback);
   }
 
   destroy(reason: string): void {
     this.#lose(reason);
-    this.#pulse.stop();
+    this.#keepalive.stop();
     this.#becomeUnusable();
     this.#session.destroy();
     this.#socket.destroy();

@@ -28,7 +28,7 @@ function start() {
     silenceTimeoutMs: SILENCE_MS,
     pauses: new PauseHistory<string>(),
     address: 'a server',
-    ask: () => {
+    sendProbe: () => {
       seen.push('question');
       if (!server.isAlive || !server.answersCalls) return;
       socket.bytesRead += 100;
@@ -60,7 +60,7 @@ describe('the keepalive of a connection', () => {
     const { keepalive, seen } = start();
     await beats(100);
     keepalive.wait();
-    keepalive.served();
+    keepalive.endWait();
     await beats(100);
     expect(seen).toEqual([]);
   });

@@ -26,7 +26,7 @@ export interface KeepaliveOptions {
   readonly pauses: PauseHistory<string>;
   readonly address: string;
   /** Sends a trivial call. Its response resets the server's count towards `too_many_pings`. */
-  readonly ask: () => void;
+  readonly sendProbe: () => void;
   readonly onDead: () => void;
 }
 
@@ -65,7 +65,7 @@ export class Keepalive {
   }
 
   /** Unregisters a waiting call. Monitoring stops once there is none. */
-  served(): void {
+  endWait(): void {
     this.#waiting -= 1;
   }
 
@@ -97,14 +97,14 @@ export class Keepalive {
       this.#silentBeats = 0;
     } else if (this.#isPinging) this.#silentBeats += 1;
     this.#bytesRead = bytesRead;
-    const patienceBeats = Math.ceil(pauses.patienceMs(address, nowMs) / beatMs);
-    if (this.#silentBeats >= BEATS_SILENT_MAX + patienceBeats) this.#options.onDead();
+    const extraBeats = Math.ceil(pauses.extraWaitMs(address, nowMs) / beatMs);
+    if (this.#silentBeats >= BEATS_SILENT_MAX + extraBeats) this.#options.onDead();
     else if (this.#waiting === 0) this.stop();
     else if (!this.#isPinging) this.#ping();
   }
 
   #ping(): void {
-    const { session, ask } = this.#options;
+    const { session, sendProbe } = this.#options;
     if (session.destroyed || this.#pings === PINGS_PER_ANSWER_MAX) return;
     this.#pings += 1;
     this.#isPinging = true;
@@ -112,6 +112,6 @@ export class Keepalive {
       this.#isPinging = false;
     });
     // No further ping is allowed until some call gets a response, so send one.
-    if (this.#pings === PINGS_PER_ANSWER_MAX) ask();
+    if (this.#pings === PINGS_PER_ANSWER_MAX) sendProbe();
   }
 }

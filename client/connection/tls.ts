@@ -11,10 +11,10 @@ import {
 import { ClientError } from '../error.ts';
 import type { TlsOptions } from '../options.ts';
 
-const PARTS = ['ca', 'cert', 'key'] as const;
-const NAMES = [...PARTS.flatMap((part) => [part, `${part}File`]), 'serverName'];
+const PEM_KINDS = ['ca', 'cert', 'key'] as const;
+const NAMES = [...PEM_KINDS.flatMap((part) => [part, `${part}File`]), 'serverName'];
 
-type Part = (typeof PARTS)[number];
+type PemKind = (typeof PEM_KINDS)[number];
 
 /**
  * A client's TLS configuration: the CAs that it trusts, and its own certificate. Files are reloaded
@@ -59,7 +59,7 @@ export class ClientTls {
   }
 
   #read(): SecureContext {
-    const [ca, cert, key] = PARTS.map((part) => this.#pemOf(part));
+    const [ca, cert, key] = PEM_KINDS.map((part) => this.#pemOf(part));
     const pems = [ca, cert, key].join();
     if (pems === this.#pems) return this.#context;
     if (ca !== undefined) this.#try('ca', NO_CERTIFICATE, () => new X509Certificate(ca));
@@ -73,7 +73,7 @@ export class ClientTls {
     return context;
   }
 
-  #pemOf(part: Part): string | undefined {
+  #pemOf(part: PemKind): string | undefined {
     const file = this.#options[`${part}File`];
     return this.#try(part, "can't be read", () => {
       const pem = file === undefined ? this.#options[part] : readFileSync(file);
@@ -82,7 +82,7 @@ export class ClientTls {
     });
   }
 
-  #try<T>(part: Part, problem: string, work: () => T): T {
+  #try<T>(part: PemKind, problem: string, work: () => T): T {
     try {
       return work();
     } catch (cause) {
@@ -108,9 +108,9 @@ function checked(options: TlsOptions): TlsOptions {
     throw wrong('must be an object, such as { caFile }');
   const unknown = Object.keys(options).find((name) => !NAMES.includes(name));
   if (unknown !== undefined) throw wrong(`${unknown} is not one of ${NAMES.join(', ')}`);
-  const count = (part: Part) =>
+  const count = (part: PemKind) =>
     [options[part], options[`${part}File`]].filter((one) => one !== undefined).length;
-  const twice = PARTS.find((part) => count(part) > 1);
+  const twice = PEM_KINDS.find((part) => count(part) > 1);
   if (twice !== undefined) throw wrong(`give ${twice} or ${twice}File, not both`);
   if (count('cert') !== count('key')) throw wrong('give a certificate and its key, or neither');
   const { serverName = 'none' } = options;

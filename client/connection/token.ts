@@ -1,14 +1,14 @@
 import { ClientError } from '../error.ts';
 import type { ClientOptions } from '../options.ts';
 
-type Given = NonNullable<ClientOptions['token']>;
+type TokenSource = NonNullable<ClientOptions['token']>;
 
 /**
  * The bearer token that all calls of a client send: a fixed string, or the cached result of the
  * user's function.
  */
 export class ClientToken {
-  readonly #given: Given;
+  readonly #source: TokenSource;
   readonly #timeoutMs: number;
   #text = '';
   #isReady = false;
@@ -18,10 +18,10 @@ export class ClientToken {
    * `source` is the token or a function that returns it. A call of the function fails after
    * `timeoutMs`, and the next attempt calls it again.
    */
-  constructor(given: Given, timeoutMs: number) {
-    this.#given = given;
+  constructor(source: TokenSource, timeoutMs: number) {
+    this.#source = source;
     this.#timeoutMs = timeoutMs;
-    if (typeof given !== 'function') this.#take(given);
+    if (typeof source !== 'function') this.#take(source);
   }
 
   get text(): string {
@@ -37,8 +37,8 @@ export class ClientToken {
    * function.
    */
   async ready(): Promise<void> {
-    if (this.#isReady || typeof this.#given !== 'function') return;
-    this.#fetching ??= this.#fetch(this.#given).finally(() => {
+    if (this.#isReady || typeof this.#source !== 'function') return;
+    this.#fetching ??= this.#fetch(this.#source).finally(() => {
       this.#fetching = null;
     });
     await this.#fetching;
@@ -48,19 +48,19 @@ export class ClientToken {
    * Records that a server has refused the token `text`. Returns whether a new one can be fetched.
    */
   refused(text: string): boolean {
-    if (typeof this.#given !== 'function') return false;
+    if (typeof this.#source !== 'function') return false;
     if (text === this.#text) this.#isReady = false;
     return true;
   }
 
-  async #fetch(give: Exclude<Given, string>): Promise<void> {
+  async #fetch(provide: Exclude<TokenSource, string>): Promise<void> {
     let timer: NodeJS.Timeout | undefined;
     const late = new Promise<never>((_, reject) => {
       const fail = () => reject(new Error(`none was provided within ${this.#timeoutMs} ms`));
       timer = setTimeout(fail, this.#timeoutMs).unref();
     });
     try {
-      this.#take(await Promise.race([give(), late]));
+      this.#take(await Promise.race([provide(), late]));
     } catch (cause) {
       const why = cause instanceof Error ? cause.message : String(cause);
       throw new Error(`this client could not get a token: ${why}`, { cause });
@@ -69,8 +69,8 @@ export class ClientToken {
     }
   }
 
-  #take(given: unknown): void {
-    const text = typeof given === 'string' ? given.trim() : '';
+  #take(source: unknown): void {
+    const text = typeof source === 'string' ? source.trim() : '';
     // The error must not show the token.
     if (!/^[!-~]+$/.test(text)) {
       throw new ClientError(

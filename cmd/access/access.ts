@@ -1,12 +1,12 @@
 import type { Command } from 'commander';
 import type { EvenkeelClient } from '../../client/index.ts';
 import { toJson } from '../../tools/terminal/show.ts';
-import { report } from '../cluster/change.ts';
+import { printOut } from '../cluster/change.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { asList, type ListFlags } from '../options/list.ts';
-import { register as approveAndReject } from './decide.ts';
+import { register as approveAndReject } from './approval.ts';
 import { register as grantAndRevoke } from './grant.ts';
-import { gapLines, grantsText, identityText, inForceText } from './grant-text.ts';
+import { caveats, grantsText, identityText, inForceText } from './grant-text.ts';
 import { register as log } from './log.ts';
 
 interface EnableFlags extends ConnectionFlags {
@@ -39,14 +39,14 @@ export function register(program: Command): void {
 async function list(client: EvenkeelClient, flags: ConnectionFlags & ListFlags): Promise<void> {
   const all = await client.grants();
   if (flags.jsonl) for (const grant of all.grants) console.log(toJson(grant));
-  else report(flags, all, grantsText(all, await client.ledgers()));
+  else printOut(flags, all, grantsText(all, await client.ledgers()));
 }
 
 async function whoami(client: EvenkeelClient, flags: ConnectionFlags): Promise<void> {
   const identity = await client.whoami();
   // Unlike `ledgers()`, `topology()` also works on a partitioned server.
   const { ledgers } = await client.topology();
-  report(flags, identity, identityText(identity, ledgers));
+  printOut(flags, identity, identityText(identity, ledgers));
 }
 
 async function enable(client: EvenkeelClient, flags: EnableFlags): Promise<void> {
@@ -55,5 +55,5 @@ async function enable(client: EvenkeelClient, flags: EnableFlags): Promise<void>
   // Now that access control is on, the caller may have no role that can list grants.
   const all = fourEyes ? await client.grants().catch(() => null) : null;
   const text = `${inForceText(fourEyes)}${changed ? '' : ', as before'}`;
-  report(flags, { changed, ok: true }, [text, ...(all === null ? [] : gapLines(all))].join('\n'));
+  printOut(flags, { changed, ok: true }, [text, ...(all === null ? [] : caveats(all))].join('\n'));
 }

@@ -5,7 +5,7 @@ import { MisuseError } from '../../tools/terminal/exit.ts';
  * Names that an administrator may not have, because their certificate files would collide with
  * those of the CA, the servers or the local cluster's supervisor.
  */
-const TAKEN = new RegExp(`^(ca|server-\\d+|${SUPERVISOR})$`, 'i');
+const RESERVED = new RegExp(`^(ca|server-\\d+|${SUPERVISOR})$`, 'i');
 
 /**
  * Parses a repeated `--administrator` of `up` or `init`, and returns `names` with it appended. The
@@ -19,7 +19,7 @@ export function addAdministrator(text: string, names: readonly string[] = []): s
       `--administrator takes up to 64 letters, digits and .@_- such as ann, got '${text}'`,
     );
   }
-  if (TAKEN.test(name) || names.some((other) => other.toLowerCase() === name.toLowerCase())) {
+  if (RESERVED.test(name) || names.some((other) => other.toLowerCase() === name.toLowerCase())) {
     throw new MisuseError(`--administrator: the name ${name} is taken: choose another`);
   }
   return [...names, name];

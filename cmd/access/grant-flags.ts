@@ -19,7 +19,7 @@ export interface GrantFlags {
 }
 
 /** Validates the name and role of a grant, and that `--ledger` and `--codes` apply to that role. */
-export function holderOf(name: string, roleText: string, flags: GrantFlags): NewGrant {
+export function parseGrant(name: string, roleText: string, flags: GrantFlags): NewGrant {
   const problem = nameProblem(name);
   if (problem !== null) throw new MisuseError(problem);
   const role = ROLES.find((known) => known === roleText);
@@ -40,17 +40,17 @@ export function limitsOf(flags: GrantFlags): Omit<NewGrant, 'name' | 'role'> {
   const limit = (flag: string, text?: string) =>
     text === undefined ? undefined : parseWhole(flag, text, U32_MAX, 1);
   return {
-    codes: flags.codes?.flatMap((list) => list.split(',')).map((text) => parseRange(text)),
+    codes: flags.codes?.flatMap((list) => list.split(',')).map((text) => parseCodes(text)),
     transfersPerSecond: limit('--transfers-per-second', flags.transfersPerSecond),
     connections: limit('--connections', flags.connections),
   };
 }
 
-export function ledgersOf({ ledger }: GrantFlags, known: readonly Ledger[]): number[] | undefined {
-  return ledger && [...new Set(ledger.map((text) => parseLedger(known, text).number))];
+export function ledgersOf({ ledger }: GrantFlags, all: readonly Ledger[]): number[] | undefined {
+  return ledger && [...new Set(ledger.map((text) => parseLedger(all, text).number))];
 }
 
-export function parseRange(text: string, flag = '--codes'): CodeRange {
+export function parseCodes(text: string, flag = '--codes'): CodeRange {
   const [, from, to] = /^(\d+)(?:-(\d+))?$/.exec(text.trim()) ?? [];
   if (from === undefined)
     throw new MisuseError(`${flag} takes a list such as 1000-1999,4000, got '${text}'`);

@@ -23,11 +23,11 @@ export function identityText(
   ledgers: readonly Ledger[],
 ): string {
   const member = grants.some((one) => one.name !== name) ? `${name}, with its groups:\n` : '';
-  const own =
+  const roles =
     grants.length === 0
       ? `${name || 'a caller without a name'} has no role`
       : member + grantTable(grants, ledgers);
-  return inForce ? own : `${own}\n${NOT_IN_FORCE}`;
+  return inForce ? roles : `${roles}\n${NOT_IN_FORCE}`;
 }
 
 /**
@@ -51,7 +51,7 @@ export function grantsText(all: Grants, ledgers: readonly Ledger[]): string {
     all.grants.length === 0 ? 'there are no grants' : grantTable(all.grants, ledgers),
     `administrators by this server's configuration: ${all.configuredAdministrators.join(', ') || 'none'}`,
     all.inForce ? inForceText(all.fourEyes) : NOT_IN_FORCE,
-    ...gapLines(all),
+    ...caveats(all),
     ...waiting,
   ].join('\n');
 }
@@ -60,7 +60,7 @@ export function grantsText(all: Grants, ledgers: readonly Ledger[]): string {
  * Returns a warning line if the four-eyes rule is on but does not yet cover all changes, because
  * not all servers are known to support cluster version 19. Otherwise returns no lines.
  */
-export function gapLines({ fourEyes, fourEyesStrict }: Grants): string[] {
+export function caveats({ fourEyes, fourEyesStrict }: Grants): string[] {
   if (!fourEyes || fourEyesStrict === true) return [];
   return [
     'until all servers are up and support cluster version 19, one person can still grant reader, writer and auditor, move units and change what commits survive',

@@ -5,9 +5,9 @@ import { callsOf } from '../../server/api/access/rules.ts';
 import { ROLES, type Role } from '../../server/core/access/grant.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { addValue } from '../../tools/terminal/parse.ts';
-import { report } from '../cluster/change.ts';
+import { printOut } from '../cluster/change.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
-import { type GrantFlags, holderOf, ledgersOf, limitsOf } from './grant-flags.ts';
+import { type GrantFlags, ledgersOf, limitsOf, parseGrant } from './grant-flags.ts';
 import { groupsText, identityIn, identityText } from './grant-text.ts';
 
 type Flags = ConnectionFlags & GrantFlags;
@@ -50,13 +50,13 @@ export function register(access: Command): void {
 }
 
 function grant(name: string, role: string, flags: Flags): Promise<void> {
-  const wanted = { ...holderOf(name, role, flags), ...limitsOf(flags) };
+  const wanted = { ...parseGrant(name, role, flags), ...limitsOf(flags) };
   return withClient(flags, async (client) => {
-    const known = await client.ledgers();
+    const existing = await client.ledgers();
     const { changed } = await client
-      .grant({ ...wanted, ledgers: ledgersOf(flags, known) })
-      .catch(withOlderServer);
-    await reportRights(client, name, changed, known, flags);
+      .grant({ ...wanted, ledgers: ledgersOf(flags, existing) })
+      .catch(explainOldServer);
+    await reportRights(client, name, changed, existing, flags);
   });
 }
 
@@ -64,7 +64,7 @@ function grant(name: string, role: string, flags: Flags): Promise<void> {
  * Rethrows an error, turning "role is not known" into `release_too_old`. The command has validated
  * the role, so only an older server can reject it.
  */
-function withOlderServer(error: unknown): never {
+function explainOldServer(error: unknown): never {
   if (!(error instanceof Error) || !/role: \d+ is not known/.test(error.message)) throw error;
   throw new FailedError('role: the server is too old for it; upgrade all servers first', {
     code: 'release_too_old',
@@ -77,17 +77,17 @@ function withOlderServer(error: unknown): never {
  * typo in the name the real holder keeps the role, and that must not look like success.
  */
 function revoke(name: string, role: string, flags: Flags): Promise<void> {
-  const holder = holderOf(name, role, flags);
+  const holder = parseGrant(name, role, flags);
   return withClient(flags, async (client) => {
-    const known = await client.ledgers();
-    const ledgers = ledgersOf(flags, known);
+    const existing = await client.ledgers();
+    const ledgers = ledgersOf(flags, existing);
     // Check first: `changed` is also false on a retry whose first attempt revoked the grant.
     const { grants } = await client.grants();
     const had = grants.some(
       (one) => one.name === name && one.role === role && (ledgers?.includes(one.ledger) ?? true),
     );
     const { changed } = await client.revoke({ ...holder, ledgers });
-    if (changed || had) return reportRights(client, name, true, known, flags);
+    if (changed || had) return reportRights(client, name, true, existing, flags);
     const where = flags.ledger === undefined ? '' : ` in ${flags.ledger.join(', ')}`;
     throw new FailedError(
       `${name} does not have the role ${role}${where}, so nothing was revoked`,
@@ -107,11 +107,11 @@ async function reportRights(
   flags: Flags,
 ): Promise<void> {
   // Administrators who have just revoked their own role may read only their own grants.
-  const own = await client.whoami();
-  const all = own.name === name ? null : await client.grants();
-  const identity = all === null ? own : identityIn(all, name);
+  const caller = await client.whoami();
+  const all = caller.name === name ? null : await client.grants();
+  const identity = all === null ? caller : identityIn(all, name);
   const text = `${changed ? 'from now on' : 'as before'}:\n${identityText(identity, ledgers)}${groupsText(all?.grants ?? [], name)}`;
-  report(flags, { ...identity, changed, ok: true }, text);
+  printOut(flags, { ...identity, changed, ok: true }, text);
 }
 
 /**

@@ -1,12 +1,12 @@
-import { visible } from '../../server/api/access-log/format.ts';
-import { folderSource, type Source, serverSource } from '../../server/api/access-log/source.ts';
+import { escaped } from '../../server/api/access-log/format.ts';
+import { folderSource, type LogSource, serverSource } from '../../server/api/access-log/source.ts';
 import { identityOf } from '../../server/system/files/data-folder.ts';
 import { UserCalls } from '../../tools/cluster/user-calls.ts';
-import { type Answer, topologiesOf } from '../../tools/health/answers.ts';
+import { type TopologyResult, topologiesOf } from '../../tools/health/topology-result.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
-import { askAll } from '../cluster/ask-servers.ts';
 import type { ServersFlags } from '../cluster/connect.ts';
 import { credentialsOf } from '../cluster/credentials.ts';
+import { queryAll } from '../cluster/query-servers.ts';
 
 export interface SourceFlags extends ServersFlags {
   readonly data?: readonly string[];
@@ -18,10 +18,10 @@ export interface SourceFlags extends ServersFlags {
  */
 export async function withSources(
   flags: SourceFlags,
-  use: (sources: readonly Source[]) => Promise<void>,
+  use: (sources: readonly LogSource[]) => Promise<void>,
 ): Promise<void> {
   if (flags.data !== undefined) return use(folderSources(flags.data));
-  const members = membersOf(await askAll(flags));
+  const members = membersOf(await queryAll(flags));
   const calls = new UserCalls(credentialsOf(flags));
   try {
     await use(members.map(([server, address]) => serverSource(server, address, calls)));
@@ -30,8 +30,8 @@ export async function withSources(
   }
 }
 
-function folderSources(folders: readonly string[]): Source[] {
-  const sources = new Map<number, Source>();
+function folderSources(folders: readonly string[]): LogSource[] {
+  const sources = new Map<number, LogSource>();
   let clusterId: string | null = null;
   for (const folder of folders) {
     const identity = identityOf(folder);
@@ -53,15 +53,15 @@ function folderSources(folders: readonly string[]): Source[] {
  * Returns the id and address of every server that any topology response lists, sorted by id, so
  * that a server cannot escape an audit by not responding. Throws `unavailable` if none responded.
  */
-export function membersOf(answers: readonly Answer[]): [server: number, address: string][] {
-  const named = topologiesOf(answers).flatMap(({ servers }) => servers);
+export function membersOf(results: readonly TopologyResult[]): [server: number, address: string][] {
+  const named = topologiesOf(results).flatMap(({ servers }) => servers);
   const members = new Map(named.map(({ id, address }) => [id, address]));
   const errors: string[] = [];
-  for (const answer of answers) {
-    if ('topology' in answer) members.set(answer.topology.serverId, answer.address);
-    else errors.push(`${answer.address}: ${answer.error}`);
+  for (const result of results) {
+    if ('topology' in result) members.set(result.topology.serverId, result.address);
+    else errors.push(`${result.address}: ${result.error}`);
   }
   if (members.size > 0) return [...members].sort(([a], [b]) => a - b);
   const hint = '--data reads the folders of servers that do not run';
-  throw new FailedError(visible(errors.join('; ')), { code: 'unavailable', hint });
+  throw new FailedError(escaped(errors.join('; ')), { code: 'unavailable', hint });
 }

@@ -1,7 +1,7 @@
 import { linesText } from '../../server/api/access-log/chain-check.ts';
-import { visible } from '../../server/api/access-log/format.ts';
+import { escaped } from '../../server/api/access-log/format.ts';
 import type { ServerRecord } from '../../server/api/access-log/records.ts';
-import type { ChainVerdict, Verdict } from '../../server/api/access-log/verify.ts';
+import type { AccessLogVerdict, ChainVerdict } from '../../server/api/access-log/verify.ts';
 import { table } from '../../tools/terminal/show.ts';
 
 export const RECORD_HEADER = [
@@ -17,7 +17,7 @@ export const RECORD_HEADER = [
 
 export async function* recordRows(records: AsyncIterable<ServerRecord>): AsyncGenerator<string[]> {
   for await (const { time, server, who, from, call, outcome, count, detail } of records)
-    yield [time, `${server}`, ...[who, from, call, outcome].map(cell), `${count}`, visible(detail)];
+    yield [time, `${server}`, ...[who, from, call, outcome].map(cell), `${count}`, escaped(detail)];
 }
 
 /**
@@ -26,14 +26,14 @@ export async function* recordRows(records: AsyncIterable<ServerRecord>): AsyncGe
  */
 function cell(text: string): string {
   if (text === '') return '-';
-  return visible(/[\s"\\]/.test(text) ? JSON.stringify(text) : text);
+  return escaped(/[\s"\\]/.test(text) ? JSON.stringify(text) : text);
 }
 
 export function unreadText(server: number, { message }: Error): string {
-  return `server ${server} was not read in full: ${visible(message)}`;
+  return `server ${server} was not read in full: ${escaped(message)}`;
 }
 
-export function verdictText({ chains, unread, withoutLog, notAsked }: Verdict): string {
+export function verdictText({ chains, unread, withoutLog, notAsked }: AccessLogVerdict): string {
   const rows = chains.filter(({ chain }) => !chain.startsWith('noted-')).map(chainRow);
   const findings = chains.flatMap(({ server, chain, findings: found }) =>
     found.map(({ code, message }) => `server ${server}, ${chain}: ${code}: ${message}`),

@@ -28,9 +28,9 @@ async function twoFolders(): Promise<[string, string]> {
   const [one, two] = [serverLog(1), serverLog(2)];
   vi.setSystemTime('2020-03-01');
   await one.log.write(record());
-  await two.log.keepHead('calls', 1, (await one.log.heads()).calls);
+  await two.log.recordHead('calls', 1, (await one.log.heads()).calls);
   vi.setSystemTime('2020-03-02');
-  two.log.note(record({ who: HOSTILE, outcome: 'denied', detail: '\x1b[H' }));
+  two.log.countRefusal(record({ who: HOSTILE, outcome: 'denied', detail: '\x1b[H' }));
   await two.log.close();
   vi.setSystemTime('2020-03-03');
   await one.log.write(record({ who: 'cert:bob' }));

@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander';
-import { visible } from '../../server/api/access-log/format.ts';
+import { escaped } from '../../server/api/access-log/format.ts';
 import { type RecordFilter, readRecords } from '../../server/api/access-log/records.ts';
-import type { Source } from '../../server/api/access-log/source.ts';
+import type { LogSource } from '../../server/api/access-log/source.ts';
 import { verifyAccessLogs } from '../../server/api/access-log/verify.ts';
 import { EXIT_FAILED, FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { printing, printLine, printTable } from '../../tools/terminal/output.ts';
@@ -59,14 +59,14 @@ function filterOf({ from, to, who = [] }: Flags): RecordFilter {
 }
 
 async function list(
-  sources: readonly Source[],
+  sources: readonly LogSource[],
   filter: RecordFilter,
   { json }: Flags,
 ): Promise<void> {
   const unread = new Map<number, Error>();
   const records = readRecords(sources, filter, (server, error) => unread.set(server, error));
   await printing(async (signal) => {
-    if (json) for await (const record of records) await printLine(visible(toJson(record)), signal);
+    if (json) for await (const record of records) await printLine(escaped(toJson(record)), signal);
     else await printTable(RECORD_HEADER, recordRows(records), signal);
   });
   if (unread.size === 0) return;
@@ -76,25 +76,25 @@ async function list(
   });
 }
 
-async function verify(sources: readonly Source[], { json }: Flags): Promise<void> {
+async function verify(sources: readonly LogSource[], { json }: Flags): Promise<void> {
   const progress = new Progress();
   progress.step('checking the access logs');
   const verdict = await verifyAccessLogs(countingBytes(sources, progress));
   progress.stop();
   const unread = verdict.unread.map(({ server, error }) => ({ server, message: error.message }));
   console.log(
-    json ? visible(toJson({ ...verdict, unread, ok: verdict.sound })) : verdictText(verdict),
+    json ? escaped(toJson({ ...verdict, unread, ok: verdict.sound })) : verdictText(verdict),
   );
   if (verdict.chains.some(({ findings }) => findings.length > 0)) process.exitCode = EXIT_FAILED;
   else if (unread.length > 0) process.exitCode = EXIT_UNREAD;
 }
 
-function countingBytes(sources: readonly Source[], progress: Progress): Source[] {
+function countingBytes(sources: readonly LogSource[], progress: Progress): LogSource[] {
   let bytes = 0;
   return sources.map((source) => ({
     server: source.server,
-    page: async (...asked) => {
-      const page = await source.page(...asked);
+    page: async (...args) => {
+      const page = await source.page(...args);
       bytes += page.lines.length;
       progress.update(
         `checking server ${source.server}, ${Math.round(bytes / 2 ** 20)} MiB so far`,

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { EvenkeelClient } from '../../client/index.ts';
 import { AuditCalls } from '../../server/audit/calls.ts';
-import { policyOf } from '../../tools/audit/policy-file.ts';
+import { fetchPolicy } from '../../tools/audit/policy-file.ts';
 import { UserCalls } from '../../tools/cluster/user-calls.ts';
 import { toJson } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
@@ -17,7 +17,7 @@ async function print(client: EvenkeelClient, flags: ConnectionFlags): Promise<vo
   const { servers } = await client.topology();
   const calls = new AuditCalls(new UserCalls(credentialsOf(flags)));
   try {
-    const { notes, ...result } = await policyOf(servers, (address) => calls.keys(address));
+    const { notes, ...result } = await fetchPolicy(servers, (address) => calls.keys(address));
     for (const note of notes) console.error(note);
     process.stdout.write(flags.json === true ? `${toJson(result)}\n` : result.policy);
   } finally {

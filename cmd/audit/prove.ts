@@ -16,7 +16,7 @@ import {
   withNotes,
   withPeriod,
 } from './export/export-flags.ts';
-import type { ExportSource } from './export/exported-from.ts';
+import type { ExportSource } from './export/export-source.ts';
 
 interface AtFlags extends ExportFlags {
   readonly at?: string;

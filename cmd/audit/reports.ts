@@ -1,15 +1,15 @@
-import { setImmediate as turn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { parseDay } from '../../bank/index.ts';
 import { type Bundle, openBundle } from '../../tools/audit-reports/bundle/bundle.ts';
-import { survey } from '../../tools/audit-reports/bundle/transfers.ts';
+import { surveyBundle } from '../../tools/audit-reports/bundle/transfers.ts';
 import {
   type BankRecords,
-  recordsAt,
-  recordsIn,
+  recordsFromBundle,
+  recordsFromCluster,
 } from '../../tools/audit-reports/formats/bank-records.ts';
 import { camt053 } from '../../tools/audit-reports/formats/camt053.ts';
-import { checkScope, indexPostings } from '../../tools/audit-reports/formats/camt053-scope.ts';
+import { checkCamtScope, indexPostings } from '../../tools/audit-reports/formats/camt053-scope.ts';
 import { csv } from '../../tools/audit-reports/formats/csv.ts';
 import { journal } from '../../tools/audit-reports/formats/journal.ts';
 import { writeReport } from '../../tools/audit-reports/formats/write-report.ts';
@@ -36,11 +36,11 @@ interface CamtFlags extends Flags, ConnectionFlags, TimeFlags {
  * Starts a step of the progress display. Returns a callback to await periodically with the number
  * of items done; it updates the display, and throws after Ctrl-C.
  */
-type Begin = (what: string, total?: number) => (done: number) => Promise<void>;
+type StartStep = (what: string, total?: number) => (done: number) => Promise<void>;
 
-interface Report {
+interface Rendered {
   /** The report's text, generated lazily. */
-  readonly pieces: Iterable<string>;
+  readonly chunks: Iterable<string>;
   /** Approximate number of chunks, for the progress display. */
   readonly count: number;
   readonly warnings?: readonly string[];
@@ -51,21 +51,21 @@ interface Report {
  * that auditors' own tools read.
  */
 export function register(audit: Command): void {
-  report(audit, 'hledger')
+  addFormat(audit, 'hledger')
     .option('--running', 'assert balances after each transfer, not only at the end', false)
     .action((folder: string, flags: Flags & { running: boolean }) =>
       write(folder, flags, async (bundle, begin) => {
-        const found = await survey(bundle, begin('looking for transfers between units'));
-        return { pieces: journal(bundle, found, flags.running), count: found.transfers };
+        const found = await surveyBundle(bundle, begin('looking for transfers between units'));
+        return { chunks: journal(bundle, found, flags.running), count: found.transfers };
       }),
     );
-  report(audit, 'csv').action((folder: string, flags: Flags) =>
+  addFormat(audit, 'csv').action((folder: string, flags: Flags) =>
     write(folder, flags, async (bundle, begin) => {
-      const found = await survey(bundle, begin('looking for transfers between units'));
-      return { pieces: csv(bundle, found), count: found.transfers };
+      const found = await surveyBundle(bundle, begin('looking for transfers between units'));
+      return { chunks: csv(bundle, found), count: found.transfers };
     }),
   );
-  const camt = report(audit, 'camt053')
+  const camt = addFormat(audit, 'camt053')
     .option('--account <id>', 'only this account, by id or name')
     .option('--ledger <ledger>', 'only the accounts of this ledger, by number or currency')
     .option(
@@ -83,15 +83,15 @@ export function register(audit: Command): void {
   );
 }
 
-function report(audit: Command, name: string): Command {
+function addFormat(audit: Command, name: string): Command {
   return audit
     .command(`${name} <bundle>`)
     .option('-o, --output <file>', 'the file to write (default: stdout)');
 }
 
-async function statements(bundle: Bundle, flags: CamtFlags, begin: Begin): Promise<Report> {
+async function statements(bundle: Bundle, flags: CamtFlags, begin: StartStep): Promise<Rendered> {
   const arg = flags.account === undefined ? null : parseAccount('--account', flags.account);
-  const asked = {
+  const request = {
     account: arg?.id ?? null,
     ledger:
       flags.ledger === undefined
@@ -101,33 +101,33 @@ async function statements(bundle: Bundle, flags: CamtFlags, begin: Begin): Promi
     ...(flags.from !== undefined && { from: parseDay('--from', flags.from) }),
     ...(flags.to !== undefined && { to: parseDay('--to', flags.to) }),
   };
-  if ((asked.from ?? 0) > (asked.to ?? Infinity))
+  if ((request.from ?? 0) > (request.to ?? Infinity))
     throw new MisuseError('--from is after --to; check their dates');
-  if ((asked.from ?? asked.to) !== undefined && !hasRecords(bundle, flags))
+  if ((request.from ?? request.to) !== undefined && !hasRecords(bundle, flags))
     throw new MisuseError(
       "--from and --to need --look-up, since the bundle lacks the ledger's business days",
     );
   const isByName = arg?.id === null;
   const ledgers = isByName
-    ? new Set(asked.ledger === null ? bundle.ledgers.keys() : [asked.ledger])
-    : checkScope(bundle, asked);
+    ? new Set(request.ledger === null ? bundle.ledgers.keys() : [request.ledger])
+    : checkCamtScope(bundle, request);
   const pause = begin('looking for names and business days');
   const records = flags.lookUp
-    ? await withClient(flags, (client) => recordsAt(client, bundle, ledgers, pause))
-    : await recordsIn(bundle, pause);
-  const scope = isByName ? { ...asked, account: named(records, ledgers, arg) } : asked;
-  if (isByName) checkScope(bundle, scope);
+    ? await withClient(flags, (client) => recordsFromCluster(client, bundle, ledgers, pause))
+    : await recordsFromBundle(bundle, pause);
+  const scope = isByName ? { ...request, account: idOf(records, ledgers, arg) } : request;
+  if (isByName) checkCamtScope(bundle, scope);
   const postings = await indexPostings(
     bundle,
     scope,
     records.days,
     begin('sorting entries by account'),
   );
-  const pieces = camt053(bundle, scope, postings, records);
-  return { pieces, count: postings.count, warnings: warningsOf(bundle, flags) };
+  const chunks = camt053(bundle, scope, postings, records);
+  return { chunks, count: postings.count, warnings: warningsOf(bundle, flags) };
 }
 
-function named({ names }: BankRecords, ledgers: ReadonlySet<number>, { name }: AccountArg): bigint {
+function idOf({ names }: BankRecords, ledgers: ReadonlySet<number>, { name }: AccountArg): bigint {
   const found = [...ledgers].flatMap((ledger) => names.find(ledger, name!) ?? []);
   if (found.length === 1) return found[0]!;
   throw new MisuseError(
@@ -165,7 +165,7 @@ function warningsOf(bundle: Bundle, flags: CamtFlags): string[] {
  * Returns a notice that lists each ledger's currency and decimal places for the auditor to check.
  * The bundle's proofs cover only minor units, so a wrong scale would misstate every amount.
  */
-function unboundText({ ledgers }: Bundle): string {
+function scaleNotice({ ledgers }: Bundle): string {
   const all = [...ledgers.values()].map(
     ({ number, currency, currencyCode, scale }) =>
       `ledger ${number} is ${currencyCode ?? currency} with ${scale}`,
@@ -176,23 +176,23 @@ function unboundText({ ledgers }: Bundle): string {
 async function write(
   folder: string,
   { output }: Flags,
-  make: (bundle: Bundle, begin: Begin) => Promise<Report>,
+  make: (bundle: Bundle, begin: StartStep) => Promise<Rendered>,
 ): Promise<void> {
   await withProgress((progress) =>
     interruptible(async (signal) => {
-      const begin: Begin = (what, total) => {
+      const begin: StartStep = (what, total) => {
         progress.step(what);
         return async (done) => {
           progress.update(`${what}: ${done}${total === undefined ? '' : ` of ${total}`}`);
           // Yield to the event loop, so that Ctrl-C and the progress display work.
-          await turn();
+          await nextIteration();
           signal.throwIfAborted();
         };
       };
       const bundle = openBundle(folder);
-      const { pieces, count, warnings = [] } = await make(bundle, begin);
-      await writeReport(pieces, output, begin('writing', count));
-      progress.note(unboundText(bundle));
+      const { chunks, count, warnings = [] } = await make(bundle, begin);
+      await writeReport(chunks, output, begin('writing', count));
+      progress.note(scaleNotice(bundle));
       for (const warning of warnings) progress.note(`warning: ${warning}`);
     }),
   );

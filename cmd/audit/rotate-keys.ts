@@ -3,9 +3,9 @@ import { AuditCalls } from '../../server/audit/calls.ts';
 import { UserCalls } from '../../tools/cluster/user-calls.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { toJson } from '../../tools/terminal/show.ts';
-import { askAll, viewsOf } from '../cluster/ask-servers.ts';
 import { type ServersFlags, withServers } from '../cluster/connect.ts';
 import { credentialsOf } from '../cluster/credentials.ts';
+import { queryAll, viewsOf } from '../cluster/query-servers.ts';
 
 /** Timeout of a key rotation, during which all audit logs must be sealed and signed in 2 zones. */
 const ROTATION_MS_MAX = 60_000;
@@ -16,7 +16,7 @@ export function register(audit: Command): void {
 
 /** Runs `audit rotate-keys`: sends the request to one server, which coordinates the rest. */
 async function rotateKeys(flags: ServersFlags): Promise<void> {
-  const address = await serverInTouch(flags);
+  const address = await chooseServer(flags);
   const calls = new AuditCalls(new UserCalls(credentialsOf(flags)));
   try {
     const generation = await calls.rotateKeys(address, ROTATION_MS_MAX);
@@ -34,14 +34,14 @@ async function rotateKeys(flags: ServersFlags): Promise<void> {
  * for every unit, and among those a full replica, because older releases let no other server
  * rotate. There is no failover, because a retry after an unknown outcome could rotate twice.
  */
-async function serverInTouch(flags: ServersFlags): Promise<string> {
-  const answers = await askAll(flags);
+async function chooseServer(flags: ServersFlags): Promise<string> {
+  const results = await queryAll(flags);
   // Throws if no server responded.
-  viewsOf(answers);
-  const views = answers.filter((answer) => 'topology' in answer);
-  const inTouch = views.filter(({ topology }) =>
+  viewsOf(results);
+  const views = results.filter((result) => 'topology' in result);
+  const connected = views.filter(({ topology }) =>
     topology.units.every(({ leaderServerId }) => leaderServerId !== 0),
   );
-  const keeper = inTouch.find(({ topology }) => topology.keepers.includes(topology.serverId));
-  return (keeper ?? inTouch[0] ?? views[0]!).address;
+  const full = connected.find(({ topology }) => topology.keepers.includes(topology.serverId));
+  return (full ?? connected[0] ?? views[0]!).address;
 }

@@ -4,16 +4,16 @@ import type { Recipients } from '../../tools/backup/keys.ts';
 import { type CallError, UserCalls } from '../../tools/cluster/user-calls.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { membersOf } from '../access/log-sources.ts';
-import { askAll } from '../cluster/ask-servers.ts';
 import type { ServersFlags } from '../cluster/connect.ts';
 import { credentialsOf } from '../cluster/credentials.ts';
-import type { Work } from './backup-flags.ts';
+import { queryAll } from '../cluster/query-servers.ts';
+import type { BackupJob } from './backup-flags.ts';
 
 /**
  * gRPC statuses that only cause a warning: a server that is down or not yet upgraded keeps its
  * access log files for a later backup run.
  */
-const PASSING: readonly number[] = [GrpcStatus.unavailable, GrpcStatus.unimplemented];
+const TRANSIENT: readonly number[] = [GrpcStatus.unavailable, GrpcStatus.unimplemented];
 
 /**
  * Copies every server's finished access log files into the backup, and returns how many were added.
@@ -21,11 +21,11 @@ const PASSING: readonly number[] = [GrpcStatus.unavailable, GrpcStatus.unimpleme
  * files.
  */
 export async function addAccessLogs(
-  { store, signal, onWarning }: Work,
+  { store, signal, onWarning }: BackupJob,
   recipients: Recipients | undefined,
   flags: ServersFlags,
 ): Promise<number> {
-  const members = membersOf(await askAll(flags));
+  const members = membersOf(await queryAll(flags));
   const calls = new UserCalls(credentialsOf(flags));
   const failures: string[] = [];
   let files = 0;
@@ -34,7 +34,7 @@ export async function addAccessLogs(
       files += await addAccessLog(store, recipients, { id, address, calls, signal });
     } catch (error) {
       const text = `the access log of server ${id} is not archived: ${(error as Error).message}`;
-      if (PASSING.includes((error as CallError).code)) onWarning(text);
+      if (TRANSIENT.includes((error as CallError).code)) onWarning(text);
       else failures.push(text);
     }
   }

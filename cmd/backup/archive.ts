@@ -2,14 +2,14 @@ import { type Command, Option } from 'commander';
 import type { EvenkeelClient, Topology } from '../../client/index.ts';
 import { RuleVersion } from '../../ledger/layout.ts';
 import { timeText } from '../../server/core/registry/horizon.ts';
+import { Backup } from '../../tools/backup/backup.ts';
 import { baseToArchive } from '../../tools/backup/bases/to-archive.ts';
 import { verifyToArchive } from '../../tools/backup/bases/verify.ts';
-import { Place } from '../../tools/backup/place.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { addValue, parseWhole } from '../../tools/terminal/parse.ts';
 import { U32_MAX } from '../access/grant-flags.ts';
 import { parsePoint } from '../audit/export/export-flags.ts';
-import { type ChangeFlags, changingLayout, report, withChange } from '../cluster/change.ts';
+import { type ChangeFlags, changingLayout, printOut, withChange } from '../cluster/change.ts';
 import { unitsLeft, watchCluster } from '../cluster/watch-cluster.ts';
 import { type BackupFlags, onBackup, PLACE_HELP, policyOf, policyOption } from './backup-flags.ts';
 import { keptText } from './bases.ts';
@@ -28,7 +28,7 @@ interface Flags extends BackupFlags, ChangeFlags {
  * Default `--wait` of `archive`. It is long because the server reads the open business day of every
  * institution before it responds.
  */
-const CHECK_SECONDS = 60;
+const WAIT_SECONDS = 60;
 
 export function register(program: Command): void {
   const command = program
@@ -50,7 +50,7 @@ export function register(program: Command): void {
       addValue,
     )
     .addHelpText('after', PLACE_HELP);
-  withChange(command, 'all units have the horizon', '60', CHECK_SECONDS).action(archive);
+  withChange(command, 'all units have the horizon', '60', WAIT_SECONDS).action(archive);
 }
 
 async function archive(flags: Flags): Promise<void> {
@@ -67,12 +67,12 @@ async function archive(flags: Flags): Promise<void> {
   await changingLayout(flags, async (client) => {
     const topology = await client.topology();
     const cluster = { ...archiveOf(topology), clusterId: topology.clusterId };
-    const { base, records } = await onBackup(backup, `verifying ${backup}`, async (work) => {
-      const place = await Place.open(work.store, policy, identities);
+    const { base, records } = await onBackup(backup, `verifying ${backup}`, async (job) => {
+      const place = await Backup.open(job.store, policy, identities);
       // Verifying the backup may take hours, so run all quick checks first.
       const base = await baseToArchive(place, point, cluster, keyFlags);
       const { horizon } = base;
-      if (confirm !== undefined && confirm !== codeOf(horizon))
+      if (confirm !== undefined && confirm !== confirmCodeOf(horizon))
         throw new FailedError(
           `${confirm} is not the code of the base of ${timeText(horizon.time)}`,
           {
@@ -84,12 +84,12 @@ async function archive(flags: Flags): Promise<void> {
       const isDeep = confirm !== undefined;
       return {
         base,
-        records: await verifyToArchive(place, base, cluster, isDeep, work.onProgress),
+        records: await verifyToArchive(place, base, cluster, isDeep, job.onProgress),
       };
     });
     const { horizon, about } = base;
     const { epoch } = horizon;
-    const [time, confirmation] = [timeText(horizon.time), codeOf(horizon)];
+    const [time, confirmation] = [timeText(horizon.time), confirmCodeOf(horizon)];
     const after = cluster.epoch === 0 ? null : new Date(cluster.timeMs).toISOString();
     const isNew = epoch !== cluster.epoch;
     const plan = { epoch, time, after, records, kept: about.kept, confirmation, horizon };
@@ -101,14 +101,14 @@ async function archive(flags: Flags): Promise<void> {
       : `The horizon is at ${time} (epoch ${epoch}) already.`;
     const next = `To delete them for good, run this command with --confirm ${confirmation}`;
     if (dryRun)
-      return report(flags, { ok: true, done: false, ...plan }, isNew ? `${text}\n${next}` : text);
+      return printOut(flags, { ok: true, done: false, ...plan }, isNew ? `${text}\n${next}` : text);
     if (!flags.json) console.log(text);
     if (isNew && confirm === undefined)
       throw new FailedError('nothing was deleted', { code: 'confirmation_needed', hint: next });
     await client.archive(horizon, { ignoredFeeds, ignoredLedgers });
-    const done = await adopted(client, flags, epoch);
+    const done = await awaitHorizon(client, flags, epoch);
     const end = done ? 'All units have the horizon' : 'The horizon is set';
-    report(
+    printOut(
       flags,
       { ok: true, done, ...plan },
       `${end}; 'evenkeel status' shows how far deleting is.`,
@@ -119,7 +119,7 @@ async function archive(flags: Flags): Promise<void> {
 /**
  * Returns the code that the operator must pass to `--confirm`: a prefix of the base backup's hash.
  */
-function codeOf({ baseHash }: { readonly baseHash: string }): string {
+function confirmCodeOf({ baseHash }: { readonly baseHash: string }): string {
   return baseHash.slice(0, 12);
 }
 
@@ -138,12 +138,12 @@ function archiveOf({ archive, serverId, ruleVersion }: Topology): NonNullable<To
 }
 
 /** Waits until every unit has adopted the archive horizon at `epoch`. False with `--background`. */
-async function adopted(client: EvenkeelClient, flags: Flags, epoch: number): Promise<boolean> {
-  const look = await watchCluster(client, flags, 'units adopt the horizon', (now) => {
+async function awaitHorizon(client: EvenkeelClient, flags: Flags, epoch: number): Promise<boolean> {
+  const state = await watchCluster(client, flags, 'units adopt the horizon', (now) => {
     const have = now.views.flatMap(({ archive }) =>
       archive !== undefined && archive.epoch >= epoch ? archive.adoptedUnitIds : [],
     );
     return unitsLeft(now, 'lack it', ({ id }) => !have.includes(id));
   });
-  return look !== null;
+  return state !== null;
 }

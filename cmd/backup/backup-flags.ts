@@ -2,7 +2,7 @@ import { type Command, Option } from 'commander';
 import { parsePolicy } from '../../ledger/audit/bundle/verify.mjs';
 import type { SharedStore } from '../../server/system/store/store.ts';
 import { readTextFile } from '../../server/system/text/text-file.ts';
-import type { CutPoint } from '../../tools/backup/cuts.ts';
+import type { CutPoint } from '../../tools/backup/folder-names.ts';
 import { openStore } from '../../tools/backup/store/open-store.ts';
 import { misuseOnError } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
@@ -43,14 +43,14 @@ export function withTo(command: Command, what: string): Command {
  * at 04:07:30.
  */
 export function pointOf({ to }: BackupFlags): CutPoint {
-  return baseOf('--to', to) ?? null;
+  return parseCut('--to', to) ?? null;
 }
 
 /**
  * Parses a flag that selects a base backup or an increment: an epoch, a time (its first instant) or
  * a day (its last instant). Returns undefined if the flag was not given.
  */
-export function baseOf(flag: string, text?: string): NonNullable<CutPoint> | undefined {
+export function parseCut(flag: string, text?: string): NonNullable<CutPoint> | undefined {
   if (text === undefined) return undefined;
   return parsePoint(flag, text, text.includes('T') ? 'start' : 'end');
 }
@@ -65,7 +65,7 @@ export function policyOf({ policy }: BackupFlags): Uint8Array | null {
 }
 
 /** The open backup store, cancellation signal and progress callbacks of a command on a backup. */
-export interface Work {
+export interface BackupJob {
   readonly store: SharedStore;
   readonly signal: AbortSignal;
   readonly progress: Progress;
@@ -79,19 +79,19 @@ export interface Work {
  * labelled `label`, and closes it. Ctrl-C aborts the work.
  */
 export function onBackup<T>(
-  place: string,
-  doing: string,
-  work: (given: Work) => Promise<T>,
+  location: string,
+  label: string,
+  work: (job: BackupJob) => Promise<T>,
 ): Promise<T> {
   return interruptible(async (signal) => {
-    const store = await openStore(place, signal);
+    const store = await openStore(location, signal);
     return withProgress((progress) => {
       const onProgress = (done: number, total: number) => {
         signal.throwIfAborted();
-        progress.update(`${doing}: ${done} of ${total} records`);
+        progress.update(`${label}: ${done} of ${total} records`);
       };
       const onWarning = (text: string) => progress.note(text);
-      progress.step(doing);
+      progress.step(label);
       return work({ store, signal, progress, onProgress, onWarning });
     }).finally(() => store.close());
   });

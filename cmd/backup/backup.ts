@@ -2,26 +2,26 @@ import { resolve } from 'node:path';
 import { type Command, Option } from 'commander';
 import { addCut } from '../../tools/backup/add-cut.ts';
 import { verifyBases } from '../../tools/backup/bases/verify.ts';
-import { Chain } from '../../tools/backup/chain.ts';
-import { Folders } from '../../tools/backup/folders.ts';
+import { BackupChain } from '../../tools/backup/chain.ts';
+import { CutFolders } from '../../tools/backup/folders.ts';
 import { shortKey } from '../../tools/backup/keys.ts';
 import { assertParentExists } from '../../tools/backup/store/open-store.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
-import { auditPieces, startingOver } from '../cluster/audit-pieces.ts';
+import { auditChunks, withRestarts } from '../cluster/audit-chunks.ts';
 import { withConnection } from '../cluster/connect.ts';
 import { addAccessLogs } from './access-logs.ts';
 import {
-  baseOf,
   onBackup,
   PLACE_HELP,
+  parseCut,
   pointOf,
   policyOf,
   policyOption,
   withTo,
 } from './backup-flags.ts';
-import { addBase, addCopy, type BaseFlags, forget, withBases } from './bases.ts';
+import { addBase, addCopiedBase, type BaseFlags, listObsolete, withBases } from './bases.ts';
 import { confirmCut } from './confirm.ts';
 import { identitiesIn, identityOption, recipientOptions, recipientsIn } from './key-flags.ts';
 
@@ -75,8 +75,8 @@ export function register(program: Command): void {
       if (flags.to !== undefined)
         throw new MisuseError('--to goes with --verify: a new cut always has the current state');
       if (flags.base) return addBase(place, flags);
-      if (flags.copyBase !== undefined) return addCopy(place, flags);
-      if (flags.forgetBefore !== undefined) return forget(place, flags);
+      if (flags.copyBase !== undefined) return addCopiedBase(place, flags);
+      if (flags.forgetBefore !== undefined) return listObsolete(place, flags);
       if (flags.from !== undefined)
         throw new MisuseError('--from goes with --verify, --base or --copy-base');
       if (flags.identity !== undefined)
@@ -96,12 +96,12 @@ async function add(place: string, flags: Flags): Promise<void> {
       : parseWhole('--max-rate', flags.maxRate, 1_000_000_000, 10_000);
   const recipients = await recipientsIn(flags);
   assertParentExists(place);
-  const pieces = auditPieces(flags);
+  const chunks = auditChunks(flags);
   const { about, records, bytes, readers } = await onBackup(
     place,
     `backing up to ${place}`,
     ({ store, signal, progress, onProgress }) =>
-      startingOver(progress, () =>
+      withRestarts(progress, () =>
         addCut({
           store,
           policy,
@@ -109,7 +109,7 @@ async function add(place: string, flags: Flags): Promise<void> {
           recordsPerSecondMax,
           onProgress,
           ask: (request) =>
-            pieces(signal, (calls, address, ending) => calls.backup(address, request, ending)),
+            chunks(signal, (calls, address, abort) => calls.backup(address, request, abort)),
         }),
       ),
   );
@@ -131,8 +131,8 @@ async function add(place: string, flags: Flags): Promise<void> {
   }
   const accessLogFiles =
     flags.accessLog &&
-    (await onBackup(place, 'storing the access logs', (work) =>
-      addAccessLogs(work, recipients, flags),
+    (await onBackup(place, 'storing the access logs', (job) =>
+      addAccessLogs(job, recipients, flags),
     ));
   const cut = { clusterId, fromEpoch, epoch, time, records, bytes, encrypted };
   if (flags.json) console.log(toJson({ ok: true, ...cut, accessLogFiles }));
@@ -144,7 +144,7 @@ async function add(place: string, flags: Flags): Promise<void> {
 
 async function list(place: string, flags: Flags): Promise<void> {
   const all = await onBackup(place, `listing ${place}`, async ({ store }) =>
-    (await Folders.of(store)).list(),
+    (await CutFolders.of(store)).list(),
   );
   const { cuts = [], bases = [] } = Object.groupBy(all, ({ isBase }) =>
     isBase ? 'bases' : 'cuts',
@@ -164,13 +164,13 @@ async function list(place: string, flags: Flags): Promise<void> {
 
 async function verify(place: string, flags: Flags): Promise<void> {
   const [point, policy] = [pointOf(flags), policyOf(flags)];
-  const from = baseOf('--from', flags.from) ?? 'first';
+  const from = parseCut('--from', flags.from) ?? 'first';
   const identities = await identitiesIn(flags);
   const { chain, bases, remade } = await onBackup(
     place,
     `verifying ${place}`,
     async ({ store, onProgress }) => {
-      const chain = await Chain.open(store, point, policy, identities, from);
+      const chain = await BackupChain.open(store, point, policy, identities, from);
       await chain.verify(onProgress);
       return { chain, ...(await verifyBases(chain, flags.deep === true, onProgress)) };
     },

@@ -2,21 +2,21 @@ import { type Command, Option } from 'commander';
 import { KEPT_HISTORY } from '../../bank/basics/kept.ts';
 import { ACCOUNT_END_MAX } from '../../ledger/horizon.ts';
 import { timeText } from '../../server/core/registry/horizon.ts';
-import type { AskForCut } from '../../tools/backup/add-cut.ts';
-import type { Base } from '../../tools/backup/base.ts';
+import type { FetchCut } from '../../tools/backup/add-cut.ts';
+import { Backup } from '../../tools/backup/backup.ts';
+import type { BaseBackup } from '../../tools/backup/base.ts';
 import { copyBase } from '../../tools/backup/bases/copy.ts';
 import { makeBase } from '../../tools/backup/bases/make.ts';
 import { foldersBefore } from '../../tools/backup/bases/verify.ts';
-import { Chain } from '../../tools/backup/chain.ts';
-import { Place } from '../../tools/backup/place.ts';
+import { BackupChain } from '../../tools/backup/chain.ts';
 import { assertParentExists, openStore } from '../../tools/backup/store/open-store.ts';
 import { toJson } from '../../tools/terminal/show.ts';
-import { parseRange } from '../access/grant-flags.ts';
+import { parseCodes } from '../access/grant-flags.ts';
 import { parsePoint } from '../audit/export/export-flags.ts';
-import { auditPieces, startingOver } from '../cluster/audit-pieces.ts';
+import { addressesOf } from '../cluster/addresses.ts';
+import { auditChunks, withRestarts } from '../cluster/audit-chunks.ts';
 import type { ConnectionFlags } from '../cluster/connect.ts';
-import { addressesOf } from '../cluster/servers.ts';
-import { type BackupFlags, baseOf, onBackup, policyOf } from './backup-flags.ts';
+import { type BackupFlags, onBackup, parseCut, policyOf } from './backup-flags.ts';
 import { identitiesIn, type RecipientFlags, recipientsIn } from './key-flags.ts';
 
 export interface BaseFlags extends BackupFlags, RecipientFlags, ConnectionFlags {
@@ -62,42 +62,42 @@ export function withBases(command: Command): Command {
 
 /** Runs `backup --base`: builds a base backup from the stored increments, without any server. */
 export async function addBase(place: string, flags: BaseFlags): Promise<void> {
-  const codes = flags.keepCodes?.split(',').map((text) => parseRange(text, '--keep-codes')) ?? [];
+  const codes = flags.keepCodes?.split(',').map((text) => parseCodes(text, '--keep-codes')) ?? [];
   const rules = codes.map(({ first: codeFrom, last: codeTo }) => {
     return { accountFrom: 0, accountTo: ACCOUNT_END_MAX, codeFrom, codeTo };
   });
   const options = {
     before: flags.before === undefined ? null : parsePoint('--before', flags.before, 'start'),
-    from: baseOf('--from', flags.from) ?? null,
+    from: parseCut('--from', flags.from) ?? null,
     rules: [...KEPT_HISTORY, ...rules],
     keepsIds: flags.keepIds === true,
     recipients: await recipientsIn(flags),
   };
   const [policy, identities] = [policyOf(flags), await identitiesIn(flags)];
-  const base = await onBackup(place, `making a base in ${place}`, async (work) =>
-    makeBase(await Place.open(work.store, policy, identities), { ...options, ...work }),
+  const base = await onBackup(place, `making a base in ${place}`, async (job) =>
+    makeBase(await Backup.open(job.store, policy, identities), { ...options, ...job }),
   );
   show(place, base, flags);
 }
 
 /** Runs `backup --copy-base`: starts a new backup from a base backup of another one. */
-export async function addCopy(place: string, flags: BaseFlags): Promise<void> {
-  const [policy, from] = [policyOf(flags), baseOf('--from', flags.from)];
+export async function addCopiedBase(place: string, flags: BaseFlags): Promise<void> {
+  const [policy, from] = [policyOf(flags), parseCut('--from', flags.from)];
   const [identities, recipients] = [await identitiesIn(flags), await recipientsIn(flags)];
   assertParentExists(place);
-  const pieces = auditPieces(flags);
+  const chunks = auditChunks(flags);
   // A base backup may be copied while no cluster runs, so the default addresses don't count.
   const isClusterNamed = addressesOf(flags, process.env, []).length > 0;
-  const base = await onBackup(place, `copying a base to ${place}`, async (work) => {
-    const store = await openStore(flags.copyBase!, work.signal);
+  const base = await onBackup(place, `copying a base to ${place}`, async (job) => {
+    const store = await openStore(flags.copyBase!, job.signal);
     try {
-      const old = await Place.open(store, policy, identities);
-      const chain = await Chain.of(old, await old.folders.newest(), from ?? 'horizon');
-      const ask: AskForCut = (request) =>
-        pieces(work.signal, (calls, address, ending) => calls.backup(address, request, ending));
-      const options = { ...work, ask: isClusterNamed ? ask : undefined };
-      return await startingOver(work.progress, () =>
-        copyBase(chain, work.store, recipients, options),
+      const old = await Backup.open(store, policy, identities);
+      const chain = await BackupChain.of(old, await old.folders.newest(), from ?? 'horizon');
+      const ask: FetchCut = (request) =>
+        chunks(job.signal, (calls, address, abort) => calls.backup(address, request, abort));
+      const options = { ...job, ask: isClusterNamed ? ask : undefined };
+      return await withRestarts(job.progress, () =>
+        copyBase(chain, job.store, recipients, options),
       );
     } finally {
       store.close();
@@ -107,22 +107,22 @@ export async function addCopy(place: string, flags: BaseFlags): Promise<void> {
 }
 
 /**
- * Runs `backup --forget-before`: lists the folders that a base backup makes unnecessary, but
+ * Runs `backup --listObsolete-before`: lists the folders that a base backup makes unnecessary, but
  * deletes nothing.
  */
-export async function forget(place: string, flags: BaseFlags): Promise<void> {
+export async function listObsolete(place: string, flags: BaseFlags): Promise<void> {
   const from = parsePoint('--forget-before', flags.forgetBefore!, 'start');
   const [policy, identities] = [policyOf(flags), await identitiesIn(flags)];
-  const folders = await onBackup(place, `verifying the base in ${place}`, async (work) => {
-    const opened = await Place.open(work.store, policy, identities);
-    const chain = await Chain.of(opened, await opened.folders.newest(), from);
+  const folders = await onBackup(place, `verifying the base in ${place}`, async (job) => {
+    const opened = await Backup.open(job.store, policy, identities);
+    const chain = await BackupChain.of(opened, await opened.folders.newest(), from);
     if (chain.hasUnsignedBase)
-      work.onWarning("no signature covers this base: check it with 'backup --verify --deep' first");
+      job.onWarning("no signature covers this base: check it with 'backup --verify --deep' first");
     if (chain.base !== null && chain.last.about.registry.horizon === undefined)
-      work.onWarning(
+      job.onWarning(
         "the cluster has archived nothing: without these folders a restore lacks history that the servers still have, and 'archive' refuses this place",
       );
-    return foldersBefore(chain, work.onProgress);
+    return foldersBefore(chain, job.onProgress);
   });
   console.error(
     `${folders.length} folders of ${place} may be deleted, in this order; nothing was deleted`,
@@ -131,7 +131,7 @@ export async function forget(place: string, flags: BaseFlags): Promise<void> {
   else for (const folder of folders) console.log(folder);
 }
 
-function show(place: string, base: Base, { json }: BaseFlags): void {
+function show(place: string, base: BaseBackup, { json }: BaseFlags): void {
   const { horizon, about } = base;
   const [epoch, time] = [horizon.epoch, timeText(horizon.time)];
   if (json) console.log(toJson({ ok: true, epoch, time, kept: about.kept, horizon }));
@@ -141,7 +141,7 @@ function show(place: string, base: Base, { json }: BaseFlags): void {
 export function keptText({
   horizon: { rules, idsFromMs, idsToMs },
   about: { kept },
-}: Base): string {
+}: BaseBackup): string {
   const codes = rules
     .filter(({ accountFrom, accountTo }) => accountFrom === 0 && accountTo === ACCOUNT_END_MAX)
     .map(({ codeFrom, codeTo, since }) => {

@@ -1,9 +1,9 @@
 import { GrpcStatus } from '../../client/connection/call-end.ts';
 import { AuditCalls } from '../../server/audit/calls.ts';
 import { type CallError, UserCalls } from '../../tools/cluster/user-calls.ts';
+import { addressesOf } from '../cluster/addresses.ts';
 import type { ServersFlags } from '../cluster/connect.ts';
 import { credentialsOf } from '../cluster/credentials.ts';
-import { addressesOf } from '../cluster/servers.ts';
 
 /**
  * Reports to the cluster that the backup increment (cut) taken at `time` is stored, which archiving

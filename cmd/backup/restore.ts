@@ -2,29 +2,29 @@ import { join } from 'node:path';
 import type { Command } from 'commander';
 import { BackupFormat } from '../../ledger/backup/cut.ts';
 import { newClusterId } from '../../server/system/files/data-folder.ts';
-import { Chain } from '../../tools/backup/chain.ts';
+import { BackupChain } from '../../tools/backup/chain.ts';
 import { assertUnused, FORMER_CHECKPOINT, restore } from '../../tools/backup/restore/restore.ts';
-import type { Dropped } from '../../tools/backup/restore/settings.ts';
+import type { DroppedSetting } from '../../tools/backup/restore/settings.ts';
 import { configsOf, type LayoutFlags } from '../../tools/init/configs.ts';
 import { CONFIG_DIR, DATA_DIR } from '../../tools/init/systemd-unit.ts';
 import { tokenFilesOf, tokenSettingsOf } from '../../tools/init/tokens.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { addValue } from '../../tools/terminal/parse.ts';
 import { toJson } from '../../tools/terminal/show.ts';
-import { DEFAULT_ADMINISTRATOR } from '../init/questions.ts';
-import { addFounder, withServices } from '../init/service-flags.ts';
+import { DEFAULT_ADMINISTRATOR } from '../init/prompts.ts';
+import { addAdminOrToken, withServices } from '../init/service-flags.ts';
 import {
   type BackupFlags,
-  baseOf,
   onBackup,
   PLACE_HELP,
+  parseCut,
   pointOf,
   policyOf,
   policyOption,
   withTo,
 } from './backup-flags.ts';
-import { machinesFounding } from './foundings.ts';
 import { identitiesIn, identityOption } from './key-flags.ts';
+import { planOnMachines } from './new-cluster.ts';
 
 const NO_POLICY =
   'the backup was checked only against its own keys, which detects corruption but not forgery: give --policy';
@@ -58,7 +58,7 @@ export function register(program: Command): void {
     .option(
       '--administrator <name>',
       `as for 'init' (default: the former ones, or else ${DEFAULT_ADMINISTRATOR})`,
-      addFounder,
+      addAdminOrToken,
     )
     .option('--config-dir <dir>', `as for 'init' (default: ${CONFIG_DIR})`)
     .option('--data-dir <dir>', `as for 'init' (default: ${DATA_DIR})`);
@@ -68,37 +68,32 @@ export function register(program: Command): void {
 async function run(place: string, flags: Flags): Promise<void> {
   const { into } = flags;
   const [point, policy, layout] = [pointOf(flags), policyOf(flags), layoutOf(flags)];
-  const from = baseOf('--from', flags.from);
+  const from = parseCut('--from', flags.from);
   if (into === '') throw new MisuseError('--into takes the name of a folder');
   assertUnused(into);
-  const { chain, founding, warnings } = await onBackup(
-    place,
-    `restoring into ${into}`,
-    async (work) => {
-      const chain = await Chain.open(work.store, point, policy, await identitiesIn(flags), from);
-      const about = { ...chain.last.about, spareUnits: await chain.spareUnits() };
-      if (policy === null) work.progress.note(NO_POLICY);
-      for (const { text } of lostHistory(chain)) work.progress.note(`not restored: ${text}`);
-      if (policy !== null && chain.hasUnsignedBase) work.progress.note(UNSIGNED_BASE);
-      const settings = await chain.settings();
-      const founding =
-        layout === null
-          ? (await import('./local-founding.ts')).localFounding(into, about, settings)
-          : machinesFounding(into, about, settings, layout);
-      // Print these before restoring the books, which may take hours: a flag could avoid some.
-      for (const { what, text } of founding.dropped)
-        work.progress.note(`not restored: ${what}: ${text}`);
-      return { chain, founding, warnings: await restore(chain, into, founding, work.onProgress) };
-    },
-  );
+  const { chain, plan, warnings } = await onBackup(place, `restoring into ${into}`, async (job) => {
+    const chain = await BackupChain.open(job.store, point, policy, await identitiesIn(flags), from);
+    const about = { ...chain.last.about, spareUnits: await chain.spareUnits() };
+    if (policy === null) job.progress.note(NO_POLICY);
+    for (const { text } of lostHistory(chain)) job.progress.note(`not restored: ${text}`);
+    if (policy !== null && chain.hasUnsignedBase) job.progress.note(UNSIGNED_BASE);
+    const settings = await chain.settings();
+    const plan =
+      layout === null
+        ? (await import('./new-local-cluster.ts')).planLocal(into, about, settings)
+        : planOnMachines(into, about, settings, layout);
+    // Print these before restoring the books, which may take hours: a flag could avoid some.
+    for (const { what, text } of plan.dropped) job.progress.note(`not restored: ${what}: ${text}`);
+    return { chain, plan, warnings: await restore(chain, into, plan, job.onProgress) };
+  });
   const { cluster: formerClusterId, epoch, time, units } = chain.last.about;
-  const { clusterId, facts, nextSteps, survives } = founding;
+  const { clusterId, json, nextSteps, survives } = plan;
   if (chain.rewritten.length > 0)
     warnings.push(
       `notes that were erased in ${chain.rewritten.length} files of the backup stay erased`,
     );
   const dropped = [
-    ...founding.dropped,
+    ...plan.dropped,
     ...lostHistory(chain),
     ...warnings.map((text) => ({ what: 'erasures', text })),
   ];
@@ -122,7 +117,7 @@ async function run(place: string, flags: Flags): Promise<void> {
         formerCheckpoint,
         survives,
         dropped,
-        ...facts,
+        ...json,
       }),
     );
     return;
@@ -140,7 +135,7 @@ Auditors tie both clusters together by ${formerCheckpoint}. Give the new one a b
  * Returns a warning if the restore starts from a base backup that is newer than the cluster's
  * archive horizon, so that it omits transfers which the servers still had.
  */
-function lostHistory({ base, last }: Chain): Dropped[] {
+function lostHistory({ base, last }: BackupChain): DroppedSetting[] {
   if (base === null || base.epoch <= (last.about.registry.horizon?.epoch ?? 0)) return [];
   const text = `the former cluster still had rows from before the base of ${base.cut.about.time}, which count as archived now`;
   return [{ what: 'history', text }];

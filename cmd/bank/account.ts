@@ -2,15 +2,15 @@ import type { Command } from 'commander';
 import { parseName } from '../../bank/index.ts';
 import { formatId, parseId } from '../../tools/terminal/parse.ts';
 import { toJson } from '../../tools/terminal/show.ts';
-import { done } from '../cluster/bank-calls.ts';
+import { unwrap } from '../cluster/bank-calls.ts';
 import { withClient } from '../cluster/connect.ts';
 import { addAccountCommands } from '../ledger/account.ts';
 import { accountIdOf, parseAccount } from '../ledger/account-arg.ts';
 import {
   type InstitutionFlags,
+  idFields,
   institutionOf,
   moneyText,
-  namesOf,
   withInstitution,
 } from './institutions.ts';
 import { addOverdraft } from './overdraft.ts';
@@ -44,11 +44,11 @@ function open(
       name: typed,
       reopen: flags.reopen,
     };
-    const { status, ...opened } = await done(client.bank.openAccount(request));
+    const { status, ...opened } = await unwrap(client.bank.openAccount(request));
     const [accountId, name] = [BigInt(opened.accountId), opened.name || null];
     console.log(
       flags.json
-        ? toJson({ ...namesOf(institution), customer: party, accountId, name, status, ok: true })
+        ? toJson({ ...idFields(institution), customer: party, accountId, name, status, ok: true })
         : `customer ${party}: ${status}, with the current account ${formatId(accountId)}${name === null ? '' : `, ${name}`}`,
     );
   });
@@ -64,7 +64,7 @@ function close(
     const institution = await institutionOf(client, flags);
     const ledger = institution.ledger.number;
     const named = payee === null ? undefined : await accountIdOf(client, payee, ledger);
-    const closed = await done(client.bank.closeAccount({ ledger, customer: party, to: named }));
+    const closed = await unwrap(client.bank.closeAccount({ ledger, customer: party, to: named }));
     const [accountId, to] = [BigInt(closed.accountId), BigInt(closed.to)];
     const [interest, paidOut] = [BigInt(closed.interest), BigInt(closed.paidOut)];
     const { status, day } = closed;
@@ -72,7 +72,7 @@ function close(
     const after = interest === 0n ? '' : `, after ${moneyText(institution, interest)} of interest`;
     console.log(
       flags.json
-        ? toJson({ ...namesOf(institution), ...result })
+        ? toJson({ ...idFields(institution), ...result })
         : `customer ${party}: ${status === 'created' ? 'closed' : 'was closed'} on ${day}; ${moneyText(institution, paidOut)} went to ${payee === null ? 'cash' : `account ${formatId(to)}`}${after}`,
     );
   });

@@ -16,15 +16,15 @@ import { MisuseError } from '../../tools/terminal/exit.ts';
 import { formatId, parseWhole } from '../../tools/terminal/parse.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
 import { toJson } from '../../tools/terminal/show.ts';
-import { done } from '../cluster/bank-calls.ts';
+import { unwrap } from '../cluster/bank-calls.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { register as demo } from './demo.ts';
 import {
-  counted,
   type InstitutionFlags,
+  idFields,
   institutionOf,
   moneyText,
-  namesOf,
+  plural,
   withInstitution,
 } from './institutions.ts';
 
@@ -61,12 +61,12 @@ export function register(program: Command): void {
         'the account code of the retained earnings, whose class is equity',
       ),
   ).action((year: string, flags: InstitutionFlags & { readonly into: string }) => {
-    const asked = {
+    const request = {
       year: parseWhole('year', year, 9_999, 1_970),
       code: parseWhole('--into', flags.into, 65_535, 1),
     };
     return withClient(flags, async (client) =>
-      endYear(await institutionOf(client, flags), asked, flags),
+      endYear(await institutionOf(client, flags), request, flags),
     );
   });
   demo(bank);
@@ -78,13 +78,13 @@ async function endYear(
   { json }: InstitutionFlags,
 ): Promise<void> {
   const { client, ledger } = institution;
-  const { status, day, ...closed } = await done(
+  const { status, day, ...closed } = await unwrap(
     client.bank.closeYear({ ledger: ledger.number, year, into: code }),
   );
   const [accountId, result] = [BigInt(closed.accountId), BigInt(closed.result)];
   console.log(
     json
-      ? toJson({ ...namesOf(institution), year, code, accountId, result, day, status, ok: true })
+      ? toJson({ ...idFields(institution), year, code, accountId, result, day, status, ok: true })
       : `${ledger.currency} ${year}: ${status === 'created' ? 'closed' : 'was closed'} on ${day}; a result of ${moneyText(institution, result)} went to code ${code}, account ${formatId(accountId)}`,
   );
 }
@@ -114,14 +114,14 @@ async function open(
 ): Promise<void> {
   const { backdate } = flags;
   if (backdate) new Progress({ plain: true }).step('booking the differences');
-  const opened = await done(
+  const opened = await unwrap(
     client.bank.openInstitution({ ledger: charter.ledger.number, file, backdate }),
   );
   const { opened: isNew, corrected, addedTerms, chartedCodes, repricedLoans } = opened;
   if (opened.refusedLoans > 0)
     throw new BankError(
       'refused',
-      `the rate is entered, and ${counted(opened.refusedLoans, 'loan')} refused the difference; the work of each day tries again. The first was of ${opened.firstRefusal}`,
+      `the rate is entered, and ${plural(opened.refusedLoans, 'loan')} refused the difference; the work of each day tries again. The first was of ${opened.firstRefusal}`,
     );
   const institution = await Institution.load(client, charter.ledger);
   const status = isNew ? 'created' : 'exists';
@@ -151,12 +151,12 @@ async function open(
       ...(backdate && { repricedLoans }),
     };
     console.log(
-      toJson({ ...namesOf(institution), status, ...outcome, today, isRehearsal, ok: true }),
+      toJson({ ...idFields(institution), status, ...outcome, today, isRehearsal, ok: true }),
     );
     return;
   }
   console.log(
-    `${institution.ledger.currency}: ${status}, ${counted(addedTerms, 'set')} of terms added, the open day is ${today}`,
+    `${institution.ledger.currency}: ${status}, ${plural(addedTerms, 'set')} of terms added, the open day is ${today}`,
   );
   for (const { product, fromDay, code, field, was, now } of opened.changes) {
     const subject = code > 0 ? `code ${code}` : `product ${product} from ${fromDay}`;
@@ -167,8 +167,8 @@ async function open(
       '  instalment loans that are open keep their day count, rounding and rules of payment; a new rate changes the instalment of those without a fixed one',
     );
   if (backdate)
-    console.log(`  backdated: the difference was booked for ${counted(repricedLoans, 'loan')}`);
-  if (chartedCodes > 0) console.log(`  chart: ${counted(chartedCodes, 'code')} added or corrected`);
+    console.log(`  backdated: the difference was booked for ${plural(repricedLoans, 'loan')}`);
+  if (chartedCodes > 0) console.log(`  chart: ${plural(chartedCodes, 'code')} added or corrected`);
   if (isRehearsal)
     console.log(
       `  a rehearsal: the first day is over ${BACKDATED_DAYS_MAX} days before the opening, so orders count for the open day until it is closed. For real loans, make firstDay today`,

@@ -1,4 +1,4 @@
-import { isOfOneInstitution } from '../../bank/basics/own-fault.ts';
+import { isOfOneInstitution } from '../../bank/basics/error-scope.ts';
 import { closeDayOfEach } from '../../bank/days/close.ts';
 import {
   type Chart,
@@ -13,8 +13,8 @@ import {
 import { Progress } from '../../tools/terminal/progress.ts';
 import { timeText, toJson } from '../../tools/terminal/show.ts';
 import { exitWith } from '../exit-with.ts';
-import { closeByService, servedAmong } from './day-calls.ts';
-import { faultOf, type InstitutionsFlags, namesOf } from './institutions.ts';
+import { closeByService, needingService } from './day-service.ts';
+import { errorIn, type InstitutionsFlags, idFields } from './institutions.ts';
 
 /** Number of events read from which closing a day shows progress. Fewer take only seconds. */
 const MANY_EVENTS = 50_000;
@@ -30,17 +30,17 @@ export async function closeDays(
 ): Promise<void> {
   const json = flags.json === true;
   const progress = new Progress({ plain: true });
-  const tell = (events: number) => {
+  const show = (events: number) => {
     if (events >= MANY_EVENTS) progress.update(`closing: ${events} events since midnight are read`);
   };
   const withMissed = flags.withMissed === true;
-  const asked = day === undefined ? undefined : { day, withMissed };
-  const served = await servedAmong(all);
-  const own = all.filter((one) => !served.has(one));
-  const { closed, refusals } = await (asked === undefined
-    ? closeEndedDays(own, undefined, tell)
-    : closeDayOfEach(own, asked, tell));
-  await closeByService(served, asked, { closed, refusals });
+  const target = day === undefined ? undefined : { day, withMissed };
+  const viaService = await needingService(all);
+  const direct = all.filter((one) => !viaService.has(one));
+  const { closed, refusals } = await (target === undefined
+    ? closeEndedDays(direct, undefined, show)
+    : closeDayOfEach(direct, target, show));
+  await closeByService(viaService, target, { closed, refusals });
   const byInstitution = new Map(closed.map((one) => [one.institution, one]));
   for (const institution of all) {
     const [done, refusal] = [byInstitution.get(institution), refusals.get(institution)];
@@ -48,12 +48,12 @@ export async function closeDays(
     try {
       if (refusal !== undefined) throw refusal;
       if (done !== undefined) console.log(await lineOf(done, json));
-      else if (json) console.log(toJson({ ...namesOf(institution), day: null, ok: true }));
+      else if (json) console.log(toJson({ ...idFields(institution), day: null, ok: true }));
       else console.log(`${name}: no open day has ended in ${institution.timeZone}`);
     } catch (error) {
       // If one date of one institution was requested, its refusal ends the command.
       if ((day !== undefined && all.length === 1) || !isOfOneInstitution(error)) throw error;
-      exitWith(faultOf(institution.ledger, error), json);
+      exitWith(errorIn(institution.ledger, error), json);
     }
   }
 }
@@ -63,7 +63,7 @@ async function lineOf({ institution, closed, isNew }: Closed, json: boolean): Pr
   const day = formatDay(closed.day);
   if (json)
     return toJson({
-      ...namesOf(institution),
+      ...idFields(institution),
       day,
       status: isNew ? 'created' : 'exists',
       epoch,

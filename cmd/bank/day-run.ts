@@ -13,13 +13,13 @@ import {
 import { giveWayToServers } from '../../server/system/priority.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
 import { toJson } from '../../tools/terminal/show.ts';
-import { servedAmong, workByService } from './day-calls.ts';
+import { needingService, workByService } from './day-service.ts';
 import {
-  counted,
-  forEach,
   type InstitutionsFlags,
+  idFields,
   moneyText,
-  namesOf,
+  plural,
+  runJobs,
   warnOfStrays,
 } from './institutions.ts';
 
@@ -32,15 +32,15 @@ export async function runDays(
   rates: Rates,
   flags: InstitutionsFlags,
 ): Promise<void> {
-  const served = await servedAmong(institutions);
-  if (served.size > 0 && !isDeepStrictEqual(rates, DEFAULT_RATES))
+  const viaService = await needingService(institutions);
+  if (viaService.size > 0 && !isDeepStrictEqual(rates, DEFAULT_RATES))
     console.error('warning: without the role writer a server does the work, at the default rates');
   giveWayToServers();
   const pace = new WorkPace(rates);
   const progress = new Progress({ plain: true });
   progress.step('working out interest');
-  return forEach(institutions, flags, (institution) =>
-    run(institution, served.has(institution) ? null : pace, flags, progress),
+  return runJobs(institutions, flags, (institution) =>
+    run(institution, viaService.has(institution) ? null : pace, flags, progress),
   );
 }
 
@@ -57,17 +57,17 @@ async function run(
   const name = institution.ledger.currency;
   const refused = { count: 0, first: '' };
   let days = 0;
-  const tell = (day: Day, loans: number) =>
+  const show = (day: Day, loans: number) =>
     progress.update(`${name} ${formatDay(day)}: ${loans} loans and deposits are done`);
-  const work = pace === null ? workByService(institution) : workDays(institution, tell, pace);
+  const work = pace === null ? workByService(institution) : workDays(institution, show, pace);
   for await (const worked of work) {
     const { loans, charges, totals, refusals } = worked;
     const day = formatDay(worked.day);
     const interest = totals.reduce((sum, { amount }) => sum + amount, 0n);
     console.log(
       json
-        ? toJson({ ...namesOf(institution), ...worked, day, interest, ok: refusals.count === 0 })
-        : `${name} ${day}: ${moneyText(institution, interest)} of interest on ${counted(loans, 'loan')}, ${chargesText(institution, charges)}${depositsText(institution, worked)}`,
+        ? toJson({ ...idFields(institution), ...worked, day, interest, ok: refusals.count === 0 })
+        : `${name} ${day}: ${moneyText(institution, interest)} of interest on ${plural(loans, 'loan')}, ${chargesText(institution, charges)}${depositsText(institution, worked)}`,
     );
     if (!json) warnOfStrays(`${name} ${day}`, worked.strays);
     if (!json) warnOfRefusals(`${name} ${day}`, refusals);
@@ -79,7 +79,7 @@ async function run(
   if (refused.count === 0) return;
   throw new BankError(
     'refused',
-    `${name}: ${counted(refused.count, institution.version === 0 ? 'charge' : 'booking')} refused; later work makes up for it once the cause is gone. The first was of ${refused.first}`,
+    `${name}: ${plural(refused.count, institution.version === 0 ? 'charge' : 'booking')} refused; later work makes up for it once the cause is gone. The first was of ${refused.first}`,
   );
 }
 
@@ -92,7 +92,7 @@ function warnOfRefusals(name: string, { count, named = [] }: WorkedDay['refusals
 function depositsText(institution: Institution, { deposits }: WorkedDay): string {
   if (deposits === undefined) return '';
   const interest = deposits.totals.reduce((sum, { amount }) => sum + amount, 0n);
-  return `; ${moneyText(institution, interest)} on ${counted(deposits.count, 'deposit')}, ${counted(deposits.postings, 'posting')}`;
+  return `; ${moneyText(institution, interest)} on ${plural(deposits.count, 'deposit')}, ${plural(deposits.postings, 'posting')}`;
 }
 
 /**
@@ -100,6 +100,6 @@ function depositsText(institution: Institution, { deposits }: WorkedDay): string
  * such an institution can have instalment loans.
  */
 function chargesText({ version }: Institution, count: number): string {
-  if (version === 0) return counted(count, 'charge');
+  if (version === 0) return plural(count, 'charge');
   return count === 1 ? '1 charge or collection' : `${count} charges and collections`;
 }

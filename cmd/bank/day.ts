@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
+import { isOfOneInstitution } from '../../bank/basics/error-scope.ts';
 import { inParallel } from '../../bank/basics/in-parallel.ts';
-import { isOfOneInstitution } from '../../bank/basics/own-fault.ts';
 import { closeArchivedDays } from '../../bank/days/restored.ts';
 import {
   checkDay,
@@ -16,21 +16,21 @@ import { giveWayToServers } from '../../server/system/priority.ts';
 import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
+import { addressesOf } from '../cluster/addresses.ts';
 import { withClient } from '../cluster/connect.ts';
-import { addressesOf } from '../cluster/servers.ts';
 import { exitWith } from '../exit-with.ts';
 import { parseRates, type RateFlags, withRates } from '../options/day-rates.ts';
 import { asList } from '../options/list.ts';
 import { closeDays } from './day-close.ts';
 import { runDays } from './day-run.ts';
 import {
-  counted,
-  faultOf,
-  forEach,
+  errorIn,
   type InstitutionsFlags,
+  idFields,
   institutionsOf,
   LEDGERS_AT_ONCE,
-  namesOf,
+  plural,
+  runJobs,
   warnOfStrays,
   withInstitutions,
 } from './institutions.ts';
@@ -53,11 +53,11 @@ export function register(program: Command): void {
         'first close the dates behind the horizon, from this cluster that was restored on this machine',
       ),
   ).action((date: string | undefined, flags: CloseFlags) => {
-    const asked = date === undefined ? undefined : parseDay('date', date);
+    const target = date === undefined ? undefined : parseDay('date', date);
     const rates = parseRates(flags);
     return forInstitutions(flags, async (all) => {
       if (flags.restored !== undefined) await closeFromRestored(all, flags.restored, flags);
-      await closeDays(all, asked, flags);
+      await closeDays(all, target, flags);
       if (!flags.cutOnly) await runDays(all, rates, flags);
     });
   });
@@ -70,12 +70,12 @@ export function register(program: Command): void {
   );
   withInstitutions(day.command('check [date]')).action(
     (date: string | undefined, flags: InstitutionsFlags) => {
-      const asked = date === undefined ? undefined : parseDay('date', date);
+      const target = date === undefined ? undefined : parseDay('date', date);
       return forInstitutions(flags, (all) => {
         giveWayToServers();
         const progress = new Progress({ plain: true });
         progress.step('checking the books');
-        return forEach(all, flags, (institution) => check(institution, asked, flags, progress));
+        return runJobs(all, flags, (institution) => check(institution, target, flags, progress));
       });
     },
   );
@@ -92,7 +92,7 @@ async function closeFromRestored(
 ): Promise<void> {
   const addresses = addressesOf({ servers });
   const restored = new EvenkeelClient({ addresses, retryWindowMs: flags.wait.ms });
-  await forEach(all, flags, (institution) => closeArchivedDays(institution, restored))
+  await runJobs(all, flags, (institution) => closeArchivedDays(institution, restored))
     .catch((error: unknown) => exitWith(error, flags.json === true))
     .finally(() => restored.close());
 }
@@ -111,7 +111,7 @@ async function status(all: readonly Institution[], flags: InstitutionsFlags): Pr
       found.set(one, await statusOf(one));
     } catch (error) {
       if (all.length === 1 || !isOfOneInstitution(error)) throw error;
-      exitWith(faultOf(one.ledger, error), flags.json === true);
+      exitWith(errorIn(one.ledger, error), flags.json === true);
     }
   });
   const rows = all.flatMap((one) => found.get(one) ?? []);
@@ -145,7 +145,7 @@ async function statusOf(institution: Institution) {
   const unworked = await firstUnworkedDay(institution);
   const open = await institution.today();
   return {
-    ...namesOf(institution),
+    ...idFields(institution),
     timeZone,
     today: formatDay(open),
     lastClosed: open > firstDay ? formatDay(open - 1) : null,
@@ -156,15 +156,15 @@ async function statusOf(institution: Institution) {
 
 async function check(
   institution: Institution,
-  asked: Day | undefined,
+  target: Day | undefined,
   flags: InstitutionsFlags,
   progress: Progress,
 ): Promise<void> {
-  const day = asked ?? (await institution.today()) - 1;
-  if (asked === undefined && day < institution.firstDay) {
+  const day = target ?? (await institution.today()) - 1;
+  if (target === undefined && day < institution.firstDay) {
     console.log(
       flags.json
-        ? toJson({ ...namesOf(institution), day: null, ok: true })
+        ? toJson({ ...idFields(institution), day: null, ok: true })
         : `${institution.ledger.currency}: no day is closed yet`,
     );
     return;
@@ -174,17 +174,17 @@ async function check(
     progress.update(`checking ${name}: ${accounts} accounts`),
   );
   const { accounts, loans, archivedCodes } = found;
-  const lacking = "the day's interest is not booked; 'evenkeel day run' books it";
-  const wrong = found.isInterestBooked ? found.wrong : [...found.wrong, lacking];
+  const unbooked = "the day's interest is not booked; 'evenkeel day run' books it";
+  const wrong = found.isInterestBooked ? found.wrong : [...found.wrong, unbooked];
   const skipped = archivedCodes
     ? [`not compared, since transfers are archived: code ${archivedCodes.join(', ')}`]
     : [];
   const ok = wrong.length === 0;
-  const deposits = found.deposits === undefined ? '' : `, ${counted(found.deposits, 'deposit')}`;
-  const verdict = `${name}: ${accounts} accounts${deposits} and ${counted(loans, 'loan')} ${ok ? 'add up' : 'do not add up'}`;
+  const deposits = found.deposits === undefined ? '' : `, ${plural(found.deposits, 'deposit')}`;
+  const verdict = `${name}: ${accounts} accounts${deposits} and ${plural(loans, 'loan')} ${ok ? 'add up' : 'do not add up'}`;
   console.log(
     flags.json
-      ? toJson({ ...namesOf(institution), ...found, wrong, day: formatDay(day), ok })
+      ? toJson({ ...idFields(institution), ...found, wrong, day: formatDay(day), ok })
       : [verdict, ...wrong, ...skipped].join('\n  '),
   );
   if (!flags.json) warnOfStrays(name, found.strays);

@@ -1,11 +1,11 @@
 import { BankError, formatDay, importDeposits, type RunningDeposit } from '../../bank/index.ts';
 import { DEPOSITS } from '../../tools/migrate/balances/deposits.ts';
 import { dayField, rateField } from '../cluster/bank-calls.ts';
-import { type Kind, type Plan, sumOf } from './import-run.ts';
-import { counted } from './institutions.ts';
+import { type Importer, type RowPlan, sumOf } from './import-run.ts';
+import { plural } from './institutions.ts';
 
 /** The deposit-specific steps of `deposit import`. */
-export const KIND: Kind<RunningDeposit, Plan> = {
+export const DEPOSIT_IMPORTER: Importer<RunningDeposit, RowPlan> = {
   layout: DEPOSITS,
 
   checker: async (institution, options) => async (deposits) => {
@@ -30,7 +30,7 @@ export const KIND: Kind<RunningDeposit, Plan> = {
     const fixedSavings = checked.filter(
       ({ item }) => item.maturity === undefined && item.fixedRate !== undefined,
     ).length;
-    const remark = `${counted(fixedSavings, 'deposit')} without a term will have a fixed rate for good; leave it empty for savings that follow their product`;
+    const remark = `${plural(fixedSavings, 'deposit')} without a term will have a fixed rate for good; leave it empty for savings that follow their product`;
     const totals = [
       ['amount', 'balances', sumOf(checked, ({ item }) => item.amount)],
       ['accruedInterest', 'interest accrued', sumOf(checked, ({ item }) => item.accrued)],

@@ -94,7 +94,7 @@ function showPlan(flags: PlanFlags): void {
   const paidOut = amount + interest - tax;
   if (flags.json) {
     const facts = { scale, amount, interest, tax, paidOut, yearlyYield: formatRate(yearlyYield) };
-    console.log(toJson({ postings: postings.map(postingFacts), ...facts }));
+    console.log(toJson({ postings: postings.map(postingJson), ...facts }));
     return;
   }
   const money = (minor: bigint) => formatMoney(minor, { code: '', numeric: 0, scale });
@@ -143,7 +143,7 @@ function planOf(request: DepositPlanRequest): DepositPlan {
   }
 }
 
-export function postingFacts({ from, to, gross, tax }: PostedInterest): object {
+export function postingJson({ from, to, gross, tax }: PostedInterest): object {
   return { from: formatDay(from), to: formatDay(to), gross, tax };
 }
 

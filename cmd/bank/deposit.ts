@@ -14,16 +14,16 @@ import {
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { formatId, parseAmount, parseWhole } from '../../tools/terminal/parse.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
-import { done } from '../cluster/bank-calls.ts';
+import { unwrap } from '../cluster/bank-calls.ts';
 import { withClient } from '../cluster/connect.ts';
 import { parseBorrower, partyOf } from './borrower-arg.ts';
-import { addPlan, postingFacts, postingsTable } from './deposit-plan.ts';
+import { addPlan, postingJson, postingsTable } from './deposit-plan.ts';
 import { addImport } from './import.ts';
 import {
   type InstitutionFlags,
+  idFields,
   institutionOf,
   moneyText,
-  namesOf,
   withInstitution,
 } from './institutions.ts';
 import { withFlagName } from './schedule-flags.ts';
@@ -121,7 +121,7 @@ function withDeposit(
 }
 
 function open(customer: string, flags: OpenFlags): Promise<void> {
-  const asked = {
+  const terms = {
     deposit: numberOf(flags) ?? 1,
     product: parseWhole('--product', flags.product, 0xffff_ffff, 1),
     until: flags.until === undefined ? undefined : formatDay(parseDay('--until', flags.until)),
@@ -131,9 +131,9 @@ function open(customer: string, flags: OpenFlags): Promise<void> {
   };
   return withCustomer(customer, flags, async (institution, party) => {
     const amount = parseAmount(flags.amount ?? '0', institution.ledger, '--amount');
-    const request = { ...asked, ledger: institution.ledger.number, customer: party, amount };
-    const { status } = await done(institution.client.bank.openDeposit(request));
-    const deposit = await Deposit.load(institution, party, asked.deposit);
+    const request = { ...terms, ledger: institution.ledger.number, customer: party, amount };
+    const { status } = await unwrap(institution.client.bank.openDeposit(request));
+    const deposit = await Deposit.load(institution, party, terms.deposit);
     const standing = await depositStandingOf(deposit);
     if (standing.ending !== null)
       console.error(
@@ -141,7 +141,7 @@ function open(customer: string, flags: OpenFlags): Promise<void> {
       );
     console.log(
       flags.json
-        ? toJson({ ...factsOf(deposit, standing), status, ok: true })
+        ? toJson({ ...jsonOf(deposit, standing), status, ok: true })
         : `${nameOf(deposit)}: ${status}, account ${formatId(deposit.account('principal'))}\n  ${termsText(deposit, standing)}`,
     );
   });
@@ -149,25 +149,25 @@ function open(customer: string, flags: OpenFlags): Promise<void> {
 
 async function close(deposit: Deposit, flags: Flags): Promise<void> {
   const { institution, party, number } = deposit;
-  const asked =
+  const override =
     flags.penalty === undefined
       ? undefined
       : parseAmount(flags.penalty, institution.ledger, '--penalty');
-  const names = { ...namesOf(institution), customer: party, deposit: number };
+  const names = { ...idFields(institution), customer: party, deposit: number };
   const request = {
     ledger: institution.ledger.number,
     customer: party,
     deposit: number,
-    penalty: asked,
+    penalty: override,
   };
   if (flags.preview) {
-    const { day, ...amounts } = (await done(institution.client.bank.previewCloseDeposit(request)))
+    const { day, ...amounts } = (await unwrap(institution.client.bank.previewCloseDeposit(request)))
       .closing!;
     const text = `${nameOf(deposit)}: closing on ${day} ${closingText(institution, amounts)}`;
     console.log(flags.json ? toJson({ ...names, day, ...amounts, ok: true }) : text);
     return;
   }
-  const { status, ending } = await done(institution.client.bank.closeDeposit(request));
+  const { status, ending } = await unwrap(institution.client.bank.closeDeposit(request));
   const [day, penalty, paidOut] = [ending!.day, BigInt(ending!.penalty), BigInt(ending!.paidOut)];
   const facts = { ...names, day, penalty, paidOut };
   const kept = penalty > 0n ? `, after a penalty of ${moneyText(institution, penalty)}` : '';
@@ -190,7 +190,7 @@ async function show(deposit: Deposit, { json }: Flags): Promise<void> {
   const standing = await depositStandingOf(deposit);
   const { postings, ending, nextPosting, renewedOn, graceUntil, closing } = standing;
   if (json) {
-    console.log(toJson({ ...factsOf(deposit, standing), postings: postings.map(postingFacts) }));
+    console.log(toJson({ ...jsonOf(deposit, standing), postings: postings.map(postingJson) }));
     return;
   }
   const money = (minor: bigint) => moneyText(deposit.institution, minor);
@@ -230,7 +230,7 @@ async function list(institution: Institution, party: bigint, { json }: Flags): P
   ];
   for (const deposit of await Deposit.allOf(institution, party)) {
     const standing = await depositStandingOf(deposit);
-    const facts = factsOf(deposit, standing);
+    const facts = jsonOf(deposit, standing);
     if (json) console.log(toJson(facts));
     const amounts = [standing.balance, standing.accrued].map((minor) =>
       moneyText(institution, minor),
@@ -250,12 +250,12 @@ async function list(institution: Institution, party: bigint, { json }: Flags): P
     console.log(rows.length > 1 ? table(rows, [4, 5, 6]) : `customer ${party} has no deposit`);
 }
 
-function factsOf(deposit: Deposit, standing: DepositStanding) {
+function jsonOf(deposit: Deposit, standing: DepositStanding) {
   const { balance, available, accrued, rate, nextPosting, ending, closing } = standing;
   const { product, firstDay, start = firstDay, fixedRate, renew = null } = deposit.contract;
   const dayText = (day: number | null) => (day === null ? null : formatDay(day));
   return {
-    ...namesOf(deposit.institution),
+    ...idFields(deposit.institution),
     customer: deposit.party,
     deposit: deposit.number,
     product,

@@ -11,7 +11,7 @@ import {
 import { type BankResponse, ClientError, type EvenkeelClient } from '../../client/index.ts';
 import {
   type Contract,
-  type Layout,
+  type ContractLayout,
   readContracts,
 } from '../../tools/migrate/balances/contracts.ts';
 import { parseEncoding } from '../../tools/migrate/csv/encodings.ts';
@@ -20,14 +20,14 @@ import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
-import { done } from '../cluster/bank-calls.ts';
+import { unwrap } from '../cluster/bank-calls.ts';
 import { withClient } from '../cluster/connect.ts';
 import type { ImportFlags } from './import.ts';
-import { counted, institutionOf, moneyText, namesOf } from './institutions.ts';
+import { idFields, institutionOf, moneyText, plural } from './institutions.ts';
 import { withFlagName } from './schedule-flags.ts';
 
 /** The result of checking one loan or deposit of an import file. */
-export interface Plan {
+export interface RowPlan {
   /** Whether an earlier run has already started, or finished, importing this loan or deposit. */
   readonly isKnown: boolean;
   /** The business day to which the file's balances refer. */
@@ -35,13 +35,13 @@ export interface Plan {
 }
 
 /** A row of an import file that has passed the check, with its line number. */
-export interface Checked<Item, Planned> {
+export interface CheckedRow<Item, Planned> {
   readonly line: number;
   readonly item: Item;
   readonly plan: Planned;
 }
 
-interface Run {
+interface ImportRun {
   /** The account code against which the imported balances are booked. */
   readonly against: number;
   /** SHA-256 of the parsed rows, by which a repeated import recognizes its file. */
@@ -49,26 +49,26 @@ interface Run {
 }
 
 /** The steps in which importing loans from CSV differs from importing deposits. */
-export interface Kind<Item extends Contract, Planned extends Plan> {
-  readonly layout: Layout<Item>;
+export interface Importer<Item extends Contract, Planned extends RowPlan> {
+  readonly layout: ContractLayout<Item>;
   /**
    * Returns a function that validates a batch without booking it, with a result or error per item.
    */
   checker(
     institution: Institution,
-    run: Run,
+    run: ImportRun,
   ): Promise<(items: readonly Item[]) => Promise<(Planned | BankError)[]>>;
   send(
     client: EvenkeelClient,
     items: readonly Item[],
-    shared: Run & { readonly ledger: number; readonly asOfDay: string },
+    shared: ImportRun & { readonly ledger: number; readonly asOfDay: string },
   ): Promise<BankResponse<'importLoans' | 'importDeposits'>>;
   /**
    * Summarizes the checked rows. `totals` are always printed, `facts` only with `--json`, and
    * `remarks` only without it.
    */
   report(
-    checked: readonly Checked<Item, Planned>[],
+    checked: readonly CheckedRow<Item, Planned>[],
     money: (minor: bigint) => string,
     isDryRun: boolean,
   ): {
@@ -82,12 +82,12 @@ export interface Kind<Item extends Contract, Planned extends Plan> {
  * Imports loans or deposits from a CSV file. Validates every row before it books any, then sends
  * them to the Bank service in batches. It is idempotent, so it can be rerun after a failure.
  */
-export function runImport<Item extends Contract, Planned extends Plan>(
-  kind: Kind<Item, Planned>,
+export function runImport<Item extends Contract, Planned extends RowPlan>(
+  importer: Importer<Item, Planned>,
   file: string,
   flags: ImportFlags,
 ): Promise<void> {
-  const { noun, columns } = kind.layout;
+  const { noun, columns } = importer.layout;
   const against = parseWhole('--against', flags.against, 65_535, 1);
   const dated = flags.asOf !== undefined && { asOf: parseDay('--as-of', flags.asOf) };
   const form = {
@@ -107,15 +107,15 @@ export function runImport<Item extends Contract, Planned extends Plan>(
     const institution = await institutionOf(client, flags);
     const { ledger } = institution;
     progress.step('checking the file');
-    const { rows, names, notes } = await readContracts(file, kind.layout, { ...form, ledger });
+    const { rows, names, notes } = await readContracts(file, importer.layout, { ...form, ledger });
     if (rows.length === 0) throw new FileError(file, null, `has no ${noun}s`);
     // Hash the parsed rows, not the bytes: saving the file again keeps the key, but adding rows
     // changes it.
     const digest = createHash('sha256');
     for (const { item } of rows) digest.update(toJson(item));
     const run = { against, key: digest.digest('hex') };
-    const check = await kind.checker(institution, run).catch(withFlagName);
-    const checked: Checked<Item, Planned>[] = [];
+    const check = await importer.checker(institution, run).catch(withFlagName);
+    const checked: CheckedRow<Item, Planned>[] = [];
     for (const batch of batchesOf(rows)) {
       const plans = await check(batch.map(({ item }) => ({ ...item, ...dated }))).catch(
         withFlagName,
@@ -130,7 +130,7 @@ export function runImport<Item extends Contract, Planned extends Plan>(
     for (const note of notes) console.error(note);
     const asOf = formatDay((checked.find(({ plan }) => !plan.isKnown) ?? checked[0]!).plan.asOf);
     const money = (minor: bigint) => moneyText(institution, minor);
-    const { totals, facts, remarks } = kind.report(checked, money, flags.dryRun === true);
+    const { totals, facts, remarks } = importer.report(checked, money, flags.dryRun === true);
     const lines = totals.map(([, label, sum]) => [label, money(sum)]);
     const text = table([[`${noun}s`, `${rows.length}`], ['as of', asOf], ...lines], [1]);
     if (!flags.json) console.log([text, ...remarks].join('\n'));
@@ -139,7 +139,7 @@ export function runImport<Item extends Contract, Planned extends Plan>(
     const shared = { ...run, ledger: ledger.number, asOfDay: asOf };
     for (const [i, batch] of (flags.dryRun ? [] : batchesOf(rows)).entries()) {
       const items = batch.map(({ item }) => item);
-      const { results } = await done(kind.send(client, items, shared)).catch(brokeOff);
+      const { results } = await unwrap(importer.send(client, items, shared)).catch(addRetryHint);
       created += results.filter(({ status }) => status === 'created').length;
       progress.update(`${i * IMPORT_BATCH + batch.length} of ${rows.length} ${noun}s are imported`);
     }
@@ -147,9 +147,9 @@ export function runImport<Item extends Contract, Planned extends Plan>(
     const summary = { [`${noun}s`]: rows.length, asOf, ...sums, ...facts };
     const outcome = flags.dryRun ? { isDryRun: true } : { created, existed: rows.length - created };
     if (flags.json)
-      console.log(toJson({ ...namesOf(institution), ...summary, ...outcome, ok: true }));
+      console.log(toJson({ ...idFields(institution), ...summary, ...outcome, ok: true }));
     else if (flags.dryRun) console.log('a dry run: nothing is booked');
-    else console.log(`${counted(created, noun)} imported, and ${rows.length - created} before`);
+    else console.log(`${plural(created, noun)} imported, and ${rows.length - created} before`);
   });
 }
 
@@ -183,7 +183,7 @@ function withColumn(error: BankError, names: ReadonlyMap<string, string>): strin
   }).message;
 }
 
-function brokeOff(error: unknown): never {
+function addRetryHint(error: unknown): never {
   if (!(error instanceof ClientError)) throw error;
   throw new FailedError(error.message, {
     hint: 'repeat this command; it goes on where it broke off',

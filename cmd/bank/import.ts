@@ -17,7 +17,7 @@ export interface ImportFlags extends InstitutionFlags {
 /** Adds the subcommand `import` to `parent`, which is `loan` or `deposit`. */
 export function addImport(parent: Command): void {
   const isLoan = parent.name() === 'loan';
-  const learnt = '(default: detected, if the file leaves no doubt)';
+  const byFile = '(default: detected, if the file leaves no doubt)';
   withInstitution(
     parent
       .command('import <file>')
@@ -36,12 +36,12 @@ export function addImport(parent: Command): void {
         (text: string, given: string[] | undefined) => [...(given ?? []), text],
       )
       .option('--ignore-column <names...>', 'leave these columns of the file out')
-      .option('--encoding <name>', `such as gbk or windows-1250 ${learnt}`)
+      .option('--encoding <name>', `such as gbk or windows-1250 ${byFile}`)
       .addOption(
-        new Option('--decimal <mark>', `the decimal mark ${learnt}`).choices(['point', 'comma']),
+        new Option('--decimal <mark>', `the decimal mark ${byFile}`).choices(['point', 'comma']),
       )
       .addOption(
-        new Option('--date-order <order>', `how to read a date such as 01/02/26 ${learnt}`).choices(
+        new Option('--date-order <order>', `how to read a date such as 01/02/26 ${byFile}`).choices(
           ['dmy', 'mdy', 'ymd'],
         ),
       )
@@ -53,7 +53,7 @@ export function addImport(parent: Command): void {
   ).action(async (file: string, flags: ImportFlags) => {
     // Loaded lazily, because no other bank command needs the CSV parser.
     const { runImport } = await import('./import-run.ts');
-    if (isLoan) await runImport((await import('./loan-import.ts')).KIND, file, flags);
-    else await runImport((await import('./deposit-import.ts')).KIND, file, flags);
+    if (isLoan) await runImport((await import('./loan-import.ts')).LOAN_IMPORTER, file, flags);
+    else await runImport((await import('./deposit-import.ts')).DEPOSIT_IMPORTER, file, flags);
   });
 }

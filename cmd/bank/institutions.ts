@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
+import { isOfOneInstitution } from '../../bank/basics/error-scope.ts';
 import { inParallel } from '../../bank/basics/in-parallel.ts';
-import { isOfOneInstitution } from '../../bank/basics/own-fault.ts';
 import { BankError, Institution, type NamedStrays } from '../../bank/index.ts';
 import type { EvenkeelClient, Ledger } from '../../client/index.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
@@ -62,7 +62,7 @@ export async function institutionsOf(
   if (names === undefined && !all) return [theOnly(await allInstitutions(client))];
   if (names !== undefined && all)
     throw new MisuseError('--institution and --all exclude each other');
-  const skip = (fault: Error) => exitWith(fault, json === true);
+  const skip = (error: Error) => exitWith(error, json === true);
   if (names === undefined) return allInstitutions(client, skip);
   const ledgers = await client.ledgers();
   const named = new Set(names.map((name) => parseLedger(ledgers, name)));
@@ -73,25 +73,25 @@ export async function institutionsOf(
  * Runs `job` for each institution, with limited concurrency. An error specific to one institution
  * does not stop the rest: at the end the last such error is thrown, and earlier ones are printed.
  */
-export async function forEach(
+export async function runJobs(
   institutions: readonly Institution[],
   flags: InstitutionsFlags,
   job: (institution: Institution) => Promise<void>,
 ): Promise<void> {
-  const faults: Error[] = [];
+  const errors: Error[] = [];
   await inParallel(institutions, JOBS_AT_ONCE, (institution) =>
     job(institution).catch((error: unknown) => {
       if (!isOfOneInstitution(error)) throw error;
-      faults.push(faultOf(institution.ledger, error));
+      errors.push(errorIn(institution.ledger, error));
     }),
   );
-  const last = faults.pop();
-  for (const fault of faults) exitWith(fault, flags.json === true);
+  const last = errors.pop();
+  for (const error of errors) exitWith(error, flags.json === true);
   if (last !== undefined) throw last;
 }
 
 /** Returns the error with its message prefixed by the institution's name, unless it already is. */
-export function faultOf(ledger: Ledger, error: Error): Error {
+export function errorIn(ledger: Ledger, error: Error): Error {
   if (error.message.startsWith(ledger.currency)) return error;
   const message = `${ledger.currency}: ${error.message}`;
   if (error instanceof BankError) return new BankError(error.code, message);
@@ -102,12 +102,12 @@ export function moneyText({ ledger }: Institution, minor: bigint): string {
   return amountText({ ledgers: [ledger] }, ledger.number, minor);
 }
 
-export function counted(count: number, noun: string): string {
+export function plural(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }
 
 /** Returns the fields that identify an institution in a command's JSON output. */
-export function namesOf({ ledger }: Institution) {
+export function idFields({ ledger }: Institution) {
   return { institution: ledger.currency, ledger: ledger.number };
 }
 
@@ -119,28 +119,28 @@ export function namesOf({ ledger }: Institution) {
 async function readEach(
   ledgers: readonly Ledger[],
   read: (ledger: Ledger) => Promise<Institution | null>,
-  skip?: (fault: Error) => void,
+  skip?: (error: Error) => void,
 ): Promise<Institution[]> {
   const found = new Map<Ledger, Institution | null>();
-  const faults: Error[] = [];
+  const errors: Error[] = [];
   await inParallel(ledgers, LEDGERS_AT_ONCE, async (ledger) => {
     try {
       found.set(ledger, await read(ledger));
     } catch (error) {
       if (skip === undefined || !isOfOneInstitution(error)) throw error;
-      faults.push(faultOf(ledger, error));
+      errors.push(errorIn(ledger, error));
     }
   });
   const institutions = ledgers.flatMap((ledger) => found.get(ledger) ?? []);
-  const last = institutions.length === 0 ? faults.pop() : undefined;
-  for (const fault of faults) skip?.(fault);
+  const last = institutions.length === 0 ? errors.pop() : undefined;
+  for (const error of errors) skip?.(error);
   if (last !== undefined) throw last;
   return institutions;
 }
 
 async function allInstitutions(
   client: EvenkeelClient,
-  skip?: (fault: Error) => void,
+  skip?: (error: Error) => void,
 ): Promise<Institution[]> {
   const [ledgers, { units }] = await Promise.all([client.ledgers(), client.topology()]);
   const found = await readEach(ledgers, (ledger) => Institution.find(client, ledger, units), skip);
@@ -167,6 +167,6 @@ export function warnOfStrays(name: string, strays: NamedStrays | undefined): voi
   if (strays === undefined) return;
   const more = strays.count - strays.named.length;
   const lines = [...strays.named, ...(more > 0 ? [`and ${more} more`] : [])];
-  const head = `warning: ${name}: skipped ${counted(strays.count, 'stray')} of another program`;
+  const head = `warning: ${name}: skipped ${plural(strays.count, 'stray')} of another program`;
   console.error([head, ...lines].join('\n  '));
 }

@@ -9,9 +9,9 @@ import { cellText } from '../../tools/terminal/text.ts';
 import { withClient } from '../cluster/connect.ts';
 import {
   type InstitutionFlags,
+  idFields,
   institutionOf,
   moneyText,
-  namesOf,
   withInstitution,
 } from './institutions.ts';
 
@@ -79,7 +79,7 @@ async function print(
   const period = { from: formatDay(from), to: formatDay(to) };
   if (flags.json)
     return printLine(
-      toJson({ ...namesOf(institution), currency, scale: ledger.scale, ...period, lines: rows }),
+      toJson({ ...idFields(institution), currency, scale: ledger.scale, ...period, lines: rows }),
       signal,
     );
   if (flags.csv) {

@@ -13,11 +13,11 @@ import type { Ledger } from '../../client/index.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseAmount, parseId, parseWhole } from '../../tools/terminal/parse.ts';
 import { toJson } from '../../tools/terminal/show.ts';
-import { dayField, done, rateField } from '../cluster/bank-calls.ts';
+import { dayField, rateField, unwrap } from '../cluster/bank-calls.ts';
 import { loanName } from './borrower-arg.ts';
-import { namesOf } from './institutions.ts';
-import { book, type OrderFlags, withId, withLoan } from './loan-order.ts';
-import { scheduleFacts, scheduleLines } from './loan-schedule.ts';
+import { idFields } from './institutions.ts';
+import { type OrderFlags, runOrder, withId, withLoan } from './loan-order.ts';
+import { scheduleJson, scheduleLines } from './loan-schedule.ts';
 import { withFlagName } from './schedule-flags.ts';
 
 interface ReasonFlags extends OrderFlags {
@@ -91,20 +91,22 @@ export function addChanges(loan: Command): void {
   ).action(waiveDebt);
   reasoned(loan.command('refund <borrower> <amount>').option(...FEE)).action(refund);
   reasoned(loan.command('cancel <borrower>')).action((borrower: string, flags: ReasonFlags) =>
-    book('cancellation', borrower, noted(flags), (bank, order) => done(bank.cancelLoan(order))),
+    runOrder('cancellation', borrower, asNote(flags), (bank, order) =>
+      unwrap(bank.cancelLoan(order)),
+    ),
   );
   reasoned(loan.command('undo <borrower> [order]')).action(
     (borrower: string, order: string | undefined, flags: ReasonFlags) => {
       const orderId = order === undefined ? undefined : parseId('order', order);
-      return book('undoing', borrower, noted(flags), (bank, undoing) =>
-        done(bank.undoOrder({ ...undoing, orderId })),
+      return runOrder('undoing', borrower, asNote(flags), (bank, undoing) =>
+        unwrap(bank.undoOrder({ ...undoing, orderId })),
       );
     },
   );
 }
 
 /** Returns the flags with `--reason` turned into the text of the order's transfer note. */
-function noted({ reason, ...flags }: ReasonFlags): OrderFlags {
+function asNote({ reason, ...flags }: ReasonFlags): OrderFlags {
   return { ...flags, ...(reason !== undefined && { text: reason }) };
 }
 
@@ -135,8 +137,8 @@ function change(borrower: string, flags: ChangeFlags): Promise<void> {
     arrears,
     lowerInstalment: flags.lowerInstalment,
   };
-  return book('change', borrower, noted(flags), (bank, order) =>
-    done(bank.changeLoan({ ...order, terms: sent })).catch(withFlagName),
+  return runOrder('change', borrower, asNote(flags), (bank, order) =>
+    unwrap(bank.changeLoan({ ...order, terms: sent })).catch(withFlagName),
   );
 }
 
@@ -146,19 +148,19 @@ function waiveDebt(borrower: string, flags: WaiveFlags): Promise<void> {
   if (text === undefined)
     throw new MisuseError("waive takes --fees or --interest, with an amount or 'all'");
   if (!flags.reason?.trim()) throw new MisuseError('--reason is missing: a waiver needs one');
-  return book('waiver', borrower, noted(flags), (bank, order, ledger) =>
-    done(bank.waive({ ...order, debt, fee: flags.fee, ...partOf(text, ledger, `--${debt}`) })),
+  return runOrder('waiver', borrower, asNote(flags), (bank, order, ledger) =>
+    unwrap(bank.waive({ ...order, debt, fee: flags.fee, ...amountOf(text, ledger, `--${debt}`) })),
   );
 }
 
 function refund(borrower: string, amount: string, flags: FeeFlags): Promise<void> {
   if (!flags.reason?.trim()) throw new MisuseError('--reason is missing: a refund needs one');
-  return book('refund', borrower, noted(flags), (bank, order, ledger) =>
-    done(bank.refundFee({ ...order, fee: flags.fee, ...partOf(amount, ledger, 'amount') })),
+  return runOrder('refund', borrower, asNote(flags), (bank, order, ledger) =>
+    unwrap(bank.refundFee({ ...order, fee: flags.fee, ...amountOf(amount, ledger, 'amount') })),
   );
 }
 
-function partOf(text: string, ledger: Ledger, field: string): { all: true } | { amount: bigint } {
+function amountOf(text: string, ledger: Ledger, field: string): { all: true } | { amount: bigint } {
   return text === 'all' ? { all: true } : { amount: parseAmount(text, ledger, field) };
 }
 
@@ -171,7 +173,7 @@ export function showPreview(
     const schedule = await preview(loan).catch(withFlagName);
     const { due, payOff } = schedule;
     const facts = {
-      ...namesOf(loan.institution),
+      ...idFields(loan.institution),
       borrower: loan.party,
       loan: loan.number,
       due,
@@ -179,7 +181,7 @@ export function showPreview(
     };
     console.log(
       flags.json
-        ? toJson({ ...facts, ...scheduleFacts(schedule), isPreview: true })
+        ? toJson({ ...facts, ...scheduleJson(schedule), isPreview: true })
         : [
             `${loanName(loan)} would have this schedule; nothing is booked`,
             ...scheduleLines(loan, { ...schedule, payments: [], fees: [], changes: [] }),

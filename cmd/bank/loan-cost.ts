@@ -10,13 +10,13 @@ import {
   type Prices,
 } from '../../bank/index.ts';
 import type { Topology } from '../../client/index.ts';
-import { topologiesOf } from '../../tools/health/answers.ts';
+import { topologiesOf } from '../../tools/health/topology-result.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { withProgress } from '../../tools/terminal/progress.ts';
 import { table, timeText, toJson } from '../../tools/terminal/show.ts';
-import { askAll, silentTexts } from '../cluster/ask-servers.ts';
+import { failureTexts, queryAll } from '../cluster/query-servers.ts';
 import { type LoanFlags, loanName } from './borrower-arg.ts';
-import { counted, namesOf } from './institutions.ts';
+import { idFields, plural } from './institutions.ts';
 
 export interface CostFlags extends LoanFlags {
   readonly coreHour: string;
@@ -47,12 +47,12 @@ function parseDecimal(flag: string, text: string, example: string): number {
 export async function showCost(loan: Loan, prices: Prices, flags: CostFlags): Promise<void> {
   const { measured, footprint } = await withProgress(async (progress) => {
     progress.step('measuring the servers');
-    const measured = await measure(loan, () => askEach(flags));
+    const measured = await measure(loan, () => queryEach(flags));
     progress.step("counting the loan's transfers");
     return { measured, footprint: await footprintOf(loan) };
   });
   const { used, share } = estimate(footprint, measured, prices);
-  const names = { ...namesOf(loan.institution), borrower: loan.party, loan: loan.number };
+  const names = { ...idFields(loan.institution), borrower: loan.party, loan: loan.number };
   console.log(
     flags.json
       ? toJson({ ...names, ...footprint, measured, prices, used, share, ok: true })
@@ -68,14 +68,14 @@ export async function showCost(loan: Loan, prices: Prices, flags: CostFlags): Pr
  * Returns the topology response of every server. Throws `server_silent` if one is missing, because
  * the cost summed over the servers would be too low.
  */
-async function askEach(flags: CostFlags): Promise<Topology[]> {
-  const answers = await askAll(flags);
+async function queryEach(flags: CostFlags): Promise<Topology[]> {
+  const results = await queryAll(flags);
   // Two addresses may lead to one server.
-  const views = new Map(topologiesOf(answers).map((view) => [view.serverId, view]));
+  const views = new Map(topologiesOf(results).map((view) => [view.serverId, view]));
   const members = [...views.values()].flatMap(({ servers }) => servers);
   if (views.size > 0 && members.every(({ id }) => views.has(id))) return [...views.values()];
   throw new FailedError(
-    `the cost is measured on every server, and ${silentTexts(answers)[0] ?? 'one is missing'}; ask again once all answer`,
+    `the cost is measured on every server, and ${failureTexts(results)[0] ?? 'one is missing'}; ask again once all answer`,
     { code: 'server_silent' },
   );
 }
@@ -83,32 +83,32 @@ async function askEach(flags: CostFlags): Promise<Topology[]> {
 function billsText(used: Bill, share: Bill, loan: Footprint, { years }: Prices): string {
   const row = (name: string, bill: Bill, time: string) => [
     `  ${name}`,
-    figure(bill.cost),
-    `${figure(bill.cpuCost)} for ${figure(bill.cpuSeconds)} s`,
-    `${figure(bill.diskCost)} for ${bytesText(bill.bytes)} over ${time}`,
+    rounded(bill.cost),
+    `${rounded(bill.cpuCost)} for ${rounded(bill.cpuSeconds)} s`,
+    `${rounded(bill.diskCost)} for ${bytesText(bill.bytes)} over ${time}`,
   ];
   return table([
     ['', 'cost', 'CPU', 'disk'],
-    row('what it used', used, counted(years, 'year')),
-    row('its share of the cluster', share, counted(loan.closedDays + 1, 'day')),
+    row('what it used', used, plural(years, 'year')),
+    row('its share of the cluster', share, plural(loan.closedDays + 1, 'day')),
   ]);
 }
 
 function methodLines(loan: Footprint, measured: Measured): string[] {
   return [
-    `used: ${loan.accounts} accounts, ${counted(loan.transfers, 'transfer')}, ${counted(loan.closedDays, 'daily reading')}, and 1/${loan.institutionLoans} of the institution's ${loan.commonTransfers} totals and control records`,
+    `used: ${loan.accounts} accounts, ${plural(loan.transfers, 'transfer')}, ${plural(loan.closedDays, 'daily reading')}, and 1/${loan.institutionLoans} of the institution's ${loan.commonTransfers} totals and control records`,
     ...(loan.horizon === undefined
       ? []
       : [
           `  the current account's own transfers up to ${timeText(loan.horizon)} are archived, and not counted`,
         ]),
-    `  an account or transfer takes ${figure(measured.cpuSecondsPerRow * 1e3)} ms of CPU and ${bytesText(measured.bytesPerRow)} on all replicas, a reading ${figure(measured.cpuSecondsPerReading * 1e3)} ms`,
+    `  an account or transfer takes ${rounded(measured.cpuSecondsPerRow * 1e3)} ms of CPU and ${bytesText(measured.bytesPerRow)} on all replicas, a reading ${rounded(measured.cpuSecondsPerReading * 1e3)} ms`,
     '  these include idle time, other work and write-ahead files, so they are high on a small or quiet cluster',
-    `share: 1/${loan.clusterLoans} of ${counted(measured.cores, 'core')} and ${bytesText(measured.diskBytes)} of disk, used or not`,
+    `share: 1/${loan.clusterLoans} of ${plural(measured.cores, 'core')} and ${bytesText(measured.diskBytes)} of disk, used or not`,
   ];
 }
 
-function figure(value: number): string {
+function rounded(value: number): string {
   return value.toLocaleString('en-US', { maximumSignificantDigits: 3 });
 }
 
@@ -118,5 +118,5 @@ function bytesText(bytes: number): string {
     0,
     units.findLastIndex((_, i) => bytes >= 1_000 ** i),
   );
-  return `${figure(bytes / 1_000 ** power)} ${units[power]}`;
+  return `${rounded(bytes / 1_000 ** power)} ${units[power]}`;
 }

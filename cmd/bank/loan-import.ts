@@ -8,17 +8,17 @@ import {
 import { LOANS } from '../../tools/migrate/balances/loans.ts';
 import { table } from '../../tools/terminal/show.ts';
 import { dayField, rateField } from '../cluster/bank-calls.ts';
-import { type Checked, type Kind, sumOf } from './import-run.ts';
-import { counted } from './institutions.ts';
+import { type CheckedRow, type Importer, sumOf } from './import-run.ts';
+import { plural } from './institutions.ts';
 
 /**
  * Tolerance for an imported loan's last instalment, as a divisor: the loan is reported if that
  * instalment, less any balloon, exceeds the old system's instalment by more than 1/20.
  */
-const LAST_WITHIN = 20n;
+const LAST_TOLERANCE = 20n;
 
 /** The loan-specific steps of `loan import`. */
-export const KIND: Kind<RunningLoan, ImportPlan> = {
+export const LOAN_IMPORTER: Importer<RunningLoan, ImportPlan> = {
   layout: LOANS,
 
   async checker(institution, { against, key }) {
@@ -61,14 +61,14 @@ export const KIND: Kind<RunningLoan, ImportPlan> = {
       ...[instalment, next, last].map(money),
     ]);
     const head = ['line', 'borrower', 'loan', 'instalments', 'old core', 'next', 'last'];
-    const verdict = `${counted(differing.length, 'loan')} would have another next instalment than in the old core, or a much larger last one`;
+    const verdict = `${plural(differing.length, 'loan')} would have another next instalment than in the old core, or a much larger last one`;
     const list = isDryRun
       ? `:\n${table([head, ...rows], [0, 2, 3, 4, 5, 6])}`
       : '; --dry-run lists them';
     const remarks = differing.length === 0 ? [] : [`${verdict}${list}`];
     if (moved.length > 0)
       remarks.push(
-        `${counted(moved.length, 'loan')} will be due on the due_day, off which the old core has moved next_due: that of line ${moved[0]!.line} on ${moved[0]!.nextDue}`,
+        `${plural(moved.length, 'loan')} will be due on the due_day, off which the old core has moved next_due: that of line ${moved[0]!.line} on ${moved[0]!.nextDue}`,
       );
     const totals = [
       ['principal', 'principal', sumOf(checked, ({ item }) => item.principal)],
@@ -86,8 +86,8 @@ export const KIND: Kind<RunningLoan, ImportPlan> = {
   },
 };
 
-function differs({ item, plan: { next, last } }: Checked<RunningLoan, ImportPlan>): boolean {
+function differs({ item, plan: { next, last } }: CheckedRow<RunningLoan, ImportPlan>): boolean {
   const { instalment, balloon = 0n } = item;
   if (!instalment) return false;
-  return next !== instalment || (last - balloon - instalment) * LAST_WITHIN > instalment;
+  return next !== instalment || (last - balloon - instalment) * LAST_TOLERANCE > instalment;
 }

@@ -7,7 +7,7 @@ import {
   standingsOf,
 } from '../../bank/index.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
-import { counted, type InstitutionFlags, moneyText, namesOf } from './institutions.ts';
+import { type InstitutionFlags, idFields, moneyText, plural } from './institutions.ts';
 
 /** Prints a borrower's loans as a table, or as one line of JSON each. */
 export async function listLoans(
@@ -37,7 +37,7 @@ export async function listLoans(
   });
   if (json) {
     for (const { state: _, ...row } of rows)
-      console.log(toJson({ ...namesOf(institution), borrower: party, ...row }));
+      console.log(toJson({ ...idFields(institution), borrower: party, ...row }));
     return;
   }
   const head = ['loan', 'kind', 'product', 'since', 'limit', 'principal', 'owed', 'due', ''];
@@ -63,7 +63,7 @@ function stateOf(
   { claim, daysPastDue, schedule, owed }: Standing,
 ): string {
   if (claim !== null) return `written off, ${moneyText(institution, claim)} not recovered`;
-  if (daysPastDue > 0) return `${counted(daysPastDue, 'day')} past due`;
+  if (daysPastDue > 0) return `${plural(daysPastDue, 'day')} past due`;
   if (schedule === null) return '';
   if (schedule.drawn === null) return 'not paid out';
   return owed === 0n ? 'repaid' : '';

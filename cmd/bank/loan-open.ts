@@ -15,15 +15,15 @@ import { accountId, type BankResponse, ClientError } from '../../client/index.ts
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { formatId, parseAmount, parseId, parseWhole } from '../../tools/terminal/parse.ts';
 import { toJson } from '../../tools/terminal/show.ts';
-import { dayField, done } from '../cluster/bank-calls.ts';
+import { dayField, unwrap } from '../cluster/bank-calls.ts';
 import { withClient } from '../cluster/connect.ts';
 import { type LoanFlags, loanName, loanNumberOf } from './borrower-arg.ts';
-import { institutionOf, namesOf, withInstitution } from './institutions.ts';
+import { idFields, institutionOf, withInstitution } from './institutions.ts';
 import {
   amountsOf,
   COUNT,
   EVERY,
-  given,
+  required,
   type ScheduleFlags,
   scheduleOf,
   withFlagName,
@@ -40,7 +40,7 @@ interface OpenFlags extends LoanFlags, ScheduleFlags {
   readonly rounding?: string;
 }
 
-interface Named {
+interface LoanIdentity {
   readonly borrower: bigint;
   readonly loan: number;
   readonly product: number;
@@ -51,7 +51,7 @@ type Opener = (institution: Institution) => Promise<BankResponse<'openLoan'>>;
 /**
  * Options of `loan open` that select an instalment loan. With none of them it opens a credit line.
  */
-const OF_SCHEDULE: (keyof OpenFlags)[] = [
+const SCHEDULE_FLAGS: (keyof OpenFlags)[] = [
   'principal',
   'start',
   'firstDue',
@@ -67,7 +67,7 @@ const OF_SCHEDULE: (keyof OpenFlags)[] = [
 ];
 
 export function addOpen(loan: Command): void {
-  const ofLine = (flags: string, text: string) => new Option(flags, text).conflicts(OF_SCHEDULE);
+  const ofLine = (flags: string, text: string) => new Option(flags, text).conflicts(SCHEDULE_FLAGS);
   const command = loan
     .command('open [borrower]')
     .requiredOption('--product <n>', 'the number of the loan product')
@@ -101,9 +101,9 @@ function open(borrower: string | undefined, flags: OpenFlags): Promise<void> {
   const party =
     borrower === undefined ? accountId() >> 64n : parseId('borrower', borrower, 2n ** 64n - 1n);
   const product = parseWhole('--product', flags.product, 0xffff_ffff, 1);
-  const hasSchedule = OF_SCHEDULE.some((name) => flags[name] !== undefined);
+  const hasSchedule = SCHEDULE_FLAGS.some((name) => flags[name] !== undefined);
   const number = loanNumberOf(flags) ?? (hasSchedule ? 1 : 0);
-  const opener = (hasSchedule ? instalmentsOf : lineOf)(
+  const opener = (hasSchedule ? instalmentOpener : lineOpener)(
     { borrower: party, loan: number, product },
     flags,
   );
@@ -121,7 +121,7 @@ function open(borrower: string | undefined, flags: OpenFlags): Promise<void> {
     const facts = { borrower: party, loan: number, currentAccountId, status, day };
     console.log(
       flags.json
-        ? toJson({ ...namesOf(institution), ...facts, ok: true })
+        ? toJson({ ...idFields(institution), ...facts, ok: true })
         : `${loanName({ party, number })}: ${status}, with the current account ${formatId(currentAccountId)}; counts from ${day}`,
     );
     if (!hadAccount)
@@ -131,30 +131,30 @@ function open(borrower: string | undefined, flags: OpenFlags): Promise<void> {
   });
 }
 
-function lineOf(named: Named, flags: OpenFlags): Opener {
+function lineOpener(named: LoanIdentity, flags: OpenFlags): Opener {
   const { limit, margin = '0%', dueDay = '1' } = flags;
   if (limit === undefined)
     throw new MisuseError(
       '--limit is missing: give it for a credit line, or --principal, --count and --every for an instalment loan',
     );
-  const asked = {
+  const request = {
     ...named,
     margin: formatRate(parseRate('--margin', margin)),
     dueDay: parseWhole('--due-day', dueDay, 31, 1),
   };
   return async ({ client, ledger }) =>
-    done(
+    unwrap(
       client.bank.openLoan({
-        ...asked,
+        ...request,
         ledger: ledger.number,
         limit: parseAmount(limit, ledger, '--limit'),
       }),
     );
 }
 
-function instalmentsOf(named: Named, flags: OpenFlags): Opener {
+function instalmentOpener(named: LoanIdentity, flags: OpenFlags): Opener {
   const { margin, rate, dayCount, rounding } = flags;
-  given('--principal', flags.principal);
+  required('--principal', flags.principal);
   const { borrower, loan, product } = named;
   const { start, firstDue, method, every, step, ...counts } = scheduleOf(flags);
   const shape = {
@@ -164,7 +164,7 @@ function instalmentsOf(named: Named, flags: OpenFlags): Opener {
     every: formatEvery({ every, step }),
     equalPrincipal: method === 'equal-principal',
   };
-  const asked = {
+  const request = {
     ...named,
     ...(margin !== undefined && { margin: formatRate(parseRate('--margin', margin)) }),
     ...(rate !== undefined && { rate: formatRate(parseRate('--rate', rate)) }),
@@ -194,7 +194,7 @@ function instalmentsOf(named: Named, flags: OpenFlags): Opener {
         `${flag}: product ${product} has ${terms[name]}; take that, or another product`,
       );
     }
-    return done(client.bank.openLoan({ ...asked, ledger: ledger.number, schedule })).catch(
+    return unwrap(client.bank.openLoan({ ...request, ledger: ledger.number, schedule })).catch(
       withFlagName,
     );
   };

@@ -17,9 +17,9 @@ import { type NoteFlags, noteOf, withNote } from '../options/note.ts';
 import { type LoanFlags, loanNumberOf, loanOf, parseBorrower, partyOf } from './borrower-arg.ts';
 import {
   type InstitutionFlags,
+  idFields,
   institutionOf,
   moneyText,
-  namesOf,
   withInstitution,
 } from './institutions.ts';
 
@@ -31,7 +31,7 @@ export interface OrderFlags extends LoanFlags, NoteFlags {
 /**
  * The fields shared by all Bank service requests that change a loan. `id` is the idempotency key.
  */
-export interface Order {
+export interface OrderArgs {
   readonly ledger: number;
   readonly borrower: bigint;
   readonly loan: number;
@@ -43,13 +43,13 @@ export interface Order {
  * The Bank service's response to a loan order. A repayment adds `paid`, by kind of debt, and
  * `recovered`, the amount paid on a written-off loan. Amounts are in minor units.
  */
-export type Outcome = BankResponse<'draw'> & {
+export type OrderAck = BankResponse<'draw'> & {
   readonly amount?: string | bigint;
   readonly paid?: Record<string, bigint>;
   readonly recovered?: bigint;
 };
 /** Completes a loan order's request, and sends it to the Bank service. */
-export type Booking = (bank: BankCalls, order: Order, ledger: Ledger) => Promise<Outcome>;
+export type OrderCall = (bank: BankCalls, order: OrderArgs, ledger: Ledger) => Promise<OrderAck>;
 
 export function withOrder(command: Command): Command {
   return withId(withNote(command));
@@ -100,11 +100,11 @@ export function withLoan(
  * Runs a command that changes a loan: resolves the loan, chooses the order's id unless `--id` is
  * given, calls `send`, and prints the outcome. `what` names the order in the output.
  */
-export function book(
+export function runOrder(
   what: string,
   borrower: string,
   flags: OrderFlags,
-  booking: Booking,
+  send: OrderCall,
 ): Promise<void> {
   const givenId = flags.id === undefined ? undefined : parseId('--id', flags.id);
   const note = noteOf(flags);
@@ -119,13 +119,13 @@ export function book(
     };
     const { client, ledger } = institution;
     const order = { ledger: ledger.number, borrower: party, loan: loan.number, id: orderId };
-    const outcome = await booking(client.bank, { ...order, ...(note && { note }) }, ledger).catch(
+    const outcome = await send(client.bank, { ...order, ...(note && { note }) }, ledger).catch(
       failed,
     );
     const { status, day, paid, recovered } = outcome;
     const amount = outcome.amount === undefined ? undefined : BigInt(outcome.amount);
     if (flags.json) {
-      const facts = { ...namesOf(institution), borrower: party, loan: loan.number, amount, day };
+      const facts = { ...idFields(institution), borrower: party, loan: loan.number, amount, day };
       console.log(toJson({ id: orderId, ...facts, paid, recovered, status, ok: true }));
       return;
     }

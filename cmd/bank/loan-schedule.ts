@@ -9,10 +9,10 @@ import {
 import { quoted } from '../../tools/terminal/note.ts';
 import { formatId } from '../../tools/terminal/parse.ts';
 import { table } from '../../tools/terminal/show.ts';
-import { counted, moneyText } from './institutions.ts';
+import { moneyText, plural } from './institutions.ts';
 
 /** Returns the fields of `loan show --json` that are specific to an instalment loan. */
-export function scheduleFacts(schedule: LoanSchedule): object {
+export function scheduleJson(schedule: LoanSchedule): object {
   const { agreement, principal, drawn, writtenOffOn, cancelledOn, lateCharges, suspended } =
     schedule;
   const { step: _, firstDue, ...terms } = agreement;
@@ -38,7 +38,7 @@ export function scheduleFacts(schedule: LoanSchedule): object {
       ...change,
       day: formatDay(day),
       bookedOn: formatDay(bookedOn),
-      terms: terms && termsFacts(terms),
+      terms: terms && termsJson(terms),
     })),
     cancelledOn: cancelledOn === null ? null : formatDay(cancelledOn),
     lateCharges,
@@ -46,7 +46,7 @@ export function scheduleFacts(schedule: LoanSchedule): object {
   };
 }
 
-function termsFacts(change: Change): object {
+function termsJson(change: Change): object {
   const { day: _, rate, margin, nextDue, pauseUntil, ...terms } = change;
   return {
     ...terms,
@@ -63,7 +63,7 @@ export function agreementLines({ institution, contract }: Loan, schedule: LoanSc
   const money = (minor: bigint) => moneyText(institution, minor);
   const pricing = schedule.isFixed ? 'fixed' : `with a margin of ${formatRate(schedule.margin)}`;
   const shape = [
-    `${counted(count, 'instalment')} every ${counted(every, step.slice(0, -1))} from ${formatDay(agreement.start)}`,
+    `${plural(count, 'instalment')} every ${plural(every, step.slice(0, -1))} from ${formatDay(agreement.start)}`,
     agreement.firstDue !== undefined && `the first due on ${formatDay(agreement.firstDue)}`,
     agreement.method === 'equal-principal' && 'of equal principal',
     interestOnly > 0 && `the first ${interestOnly} of interest alone`,
@@ -83,13 +83,13 @@ export function scheduleLines({ institution }: Loan, schedule: LoanSchedule): st
   const { day, instalments, payments, writtenOffOn } = schedule;
   const money = (minor: bigint) => moneyText(institution, minor);
   const rows = instalments.map(({ due, principal, interest, paid }, i) => {
-    const lacking = schedule.drawn === null ? 0n : principal + interest - paid;
-    const state = due === day ? 'due' : `${counted(day - due, 'day')} past due`;
+    const unpaid = schedule.drawn === null ? 0n : principal + interest - paid;
+    const state = due === day ? 'due' : `${plural(day - due, 'day')} past due`;
     return [
       `  ${i + 1}`,
       formatDay(due),
       ...[principal + interest, principal, interest, paid].map(money),
-      lacking > 0n && due <= day ? state : '',
+      unpaid > 0n && due <= day ? state : '',
     ];
   });
   const paid = payments.map(({ id, kind, day, amount, principal, interest, fees }) => [

@@ -10,9 +10,9 @@ import {
 import { formatId } from '../../tools/terminal/parse.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
 import { loanName } from './borrower-arg.ts';
-import { counted, type InstitutionFlags, moneyText, namesOf } from './institutions.ts';
+import { type InstitutionFlags, idFields, moneyText, plural } from './institutions.ts';
 import { kindOf } from './loan-list.ts';
-import { agreementLines, scheduleFacts, scheduleLines } from './loan-schedule.ts';
+import { agreementLines, scheduleJson, scheduleLines } from './loan-schedule.ts';
 import { withFlagName } from './schedule-flags.ts';
 
 /**
@@ -26,18 +26,18 @@ export async function showLoan(
 ): Promise<void> {
   const { institution, party, contract } = loan;
   const isLine = contract.instalments === undefined;
-  const then =
+  const onDay =
     day === undefined || isLine ? null : await readSchedule(loan, day).catch(withFlagName);
-  const ofLine =
+  const linePayOff =
     day !== undefined && isLine ? await payOffOfLine(loan, day).catch(withFlagName) : null;
   const { terms, today, chargedThrough, schedule: now, ...amounts } = await standingOf(loan);
-  const schedule = then ?? now;
-  const isLost = schedule === null ? amounts.claim !== null : schedule.writtenOffOn !== null;
-  const { due, daysPastDue } = isLost ? amounts : (schedule ?? amounts);
-  const payOff = isLost ? amounts.claim! : (schedule?.payOff ?? ofLine ?? amounts.owed);
+  const schedule = onDay ?? now;
+  const isWrittenOff = schedule === null ? amounts.claim !== null : schedule.writtenOffOn !== null;
+  const { due, daysPastDue } = isWrittenOff ? amounts : (schedule ?? amounts);
+  const payOff = isWrittenOff ? amounts.claim! : (schedule?.payOff ?? linePayOff ?? amounts.owed);
   const ofDay = { day: formatDay(day ?? today), due, daysPastDue, payOff };
   const facts = {
-    ...namesOf(institution),
+    ...idFields(institution),
     borrower: party,
     loan: loan.number,
     kind: kindOf(loan),
@@ -59,7 +59,7 @@ export async function showLoan(
   ] as const;
   if (json) {
     const ids = accounts.map(([, , name]) => [`${name}AccountId`, loan.account(name)] as const);
-    const more = schedule && scheduleFacts(schedule);
+    const more = schedule && scheduleJson(schedule);
     console.log(toJson({ ...facts, ...amounts, ...Object.fromEntries(ids), ...ofDay, ...more }));
     return;
   }
@@ -72,10 +72,10 @@ export async function showLoan(
   const overNote = amounts.overLimit > 0n ? `exceeded by ${money(amounts.overLimit)}` : '';
   const orLast = facts.dueDay > 28 ? ', or on its last' : '';
   const arrears =
-    due === 0n ? 'nothing is due' : `${money(due)} due, ${counted(daysPastDue, 'day')} past due`;
-  const state = isLost
+    due === 0n ? 'nothing is due' : `${money(due)} due, ${plural(daysPastDue, 'day')} past due`;
+  const state = isWrittenOff
     ? `written off; ${money(payOff)} are not recovered, and a repayment counts as a recovery`
-    : `on ${ofDay.day}: ${ofLine === null ? `${arrears}; ` : ''}${money(payOff)} would pay the loan off`;
+    : `on ${ofDay.day}: ${linePayOff === null ? `${arrears}; ` : ''}${money(payOff)} would pay the loan off`;
   console.log(
     [
       `${loanName(loan)} of ${facts.institution} on ${facts.today}, since ${facts.firstDay}`,
@@ -96,12 +96,12 @@ export async function showLoan(
         ...(now?.lateCharges
           ? [['  late charges so far', money(now.lateCharges), 'late fees and penalty interest']]
           : []),
-        ...(now?.suspended && !isLost
+        ...(now?.suspended && !isWrittenOff
           ? [['  in suspense', money(now.suspended), 'no income until it is paid']]
           : []),
       ]),
       ...(schedule === null ? [] : [...scheduleLines(loan, schedule), '']),
-      ...(schedule?.drawn || isLost || due > 0n || ofLine !== null ? [state] : []),
+      ...(schedule?.drawn || isWrittenOff || due > 0n || linePayOff !== null ? [state] : []),
     ].join('\n'),
   );
 }

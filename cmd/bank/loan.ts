@@ -3,7 +3,7 @@ import { formatDay, parseDay, previewRepayment } from '../../bank/index.ts';
 import type { BankCalls } from '../../client/index.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseAmount, parseId } from '../../tools/terminal/parse.ts';
-import { done } from '../cluster/bank-calls.ts';
+import { unwrap } from '../cluster/bank-calls.ts';
 import type { LoanFlags } from './borrower-arg.ts';
 import { addImport } from './import.ts';
 import { withInstitution } from './institutions.ts';
@@ -12,11 +12,11 @@ import { type CostFlags, pricesOf, showCost, withPrices } from './loan-cost.ts';
 import { listLoans } from './loan-list.ts';
 import { addOpen } from './loan-open.ts';
 import {
-  type Booking,
-  book,
-  type Order,
+  type OrderAck,
+  type OrderArgs,
+  type OrderCall,
   type OrderFlags,
-  type Outcome,
+  runOrder,
   withBorrower,
   withId,
   withLoan,
@@ -37,7 +37,7 @@ interface CorrectFlags extends OrderFlags {
   readonly day: string;
 }
 
-type Send = (bank: BankCalls, order: Order & { readonly amount: bigint }) => Promise<Outcome>;
+type Send = (bank: BankCalls, order: OrderArgs & { readonly amount: bigint }) => Promise<OrderAck>;
 
 const PAY_IN = "pay the amount in from the institution's cash first";
 
@@ -48,7 +48,7 @@ export function register(program: Command): void {
   const order = (name: string, what: string, send: Send) =>
     withOrder(loan.command(`${name} <borrower> <amount>`)).action(
       (borrower: string, amount: string, flags: OrderFlags) =>
-        book(what, borrower, flags, ofAmount(amount, send)),
+        runOrder(what, borrower, flags, ofAmount(amount, send)),
     );
   order('draw', 'draw', (bank, draw) => bank.draw(draw));
   withOrder(loan.command('repay <borrower> <amount>'))
@@ -81,7 +81,7 @@ export function register(program: Command): void {
   withOrder(loan.command('reverse <borrower> <repayment>')).action(reverse);
   withId(loan.command('limit <borrower> <amount>')).action(changeLimit);
   withOrder(loan.command('write-off <borrower>')).action((borrower: string, flags: OrderFlags) =>
-    book('write-off', borrower, flags, (bank, order) => done(bank.writeOff(order))),
+    runOrder('write-off', borrower, flags, (bank, order) => unwrap(bank.writeOff(order))),
   );
   addChanges(loan);
   addImport(loan);
@@ -96,7 +96,7 @@ export function register(program: Command): void {
 function repay(borrower: string, text: string, flags: RepayFlags): Promise<void> {
   const lowersInstalment = flags.lowerInstalment === true;
   const send: Send = async (bank, order) => {
-    const { paidFees, paidInterest, paidPrincipal, recovered, ...answer } = await bank.repay({
+    const { paidFees, paidInterest, paidPrincipal, recovered, ...rest } = await bank.repay({
       ...order,
       payIn: flags.payIn,
       lowerInstalment: lowersInstalment,
@@ -106,9 +106,9 @@ function repay(borrower: string, text: string, flags: RepayFlags): Promise<void>
       interest: BigInt(paidInterest),
       principal: BigInt(paidPrincipal),
     };
-    return { ...answer, paid, recovered: BigInt(recovered) };
+    return { ...rest, paid, recovered: BigInt(recovered) };
   };
-  if (!flags.preview) return book('repayment', borrower, flags, ofAmount(text, send));
+  if (!flags.preview) return runOrder('repayment', borrower, flags, ofAmount(text, send));
   return showPreview(borrower, flags, (loan) => {
     const amount = parseAmount(text, loan.institution.ledger);
     return previewRepayment(loan, { amount, paysIn: true, lowersInstalment });
@@ -122,24 +122,24 @@ function correct(borrower: string, flags: CorrectFlags): Promise<void> {
   const kind = flags.draw === undefined ? 'repayment' : 'draw';
   const day = formatDay(parseDay('--day', flags.day));
   const send: Send = (bank, order) => bank.correct({ ...order, kind, day, payIn: flags.payIn });
-  return book('correction', borrower, flags, ofAmount(amount, send));
+  return runOrder('correction', borrower, flags, ofAmount(amount, send));
 }
 
 function reverse(borrower: string, repayment: string, flags: OrderFlags): Promise<void> {
   const repaymentId = parseId('repayment', repayment);
-  return book('reversal', borrower, flags, (bank, order) =>
-    done(bank.reverseRepayment({ ...order, repaymentId })),
+  return runOrder('reversal', borrower, flags, (bank, order) =>
+    unwrap(bank.reverseRepayment({ ...order, repaymentId })),
   );
 }
 
 function changeLimit(borrower: string, amount: string, flags: OrderFlags): Promise<void> {
   const send: Send = (bank, { amount: limit, ...order }) => bank.setLimit({ ...order, limit });
-  return book('limit', borrower, flags, ofAmount(amount, send));
+  return runOrder('limit', borrower, flags, ofAmount(amount, send));
 }
 
-function ofAmount(text: string, send: Send): Booking {
+function ofAmount(text: string, send: Send): OrderCall {
   return async (bank, order, ledger) => {
     const amount = parseAmount(text, ledger);
-    return { ...(await done(send(bank, { ...order, amount }))), amount };
+    return { ...(await unwrap(send(bank, { ...order, amount }))), amount };
   };
 }

@@ -4,14 +4,14 @@ import { BankError, overdraftOf } from '../../bank/index.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseAmount, parseId, parseWhole } from '../../tools/terminal/parse.ts';
 import { toJson } from '../../tools/terminal/show.ts';
-import { done } from '../cluster/bank-calls.ts';
+import { unwrap } from '../cluster/bank-calls.ts';
 import { withClient } from '../cluster/connect.ts';
 import { parseBorrower, partyOf } from './borrower-arg.ts';
 import {
   type InstitutionFlags,
+  idFields,
   institutionOf,
   moneyText,
-  namesOf,
   withInstitution,
 } from './institutions.ts';
 
@@ -48,7 +48,7 @@ function overdraft(customer: string, limit: string | undefined, flags: Flags): P
     const party = await partyOf(institution, arg, 'account_unknown');
     const request = { ...order, ledger: ledger.number, customer: party };
     const set = (text: string) =>
-      done(client.bank.setOverdraft({ ...request, limit: parseAmount(text, ledger, 'limit') }));
+      unwrap(client.bank.setOverdraft({ ...request, limit: parseAmount(text, ledger, 'limit') }));
     const status = limit === undefined ? undefined : (await set(limit).catch(withFlagName)).status;
     const now = await overdraftOf(institution, party);
     const money = (minor: bigint) => moneyText(institution, minor);
@@ -58,7 +58,7 @@ function overdraft(customer: string, limit: string | undefined, flags: Flags): P
         : `${money(now.interest)} of interest so far, by product ${now.product}`;
     console.log(
       flags.json
-        ? toJson({ ...namesOf(institution), customer: party, ...now, status, ok: true })
+        ? toJson({ ...idFields(institution), customer: party, ...now, status, ok: true })
         : `customer ${party}: ${status ? `${status}, ` : ''}overdraft limit ${money(now.limit)}\n  balance ${money(now.balance)}, ${interest}`,
     );
   });

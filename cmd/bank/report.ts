@@ -17,11 +17,11 @@ import { Progress } from '../../tools/terminal/progress.ts';
 import { table, toJson, widthOf } from '../../tools/terminal/show.ts';
 import { withClient } from '../cluster/connect.ts';
 import {
-  counted,
   type InstitutionFlags,
+  idFields,
   institutionOf,
   moneyText,
-  namesOf,
+  plural,
   warnOfStrays,
   withInstitution,
 } from './institutions.ts';
@@ -33,7 +33,7 @@ interface PeriodFlags extends InstitutionFlags {
 }
 
 /** A line of a financial report: plain text, or a label with an amount in minor units. */
-type Row = string | readonly [label: string, amount: bigint];
+type Line = string | readonly [label: string, amount: bigint];
 
 export function register(program: Command): void {
   const report = program.command('report');
@@ -90,14 +90,14 @@ function dayOf(field: string, text: string | undefined): Day | undefined {
 function jsonOf(institution: Institution, report: object): string {
   const { ledger } = institution;
   return toJson({
-    ...namesOf(institution),
+    ...idFields(institution),
     currency: currencyOf(ledger),
     scale: ledger.scale,
     ...report,
   });
 }
 
-function sheetRows({ day, assets, liabilities, equity, memo }: BalanceSheet): Row[] {
+function sheetRows({ day, assets, liabilities, equity, memo }: BalanceSheet): Line[] {
   return [
     `balance sheet at the end of ${formatDay(day)}`,
     ...sectionRows('Assets', assets, 'Total assets'),
@@ -109,7 +109,7 @@ function sheetRows({ day, assets, liabilities, equity, memo }: BalanceSheet): Ro
   ];
 }
 
-function profitRows({ from, to, income, expenses, result, unclassified }: ProfitAndLoss): Row[] {
+function profitRows({ from, to, income, expenses, result, unclassified }: ProfitAndLoss): Line[] {
   return [
     `profit and loss account from ${formatDay(from)} to ${formatDay(to)}`,
     ...sectionRows('Income', income, 'Total income'),
@@ -124,9 +124,9 @@ function profitRows({ from, to, income, expenses, result, unclassified }: Profit
  * Returns the rows of one section of a financial report. Without `totalLabel` it has no total row,
  * and is omitted if empty.
  */
-function sectionRows(title: string, { lines, total }: ReportSection, totalLabel?: string): Row[] {
+function sectionRows(title: string, { lines, total }: ReportSection, totalLabel?: string): Line[] {
   const rows = lines.map(
-    ({ code, name, amount }): Row => [`  ${`${code ?? ''}`.padEnd(5)}  ${name}`, amount],
+    ({ code, name, amount }): Line => [`  ${`${code ?? ''}`.padEnd(5)}  ${name}`, amount],
   );
   if (totalLabel !== undefined) rows.push([totalLabel, total]);
   return rows.length === 0 ? [] : ['', title, ...rows];
@@ -134,7 +134,7 @@ function sectionRows(title: string, { lines, total }: ReportSection, totalLabel?
 
 function textOf(
   institution: Institution,
-  rows: readonly Row[],
+  rows: readonly Line[],
   { isInterestBooked }: { readonly isInterestBooked: boolean },
 ): string {
   const cells = rows.map((row) =>
@@ -159,8 +159,8 @@ function textOf(
 async function showLoanBook(institution: Institution, { json }: InstitutionFlags): Promise<void> {
   const progress = new Progress();
   progress.step('reading the loans');
-  const tell = (loans: number) => progress.update(`${counted(loans, 'loan')} read`);
-  const book = await loanBook(institution, tell).finally(() => progress.stop());
+  const show = (loans: number) => progress.update(`${plural(loans, 'loan')} read`);
+  const book = await loanBook(institution, show).finally(() => progress.stop());
   const { ledger } = institution;
   const { bands, writtenOff } = book;
   const day = formatDay(book.day);
@@ -183,7 +183,7 @@ async function showLoanBook(institution: Institution, { json }: InstitutionFlags
         [['days past due', 'loans', 'principal', 'due'], ...rows, row('total', bands)],
         [1, 2, 3],
       ),
-      `\nwritten off: ${counted(writtenOff.loans, 'loan')}, with ${money(writtenOff.claims)} not recovered`,
+      `\nwritten off: ${plural(writtenOff.loans, 'loan')}, with ${money(writtenOff.claims)} not recovered`,
     ].join('\n'),
   );
   warnOfStrays(ledger.currency, book.strays);

@@ -47,8 +47,8 @@ export function scheduleOf(flags: ScheduleFlags): NewSchedule {
   return {
     ...(start !== undefined && { start: parseDay('--start', start) }),
     ...(firstDue !== undefined && { firstDue: parseDay('--first-due', firstDue) }),
-    count: parseWhole('--count', given('--count', count), INSTALMENTS_MAX, 1),
-    ...parseEvery('--every', given('--every', every)),
+    count: parseWhole('--count', required('--count', count), INSTALMENTS_MAX, 1),
+    ...parseEvery('--every', required('--every', every)),
     method: flags.equalPrincipal ? 'equal-principal' : 'equal-instalments',
     interestOnly: parseWhole('--interest-only', interestOnly, INSTALMENTS_MAX - 1),
     sizedOver:
@@ -61,12 +61,12 @@ export function amountsOf(
   ledger: Ledger,
 ): { principal: bigint; balloon: bigint } {
   return {
-    principal: parseAmount(given('--principal', principal), ledger, '--principal'),
+    principal: parseAmount(required('--principal', principal), ledger, '--principal'),
     balloon: parseAmount(balloon, ledger, '--balloon'),
   };
 }
 
-export function given(flag: string, text: string | undefined): string {
+export function required(flag: string, text: string | undefined): string {
   if (text !== undefined) return text;
   throw new MisuseError(`${flag} is missing: a schedule needs --principal, --count and --every`);
 }

@@ -13,7 +13,7 @@ import { disbursements } from './disbursements.ts';
 import { exportBooks } from './export.ts';
 import { register as failover } from './failover.ts';
 import { feed } from './feed.ts';
-import { BUNDLES, CROSSINGS, flag, LOAD, MANY_UNITS, toggle, whole } from './flags.ts';
+import { COALESCING, CROSSINGS, flag, LOAD, MANY_UNITS, toggle, whole } from './flags.ts';
 import { growth } from './growth.ts';
 import { institutions } from './institutions.ts';
 import { loans } from './loans.ts';
@@ -50,7 +50,7 @@ const transfers = preset({
       'on',
       parseOnOff,
     ),
-    bundles: BUNDLES,
+    bundles: COALESCING,
     notes: toggle('--notes', 'also measure transfers with a note of 100 bytes and a reference'),
   },
   run: (options) => {
@@ -73,7 +73,7 @@ const transfers = preset({
 export function register(program: Command): void {
   // Options must be positional, because subcommands such as `failover` reuse their names.
   const bench = transfers(program).enablePositionalOptions();
-  bench.hook('preSubcommand', warnOfEarlyOptions);
+  bench.hook('preSubcommand', warnOfIgnoredOptions);
   access(bench);
   audit(bench);
   backup(bench);
@@ -100,7 +100,7 @@ export function register(program: Command): void {
  * Warns that options given between `bench` and its subcommand are ignored. They are not an error,
  * because release 0.1.0 accepted them.
  */
-function warnOfEarlyOptions(bench: Command, subcommand: Command): void {
+function warnOfIgnoredOptions(bench: Command, subcommand: Command): void {
   const early = bench.options.filter(
     (option) => bench.getOptionValueSource(option.attributeName()) === 'cli',
   );

@@ -5,14 +5,14 @@ import { COSTS } from '../../package/files.ts';
 import { median } from '../../sim/report/quantile.ts';
 import { costsSchema } from '../../sim/world/costs.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
-import { asGiven, FOLDER, flag, whole } from './flags.ts';
+import { asGiven, COMMON_FLAGS, flag, whole } from './flags.ts';
 import { preset } from './preset.ts';
 
 export const calibration = preset({
   name: 'calibrate',
   flags: {
     seconds: whole('--seconds', 'how long each of the 16 loads lasts', 5, [1, 600]),
-    data: FOLDER.data,
+    data: COMMON_FLAGS.data,
     out: flag(
       '--out <file>',
       'the file to write the costs to',

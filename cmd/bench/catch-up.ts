@@ -26,12 +26,12 @@ export const catchUp = preset({
 
 function describe(report: CatchUpReport): string {
   const { transfers, units, seconds, latency_ms: latency } = report;
-  const way =
+  const source =
     report.copied_units === 0
       ? 'from the log'
       : `${report.copied_units} of ${units} units by their books`;
   return [
-    `${transfers} transfers caught up in ${seconds} s, ${way}`,
+    `${transfers} transfers caught up in ${seconds} s, ${source}`,
     `meanwhile ${report.load_per_second} transfers a second: ${latencyText(latency)}`,
   ].join('\n');
 }

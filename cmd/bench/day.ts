@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import type { ComparedPhase, Phase } from '../../bench/day/phases.ts';
-import { type Plan, ROUNDS_MAX } from '../../bench/day/plan.ts';
+import type { ComparedPhase, PhaseStats } from '../../bench/day/phases.ts';
+import { type DayPlan, ROUNDS_MAX } from '../../bench/day/plan.ts';
 import { benchDay, type DayBenchReport } from '../../bench/day/run.ts';
 import { coloured } from '../../tools/terminal/colour.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
@@ -51,7 +51,7 @@ export const day = preset({
   isOk: ({ ok }) => ok,
 });
 
-function planOf(borrowers: number, rounds: number, dueShare: number | null): Plan {
+function planOf(borrowers: number, rounds: number, dueShare: number | null): DayPlan {
   const dueMax = Math.floor(borrowers / rounds);
   const due = dueShare === null ? Math.min(DUE_DEFAULT, dueMax) : Math.round(dueShare * borrowers);
   if (due >= 1 && due <= dueMax) return { borrowers, due, rounds };
@@ -100,7 +100,7 @@ function describe(report: DayBenchReport): string {
   ].join('\n');
 }
 
-function rowOf(name: string, phase: Phase | ComparedPhase): string[] {
+function rowOf(name: string, phase: PhaseStats | ComparedPhase): string[] {
   const { seconds, requests, latency_ms: latency } = phase;
   const row = [name, `${seconds}`, count(requests), `${latency.p50}`, `${latency.p99}`];
   if (!('p99_ratio' in phase)) return row;

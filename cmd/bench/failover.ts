@@ -30,7 +30,7 @@ interface Flags {
  * Default transfers per second from each client to each unit. A client's default total is capped at
  * RATE_MAX.
  */
-const ASKS_PER_UNIT = 50;
+const RATE_PER_UNIT = 50;
 const RATE_MAX = 500;
 
 export function register(bench: Command): void {
@@ -54,7 +54,7 @@ export function register(bench: Command): void {
 
 async function run(flags: Flags, signal: AbortSignal): Promise<void> {
   const units = parseWhole('--units', flags.units, 256, 1);
-  const rate = flags.rate ?? String(Math.min(RATE_MAX, units * ASKS_PER_UNIT));
+  const rate = flags.rate ?? String(Math.min(RATE_MAX, units * RATE_PER_UNIT));
   const options = {
     units,
     rounds: parseWhole('--rounds', flags.rounds, 10_000, 1),

@@ -9,7 +9,7 @@ import { parseShare, parseWhole } from '../../tools/terminal/parse.ts';
  * A benchmark's command-line flag: `add` declares it on a command, and `read` parses its value.
  * This keeps help text, default and range in one place.
  */
-export interface Flag<T> {
+export interface BenchFlag<T> {
   readonly add: (command: Command) => unknown;
   readonly read: (command: Command) => T;
 }
@@ -17,7 +17,7 @@ export interface Flag<T> {
 /**
  * A benchmark's flags, keyed by the option that each sets. The key order is the order in the help.
  */
-export type Flags<Values> = { readonly [Name in keyof Values]: Flag<Values[Name]> };
+export type BenchFlags<Values> = { readonly [Name in keyof Values]: BenchFlag<Values[Name]> };
 
 /** A flag's default value. Null means none: the flag then reads as null when it is omitted. */
 type Default = string | number | null;
@@ -33,7 +33,7 @@ export function flag<T, D extends Default>(
   fallback: D,
   parse: (name: string, text: string) => T,
   shown?: string,
-): Flag<Value<T, D>> {
+): BenchFlag<Value<T, D>> {
   const option = new Option(usage, help);
   if (fallback !== null) option.default(`${fallback}`, shown);
   return {
@@ -51,14 +51,14 @@ export function whole<D extends Default>(
   help: string,
   fallback: D,
   [min, max]: readonly [min: number, max: number],
-): Flag<Value<number, D>> {
+): BenchFlag<Value<number, D>> {
   return flag(`${name} <n>`, help, fallback, (_, text) => parseWhole(name, text, max, min));
 }
 
 /**
  * Defines a boolean benchmark flag. One that begins with `--no-` reads as true unless it is given.
  */
-export function toggle(name: string, help: string, conflicts: string[] = []): Flag<boolean> {
+export function toggle(name: string, help: string, conflicts: string[] = []): BenchFlag<boolean> {
   const option = new Option(name, help).conflicts(conflicts);
   return {
     add: (command) => command.addOption(option),
@@ -75,7 +75,8 @@ export const ACCOUNTS_RANGE = [100, 10_000_000] as const;
 const accounts = (
   fallback: number,
   range: readonly [number, number] = ACCOUNTS_RANGE,
-): Flag<number> => whole('--accounts', 'how many accounts share the load evenly', fallback, range);
+): BenchFlag<number> =>
+  whole('--accounts', 'how many accounts share the load evenly', fallback, range);
 export const ONE_CORE_ACCOUNTS = accounts(100_000, [100, 50_000_000]);
 export const LOAD = { units: UNITS, accounts: accounts(1_000_000) };
 /**
@@ -89,12 +90,12 @@ export const CROSSINGS = flag(
   null,
   parseShare,
 );
-export const BUNDLES = toggle(
+export const COALESCING = toggle(
   '--no-bundles',
   'one message for each single transfer, as generated clients send',
 );
 export const JSON_LINE = toggle('--json', 'print one line of JSON');
-export const FOLDER = {
+export const COMMON_FLAGS = {
   data: flag(
     '--data <dir>',
     'where to create the temporary data folder',
@@ -104,7 +105,7 @@ export const FOLDER = {
   ),
   json: JSON_LINE,
 };
-export const PAGE = flag('--report <file>', 'write an HTML report with charts', null, writable);
+export const HTML_OUT = flag('--report <file>', 'write an HTML report with charts', null, writable);
 
 /**
  * Returns `file`, or throws `MisuseError` if it is a folder or its parent is not writable, so that

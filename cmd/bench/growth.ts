@@ -1,7 +1,7 @@
 import {
   benchGrowth,
   EMPTY_TRANSFERS,
-  type GrowthFigures,
+  type GrowthMetrics,
   type GrowthReport,
   STATEMENT_ROWS,
 } from '../../bench/growth.ts';
@@ -34,7 +34,7 @@ export const growth = preset({
 function describe(report: GrowthReport): string {
   const line = (name: string, empty: string, grown: string): string =>
     `${name.padEnd(32)}${empty.padStart(12)}${grown.padStart(15)}`;
-  const figure = (name: string, key: keyof GrowthFigures): string =>
+  const metric = (name: string, key: keyof GrowthMetrics): string =>
     line(name, count((report.other ?? report.empty)![key]), count(report.grown[key]));
   return [
     ...(report.other ? [line('', 'the other', 'this checkout')] : []),
@@ -43,13 +43,13 @@ function describe(report: GrowthReport): string {
       count(report.other ? report.transfers : EMPTY_TRANSFERS),
       count(report.transfers),
     ),
-    figure('transfers/s', 'transfers_per_second'),
-    figure("server's CPU a transfer, us", 'cpu_us_per_transfer'),
-    figure('a duplicate in a batch, us', 'duplicate_us'),
-    figure(`a statement of ${STATEMENT_ROWS} rows, ms`, 'statement_ms'),
-    figure('a look-up by user data, ms', 'lookup_ms'),
-    figure('memory an account, bytes', 'memory_bytes_per_account'),
-    figure('a start, ms', 'start_ms'),
+    metric('transfers/s', 'transfers_per_second'),
+    metric("server's CPU a transfer, us", 'cpu_us_per_transfer'),
+    metric('a duplicate in a batch, us', 'duplicate_us'),
+    metric(`a statement of ${STATEMENT_ROWS} rows, ms`, 'statement_ms'),
+    metric('a look-up by user data, ms', 'lookup_ms'),
+    metric('memory an account, bytes', 'memory_bytes_per_account'),
+    metric('a start, ms', 'start_ms'),
     `  the right rate over the left one, by run: ${report.rate_ratios.join(', ')}`,
     `  filled in ${report.fill_seconds} s, ${report.books_bytes_per_transfer} bytes of books a transfer, with the accounts`,
   ].join('\n');

@@ -1,6 +1,6 @@
 import {
   benchLoans,
-  type Comparison,
+  type CpuComparison,
   type CpuMs,
   type LoansBenchReport,
 } from '../../bench/loans/run.ts';
@@ -36,7 +36,11 @@ function describe(report: LoansBenchReport): string {
   ].join('\n');
 }
 
-function rowsOf(first: string, second: string, { base, compared, ratio }: Comparison): string[][] {
+function rowsOf(
+  first: string,
+  second: string,
+  { base, compared, ratio }: CpuComparison,
+): string[][] {
   return [rowOf(first, base), rowOf(second, compared, `${ratio}`)];
 }
 

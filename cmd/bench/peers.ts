@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { pageOf } from '../../bench/peers/page.ts';
-import type { Plan } from '../../bench/peers/report.ts';
+import type { PeersPlan } from '../../bench/peers/report.ts';
 import { benchPeers } from '../../bench/peers/run.ts';
-import { TURNS_MIN } from '../../bench/peers/tables.ts';
+import { ROUNDS_MIN } from '../../bench/peers/tables.ts';
 import { reportMarkdown, reportText } from '../../bench/peers/text.ts';
 import {
   BATCH,
@@ -16,12 +16,12 @@ import { EXIT_FAILED, MisuseError } from '../../tools/terminal/exit.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
 import {
   asGiven,
+  COMMON_FLAGS,
   CROSSINGS,
-  FOLDER,
   flag,
+  HTML_OUT,
   LOAD,
   mainIn,
-  PAGE,
   toggle,
   UNITS_MAX,
   whole,
@@ -46,10 +46,10 @@ const PLAN_FLAGS = [
 
 interface PlanFlags
   extends Pick<
-    Plan,
+    PeersPlan,
     'workloads' | 'turns' | 'seconds' | 'accounts' | 'batches' | 'callers' | 'rates'
   > {
-  readonly replicas: Plan['replicas'] | null;
+  readonly replicas: PeersPlan['replicas'] | null;
   /** Each is a number of even units, and perhaps a plus and a number of spare ones. */
   readonly units: readonly string[];
   readonly crossings: number | null;
@@ -81,7 +81,7 @@ export const peers = preset({
       null,
       choicesOf([1, 3] as const),
     ),
-    turns: whole('--turns', 'how often each system runs each workload', TURNS_MIN, [1, 100]),
+    turns: whole('--turns', 'how often each system runs each workload', ROUNDS_MIN, [1, 100]),
     seconds: whole('--seconds', 'how long a run takes', 60, [1, 600]),
     rates: flag(
       '--rates <list>',
@@ -105,9 +105,9 @@ export const peers = preset({
       parseUnits,
     ),
     accounts: LOAD.accounts,
-    ...FOLDER,
+    ...COMMON_FLAGS,
     markdown: toggle('--markdown', 'the tables as Markdown', ['json']),
-    page: PAGE,
+    page: HTML_OUT,
   },
   run: (options) => {
     if (options.sqlite && options.replicas?.includes(1) === false) {
@@ -138,7 +138,7 @@ export const peers = preset({
   },
 });
 
-function planOf(flags: PlanFlags): Plan {
+function planOf(flags: PlanFlags): PeersPlan {
   const { workloads, turns, seconds, batches, callers } = flags;
   const layouts = flags.units.map((text) => {
     const [even = 1, spareUnits] = text.split('+').map(Number);

@@ -7,10 +7,10 @@ import { EXIT_FAILED, MisuseError } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { withProgress } from '../../tools/terminal/progress.ts';
 import { SERVER_COMMAND } from '../servers/server-command.ts';
-import { type Flag, type Flags, FOLDER, JSON_LINE } from './flags.ts';
+import { type BenchFlag, type BenchFlags, COMMON_FLAGS, JSON_LINE } from './flags.ts';
 
 /** The options passed to every benchmark that starts servers, in addition to its own flags. */
-interface Common extends Omit<OnClusterOptions, 'units'> {
+interface CommonOptions extends Omit<OnClusterOptions, 'units'> {
   /** The program and leading arguments that run `evenkeel` as a child process. */
   readonly evenkeel: readonly string[];
 }
@@ -22,7 +22,7 @@ interface Preset<Values, Given, Report> {
    * The benchmark's own flags. `--json`, and `--data` if it starts servers, are added after them,
    * unless they are listed here.
    */
-  readonly flags: Flags<Values>;
+  readonly flags: BenchFlags<Values>;
   readonly run: (options: NoInfer<Values> & Given) => Report | Promise<Report>;
   /** Formats the report for output without `--json`. */
   readonly describe: (report: Report, values: NoInfer<Values>) => string;
@@ -32,14 +32,14 @@ interface Preset<Values, Given, Report> {
   readonly after?: (report: NoInfer<Report>, values: NoInfer<Values>) => void;
 }
 
-type Register = (parent: Command) => Command;
+type AddBench = (parent: Command) => Command;
 
 /**
  * Defines the command for a benchmark that starts servers. Their data goes into a temporary folder,
  * which is removed afterwards.
  */
-export function preset<Values, Report>(bench: Preset<Values, Common, Report>): Register {
-  return commandOf(bench, FOLDER, (values) =>
+export function preset<Values, Report>(bench: Preset<Values, CommonOptions, Report>): AddBench {
+  return commandOf(bench, COMMON_FLAGS, (values) =>
     interruptible(async (interrupted) => {
       const failure = new AbortController();
       const signal = AbortSignal.any([interrupted, failure.signal]);
@@ -73,8 +73,8 @@ export function preset<Values, Report>(bench: Preset<Values, Common, Report>): R
 
 /** Defines the command for a benchmark that runs on the calling thread, without servers. */
 export function presetOnOneCore<Values, Report>(
-  bench: Omit<Preset<Values, Pick<Common, 'progress'>, Report>, 'isOk' | 'after'>,
-): Register {
+  bench: Omit<Preset<Values, Pick<CommonOptions, 'progress'>, Report>, 'isOk' | 'after'>,
+): AddBench {
   return commandOf(bench, { json: JSON_LINE }, async (values) => {
     const report = await withProgress((progress) =>
       bench.run({ ...values, progress: (text) => progress.step(text) }),
@@ -85,10 +85,10 @@ export function presetOnOneCore<Values, Report>(
 
 function commandOf<Values, More>(
   { name, flags }: Pick<Preset<Values, never, never>, 'name' | 'flags'>,
-  more: Flags<More>,
+  more: BenchFlags<More>,
   action: (values: Values & More) => Promise<void>,
-): Register {
-  const all = Object.entries<Flag<unknown>>({ ...flags, ...more });
+): AddBench {
+  const all = Object.entries<BenchFlag<unknown>>({ ...flags, ...more });
   return (parent) => {
     const command = parent.command(name);
     for (const [, flag] of all) flag.add(command);

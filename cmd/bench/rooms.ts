@@ -6,7 +6,7 @@ import { ALL_HOLDS, PHASE_COLUMNS, phaseRows, totalsText } from '../../bench/roo
 import { COMMAND } from '../../package/command.ts';
 import { coloured } from '../../tools/terminal/colour.ts';
 import { table } from '../../tools/terminal/show.ts';
-import { PAGE, whole } from './flags.ts';
+import { HTML_OUT, whole } from './flags.ts';
 import { preset } from './preset.ts';
 
 export const rooms = preset({
@@ -20,7 +20,7 @@ export const rooms = preset({
       10,
       [1, 120],
     ),
-    page: PAGE,
+    page: HTML_OUT,
   },
   run: (options) => benchRooms({ ...options, restMs: options.seconds * 1_000 }),
   describe,

@@ -1,5 +1,5 @@
 import { BATCH_MAX } from '../../bench/runner/load.ts';
-import { benchShares, type Comparison, type SharesReport } from '../../bench/shares.ts';
+import { benchShares, type LatencyComparison, type SharesReport } from '../../bench/shares.ts';
 import { table } from '../../tools/terminal/show.ts';
 import { SMALL_LOAD, whole } from './flags.ts';
 import { count, latencyText, preset } from './preset.ts';
@@ -34,7 +34,7 @@ function describe(report: SharesReport): string {
   ]);
 }
 
-function rowsOf(kind: string, seen: Comparison): [string, string][] {
+function rowsOf(kind: string, seen: LatencyComparison): [string, string][] {
   const { alone_ms: alone, beside_ms: beside } = seen;
   const times = `${seen.p50_times} and ${seen.p99_times} times`;
   return [

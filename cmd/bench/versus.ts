@@ -1,8 +1,8 @@
 import { BATCH_MAX } from '../../bench/runner/load.ts';
-import { benchVersus, type Ratio, type VersusReport } from '../../bench/versus.ts';
+import { benchVersus, type VersusRatio, type VersusReport } from '../../bench/versus.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { table } from '../../tools/terminal/show.ts';
-import { BUNDLES, CROSSINGS, flag, LOAD, mainIn, whole } from './flags.ts';
+import { COALESCING, CROSSINGS, flag, LOAD, mainIn, whole } from './flags.ts';
 import { count, preset } from './preset.ts';
 
 export const versus = preset({
@@ -15,7 +15,7 @@ export const versus = preset({
       null,
       [1, BATCH_MAX],
     ),
-    bundles: BUNDLES,
+    bundles: COALESCING,
     ...LOAD,
     crossings: CROSSINGS,
     rounds: whole('--rounds', 'how many times each of the two is measured', 4, [2, 1_000]),
@@ -32,7 +32,7 @@ export const versus = preset({
 });
 
 function describe(report: VersusReport): string {
-  const row = (name: string, ours: number, other: number, ratio: Ratio): string[] => [
+  const row = (name: string, ours: number, other: number, ratio: VersusRatio): string[] => [
     name,
     count(ours),
     count(other),

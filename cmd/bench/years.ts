@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { FIGURES, pageOf } from '../../bench/years/page.ts';
 import { benchYears, type YearsReport } from '../../bench/years/run.ts';
 import { table } from '../../tools/terminal/show.ts';
-import { PAGE, SMALL_LOAD, whole } from './flags.ts';
+import { HTML_OUT, SMALL_LOAD, whole } from './flags.ts';
 import { preset } from './preset.ts';
 
 export const years = preset({
@@ -11,7 +11,7 @@ export const years = preset({
     windows: whole('--windows', 'windows of history', 10, [2, 1_000]),
     transfers: whole('--transfers', 'transfers in each window', 200_000, [1, 10_000_000]),
     ...SMALL_LOAD,
-    page: PAGE,
+    page: HTML_OUT,
   },
   run: benchYears,
   describe,
@@ -21,9 +21,9 @@ export const years = preset({
 });
 
 function describe({ windows, first_transfer }: YearsReport): string {
-  const figures = Object.values(FIGURES);
-  const ratios = figures.map((of) => (of(windows.at(-1)!) / of(windows[0]!)).toFixed(2));
-  const rows = windows.map((one) => [`${one.window}`, ...figures.map((of) => of(one).toFixed(1))]);
+  const metrics = Object.values(FIGURES);
+  const ratios = metrics.map((of) => (of(windows.at(-1)!) / of(windows[0]!)).toFixed(2));
+  const rows = windows.map((one) => [`${one.window}`, ...metrics.map((of) => of(one).toFixed(1))]);
   return [
     table([['windows', ...Object.keys(FIGURES)], ...rows, ['last by first', ...ratios]]),
     `a transfer of the first window, from the archive: ${first_transfer}`,

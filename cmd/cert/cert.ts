@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { CA_DAYS, LEAF_DAYS } from '../../server/system/tls/issue.ts';
 import { addValue } from '../../tools/terminal/parse.ts';
 import { makeCa, makeClient, makeServer } from './make.ts';
-import { show } from './show.ts';
+import { showCert } from './show.ts';
 
 /** Adds `cert`, which creates and inspects TLS certificate files, without contacting a server. */
 export function register(program: Command): void {
@@ -24,7 +24,7 @@ export function register(program: Command): void {
     .option('--ca <file>', 'also check that the first one leads to a CA of this file')
     .option('--key <file>', 'also check that this is its key')
     .option('--json', 'print JSON')
-    .action(show);
+    .action(showCert);
 }
 
 function withFiles(command: Command, days: number): Command {

@@ -4,9 +4,9 @@ import { isIPv6 } from 'node:net';
 import { join } from 'node:path';
 import { isCertName } from '../../server/core/address.ts';
 import {
+  type CertPair,
   commonNameProblem,
-  endOf,
-  type Pair,
+  expiryOf,
   quoted,
   timeProblem,
   timeText,
@@ -67,7 +67,7 @@ export async function makeClient(name: string, flags: SignedFlags): Promise<void
 async function makeSigned(
   name: string,
   flags: SignedFlags,
-  issue: (ca: Pair, validity: Validity) => Pair,
+  issue: (ca: CertPair, validity: Validity) => CertPair,
 ): Promise<void> {
   if (name.toLowerCase() === 'ca')
     throw new MisuseError('the files of the CA have the name ca: take another');
@@ -76,10 +76,10 @@ async function makeSigned(
   if (flags.force !== true) checkAbsent(files, '--force replaces it');
   const ca = await readCa(flags.caDir ?? flags.dir);
   // Cap the expiry at the CA's, after which the certificate would be useless anyway.
-  save(issue(ca, { fromMs, untilMs: Math.min(untilMs, endOf(ca.chain)) }), files, flags);
+  save(issue(ca, { fromMs, untilMs: Math.min(untilMs, expiryOf(ca.chain)) }), files, flags);
 }
 
-async function readCa(folder: string): Promise<Pair> {
+async function readCa(folder: string): Promise<CertPair> {
   const { certFile, keyFile } = filesOf(folder, 'ca');
   if (!existsSync(certFile)) {
     throw new MisuseError(
@@ -117,9 +117,9 @@ function checkAbsent({ certFile, keyFile }: PairFiles, advice: string): void {
   if (there !== undefined) throw new MisuseError(`${there} is there already: ${advice}`);
 }
 
-function save(pair: Pair, files: PairFiles, { json }: Flags): void {
+function save(pair: CertPair, files: PairFiles, { json }: Flags): void {
   writePair(pair, files);
-  const validUntil = timeText(endOf(pair.chain));
+  const validUntil = timeText(expiryOf(pair.chain));
   if (json) console.log(toJson({ ok: true, ...files, validUntil }));
   else console.log(`wrote ${files.certFile} and ${files.keyFile}, valid until ${validUntil}`);
 }

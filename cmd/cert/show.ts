@@ -1,13 +1,13 @@
 import type { X509Certificate } from 'node:crypto';
 import { shortLine } from '../../server/system/text/plain-text.ts';
-import { Authorities, strangerProblem } from '../../server/system/tls/authorities.ts';
+import { TrustedCas, untrustedProblem } from '../../server/system/tls/authorities.ts';
 import {
-  type Chain,
-  isFor,
+  allowsUse,
+  type CertChain,
+  KeyUse,
   quoted,
   timeProblem,
   timeText,
-  Use,
 } from '../../server/system/tls/certificate.ts';
 import { clientNameOf } from '../../server/system/tls/client-name.ts';
 import { readCertificates, readPair } from '../../server/system/tls/pem.ts';
@@ -22,9 +22,9 @@ interface Flags {
   readonly json?: true;
 }
 
-export async function show(file: string, flags: Flags): Promise<void> {
+export async function showCert(file: string, flags: Flags): Promise<void> {
   const chain = await readCertificates(file).catch(asMisuse);
-  const certificates = chain.map(factsOf);
+  const certificates = chain.map(summaryOf);
   const problems = await problemsOf(file, chain, flags);
   if (flags.json) console.log(toJson({ ok: problems.length === 0, certificates, problems }));
   else console.log([...certificates.map(describe), ...problems].join('\n\n'));
@@ -36,25 +36,25 @@ export function asMisuse(cause: Error): never {
   throw new MisuseError(cause.message, { cause });
 }
 
-async function problemsOf(file: string, chain: Chain, { ca, key }: Flags): Promise<string[]> {
+async function problemsOf(file: string, chain: CertChain, { ca, key }: Flags): Promise<string[]> {
   const problems: string[] = [];
-  const note = ({ subject }: X509Certificate, problem: string | null) => {
+  const record = ({ subject }: X509Certificate, problem: string | null) => {
     if (problem !== null) problems.push(`the certificate ${quoted(subject)} ${problem}`);
   };
   const nowMs = Date.now();
-  for (const one of chain) note(one, timeProblem([one], nowMs));
+  for (const one of chain) record(one, timeProblem([one], nowMs));
   if (ca !== undefined) {
-    const authorities = new Authorities(await readCertificates(ca).catch(asMisuse));
+    const authorities = new TrustedCas(await readCertificates(ca).catch(asMisuse));
     const signer = authorities.pathOf(chain, nowMs)?.at(-1);
-    if (signer === undefined) note(chain[0], strangerProblem(chain[0], ca));
-    else note(signer, timeProblem([signer], nowMs));
+    if (signer === undefined) record(chain[0], untrustedProblem(chain[0], ca));
+    else record(signer, timeProblem([signer], nowMs));
   }
   if (key !== undefined)
     await readPair(file, key).catch(({ message }: Error) => problems.push(message));
   return problems;
 }
 
-function factsOf(certificate: X509Certificate) {
+function summaryOf(certificate: X509Certificate) {
   // Node returns undefined for an empty name.
   const oneLine = (name: string | undefined) => (name ?? '').replaceAll('\n', ', ');
   return {
@@ -76,30 +76,32 @@ function factsOf(certificate: X509Certificate) {
  */
 function callerOf(certificate: X509Certificate): string | null {
   const named = clientNameOf(certificate);
-  return !certificate.ca && isFor(certificate, Use.client) && 'name' in named ? named.name : null;
+  return !certificate.ca && allowsUse(certificate, KeyUse.client) && 'name' in named
+    ? named.name
+    : null;
 }
 
 function rolesOf(certificate: X509Certificate): string[] {
   if (certificate.ca) return ['ca'];
-  if (!isFor(certificate, Use.client)) return [];
+  if (!allowsUse(certificate, KeyUse.client)) return [];
   const hasName = /(^|, )(DNS|IP Address):[^*]/.test(certificate.subjectAltName ?? '');
   return [
-    ...(hasName && isFor(certificate, Use.server) ? ['server'] : []),
+    ...(hasName && allowsUse(certificate, KeyUse.server) ? ['server'] : []),
     ...(callerOf(certificate) !== null ? ['client'] : []),
   ];
 }
 
-function describe(facts: ReturnType<typeof factsOf>): string {
+function describe(summary: ReturnType<typeof summaryOf>): string {
   const rows = {
-    subject: facts.subject,
-    names: facts.names.join(', ') || 'none',
+    subject: summary.subject,
+    names: summary.names.join(', ') || 'none',
     'good for':
-      facts.goodFor.join(', ') || 'nothing here: docs/reference/access.md says what it needs',
-    ...(facts.caller !== null && { 'as a client': facts.caller }),
-    issuer: facts.issuer,
-    valid: `${facts.validFrom} to ${facts.validUntil}`,
-    'serial number': facts.serialNumber,
-    'SHA-256': facts.sha256,
+      summary.goodFor.join(', ') || 'nothing here: docs/reference/access.md says what it needs',
+    ...(summary.caller !== null && { 'as a client': summary.caller }),
+    issuer: summary.issuer,
+    valid: `${summary.validFrom} to ${summary.validUntil}`,
+    'serial number': summary.serialNumber,
+    'SHA-256': summary.sha256,
   };
   return table(
     Object.entries(rows).map(([name, text]) => [name, shortLine(text, VALUE_CHARS_MAX)]),

@@ -1,6 +1,6 @@
 import type { ArbiterStatus, Topology } from '../../client/index.ts';
 import { shortLine } from '../../server/system/text/plain-text.ts';
-import { registryViewOf } from '../../tools/cluster/unit-places.ts';
+import { registryViewOf } from '../../tools/cluster/unit-placements.ts';
 
 const PROBLEM_CHARS_MAX = 500;
 

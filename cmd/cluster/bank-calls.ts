@@ -2,29 +2,29 @@
 // authorizes and logs them, and read with the bank library directly.
 
 import { type Day, formatDay } from '../../bank/basics/dates.ts';
-import { BankError, ownField, renamed } from '../../bank/basics/error.ts';
+import { BankError, libraryField, renamed } from '../../bank/basics/error.ts';
 import { formatRate } from '../../bank/interest/rate.ts';
 import { type BankResponse, ClientError, type Identity, type Role } from '../../client/index.ts';
 
-type Answer = Pick<BankResponse<'draw'>, 'status' | 'message' | 'ok'>;
+type Status = Pick<BankResponse<'draw'>, 'status' | 'message' | 'ok'>;
 
 /**
  * Awaits a Bank service call, and returns its response if `ok`. Otherwise throws the rejection as a
  * `BankError`, with the field in its message named as the bank library names it.
  */
-export async function done<Response extends Answer>(call: Promise<Response>): Promise<Response> {
-  const answer = await call.catch((error: unknown) => {
+export async function unwrap<Response extends Status>(call: Promise<Response>): Promise<Response> {
+  const response = await call.catch((error: unknown) => {
     if (!(error instanceof ClientError) || error.code !== 'invalid_argument') throw error;
     return refuse('bad_input', error.message.replace(`[${error.code}] `, ''));
   });
-  return answer.ok ? answer : refuse(answer.status as BankError['code'], answer.message);
+  return response.ok ? response : refuse(response.status as BankError['code'], response.message);
 }
 
 function refuse(code: BankError['code'], message: string): never {
   const text = message
     .replace('with_missed', '--with-missed')
     .replace(/with backdate$/, 'with --backdate');
-  throw renamed(new BankError(code, text), ownField);
+  throw renamed(new BankError(code, text), libraryField);
 }
 
 export function dayField(day: Day | undefined): string | undefined {
@@ -39,7 +39,7 @@ export function rateField(rate: number | undefined): string | undefined {
  * Whether the caller has `role` for all account codes of the ledger. Always true while access
  * control is off.
  */
-export function holds({ inForce, grants }: Identity, role: Role, ledger: number): boolean {
+export function hasRole({ inForce, grants }: Identity, role: Role, ledger: number): boolean {
   return (
     !inForce ||
     grants.some(

@@ -7,7 +7,7 @@ import { toJson } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient, withConnection } from './connect.ts';
 
 /** Default `--timeout` for changes that may send a snapshot of a unit's whole books to a server. */
-export const COPY_TIMEOUT_SECONDS = '3600';
+export const MOVE_TIMEOUT_SECONDS = '3600';
 
 /**
  * Flags of a command that changes the cluster. The change is accepted at once but takes effect
@@ -63,6 +63,6 @@ export function changingLayout(
 }
 
 /** Prints a command's result: `json` with `--json`, and otherwise `text`. */
-export function report(flags: ConnectionFlags, json: object, text: string): void {
+export function printOut(flags: ConnectionFlags, json: object, text: string): void {
   console.log(flags.json ? toJson(json) : text);
 }

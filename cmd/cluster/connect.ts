@@ -1,11 +1,11 @@
 import { type Command, Option } from 'commander';
 import { EvenkeelClient } from '../../client/index.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
+import { addressesOf } from './addresses.ts';
 import { type CredentialFlags, credentialsOf, withCredentials } from './credentials.ts';
 import { withHint } from './hints.ts';
 import { withOutage } from './outage.ts';
-import { reaching, type Wait } from './reach.ts';
-import { addressesOf } from './servers.ts';
+import { type RetryWait, withProbe } from './probe.ts';
 
 /** Default `--wait`: how long a command retries against a cluster that does not respond. */
 const DEFAULT_WAIT_SECONDS = 10;
@@ -19,7 +19,7 @@ export interface ServersFlags extends CredentialFlags {
 }
 
 export interface ConnectionFlags extends ServersFlags {
-  readonly wait: Wait;
+  readonly wait: RetryWait;
 }
 
 /** Adds `--servers`, the credential options and `--json`, for a command that contacts a cluster. */
@@ -35,7 +35,7 @@ export function withServers(command: Command): Command {
 
 /** Adds the options of `withServers`, plus `--wait`, for a command that retries its requests. */
 export function withConnection(command: Command, waitSeconds = DEFAULT_WAIT_SECONDS): Command {
-  const wait: Wait = { ms: waitSeconds * 1_000, isGiven: false };
+  const wait: RetryWait = { ms: waitSeconds * 1_000, isGiven: false };
   return withServers(command).addOption(
     new Option('--wait <seconds>', 'how long to keep retrying, even while no server is running')
       .default(wait, `${waitSeconds}, or 0 if all servers refuse the connection`)
@@ -44,7 +44,7 @@ export function withConnection(command: Command, waitSeconds = DEFAULT_WAIT_SECO
   );
 }
 
-function parseWait(text: string): Wait {
+function parseWait(text: string): RetryWait {
   const seconds = Number(text);
   if (!(seconds > 0))
     throw new MisuseError(`--wait takes a number of seconds above 0, got '${text}'`);
@@ -66,7 +66,7 @@ export async function withClient<T>(
     retryWindowMs: flags.wait.ms,
   });
   try {
-    return await reaching(addresses, flags.wait, () => use(client));
+    return await withProbe(addresses, flags.wait, () => use(client));
   } catch (error) {
     throw withHint(await withOutage(error, flags));
   } finally {

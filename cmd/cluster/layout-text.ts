@@ -1,5 +1,9 @@
 import type { Survives, Topology } from '../../client/index.ts';
-import { registryViewOf, type UnitPlace, unitPlaces } from '../../tools/cluster/unit-places.ts';
+import {
+  registryViewOf,
+  type UnitPlacement,
+  unitPlacements,
+} from '../../tools/cluster/unit-placements.ts';
 import { table } from '../../tools/terminal/show.ts';
 import { type ArbiterReport, arbiterReport, arbiterText, arbiterWarnings } from './arbiter-text.ts';
 
@@ -27,22 +31,22 @@ export interface LayoutReport {
 export function layoutReport(views: readonly Topology[]): LayoutReport {
   const registry = registryViewOf(views);
   const { survives, keepers } = registry;
-  const places = unitPlaces(views);
+  const placed = unitPlacements(views);
   const arbiter = arbiterReport(views);
   return {
     survives,
-    unitsGoneOver: places.filter(({ latest }) => latest?.survives === survives).length,
+    unitsGoneOver: placed.filter(({ latest }) => latest?.survives === survives).length,
     arbiter,
     keepers,
-    units: places.map(({ id, isPlaced, servers, zones, isMoving, goal }) => ({
+    units: placed.map(({ id, isPlaced, servers, zones, isMoving, goal }) => ({
       id,
       serverIds: isPlaced ? servers : null,
       zones,
       movingTo: isMoving ? goal : null,
     })),
     warnings: [
-      ...(arbiter === null ? cityWarnings(registry, places) : arbiterWarnings(arbiter)),
-      ...copyWarnings(views, places),
+      ...(arbiter === null ? cityWarnings(registry, placed) : arbiterWarnings(arbiter)),
+      ...replicaWarnings(views, placed),
     ],
   };
 }
@@ -74,7 +78,7 @@ export function layoutLines(report: LayoutReport): string[] {
   ];
 }
 
-function cityWarnings(registry: Topology, places: readonly UnitPlace[]): string[] {
+function cityWarnings(registry: Topology, placed: readonly UnitPlacement[]): string[] {
   if (registry.survives !== 'city') return [];
   const cityOf = (id: number) => {
     const zone = registry.servers.find((server) => server.id === id)?.zone;
@@ -86,7 +90,7 @@ function cityWarnings(registry: Topology, places: readonly UnitPlace[]): string[
     return [
       `the servers are only in ${cities.join(' and ')}: the loss of one city may stop the bank until operators decide; add a third city, or an arbiter with 'evenkeel survive city --arbiter'`,
     ];
-  const narrow = places.filter(({ goal }) => citiesOf(goal).length < 3).map(({ id }) => id);
+  const narrow = placed.filter(({ goal }) => citiesOf(goal).length < 3).map(({ id }) => id);
   if (narrow.length === 0) return [];
   return [
     `unit ${narrow.join(', ')}: the replicas are in only two cities, and the loss of one may stop them; see 'evenkeel unit place' and 'evenkeel unit balance'`,
@@ -97,12 +101,12 @@ function cityWarnings(registry: Topology, places: readonly UnitPlace[]): string[
  * Returns a warning that names the explicitly placed units with too few live replicas. A replica is
  * live if its server is a member and has responded.
  */
-function copyWarnings(views: readonly Topology[], places: readonly UnitPlace[]): string[] {
+function replicaWarnings(views: readonly Topology[], placed: readonly UnitPlacement[]): string[] {
   const { copies, servers: members } = registryViewOf(views);
-  const counts = (id: number) =>
+  const isLive = (id: number) =>
     members.some((member) => member.id === id) && views.some(({ serverId }) => serverId === id);
-  const few = places.filter(
-    ({ isPlaced, servers }) => isPlaced && servers.filter(counts).length < copies,
+  const few = placed.filter(
+    ({ isPlaced, servers }) => isPlaced && servers.filter(isLive).length < copies,
   );
   if (few.length === 0) return [];
   return [

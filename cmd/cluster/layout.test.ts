@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { Placement, Topology } from '../../client/index.ts';
-import { unitPlaces } from '../../tools/cluster/unit-places.ts';
+import { unitPlacements } from '../../tools/cluster/unit-placements.ts';
 import { isHealthy } from '../../tools/health/health.ts';
 import { layoutReport } from './layout-text.ts';
 import { movesLeft } from './unit-moves.ts';
@@ -42,7 +42,7 @@ function views(placement: Partial<Placement>, voters: number[], more: Partial<To
 }
 
 const answers = (all: Topology[]) => all.map((topology) => ({ address: '', topology }));
-const look = (all: Topology[]) => ({ registry: all[0]!, views: all, units: unitPlaces(all) });
+const look = (all: Topology[]) => ({ registry: all[0]!, views: all, units: unitPlacements(all) });
 
 it('a server without units is healthy while it hears the registry', () => {
   expect(isHealthy(answers(views({}, [1, 2, 3])))).toBe(true);

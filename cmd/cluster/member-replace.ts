@@ -3,22 +3,22 @@ import { once } from 'node:events';
 import type { Command } from 'commander';
 import type { EvenkeelClient } from '../../client/index.ts';
 import type { ServerConfig } from '../../server/system/config/config.ts';
-import { topologiesOf } from '../../tools/health/answers.ts';
+import { topologiesOf } from '../../tools/health/topology-result.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
-import { ask } from './ask-servers.ts';
+import { addressesOf } from './addresses.ts';
 import {
   type ChangeFlags,
-  COPY_TIMEOUT_SECONDS,
+  MOVE_TIMEOUT_SECONDS,
   parseServerId,
-  report,
+  printOut,
   timeoutMs,
   withChange,
 } from './change.ts';
 import { withClient } from './connect.ts';
-import { checkAllKnowCertNames, shareOf, unitsBehind } from './new-member.ts';
-import { addressesOf } from './servers.ts';
-import { isSettledIn, type Look, unitsLeft, watchCluster } from './watch-cluster.ts';
+import { checkAllKnowCertNames, replicaSummary, unitsBehind } from './new-member.ts';
+import { queryServer } from './query-servers.ts';
+import { isSettledIn, type PollState, unitsLeft, watchCluster } from './watch-cluster.ts';
 
 interface Flags extends ChangeFlags {
   readonly config: string;
@@ -43,7 +43,7 @@ export function register(member: Command): void {
         'confirm that you have deleted the data folder, if it is on another machine',
       ),
     'the new server has all its replicas',
-    COPY_TIMEOUT_SECONDS,
+    MOVE_TIMEOUT_SECONDS,
   ).action(run);
 }
 
@@ -55,12 +55,12 @@ async function run(idText: string, given: Flags): Promise<void> {
   const flags = { ...given, servers: othersOf(config, given).join() };
   await withClient(flags, async (client) => {
     const id = await replace(client, formerId, config, flags);
-    const look = await watchCluster(client, flags, `server ${id} gets its replicas`, (now) =>
-      copiesLeft(now, formerId, id),
+    const final = await watchCluster(client, flags, `server ${id} gets its replicas`, (now) =>
+      replicasLeft(now, formerId, id),
     );
-    const { facts, text } = shareOf(look, id);
-    const state = look === null ? 'gets its replicas once it runs' : 'has all its replicas';
-    report(
+    const { facts, text } = replicaSummary(final, id);
+    const state = final === null ? 'gets its replicas once it runs' : 'has all its replicas';
+    printOut(
       flags,
       { serverId: id, formerServerId: formerId, ...facts },
       `server ${id} has replaced server ${formerId}, and ${state}${text}`,
@@ -74,11 +74,11 @@ async function run(idText: string, given: Flags): Promise<void> {
  */
 function othersOf({ server, servers }: ServerConfig, flags: Flags): string[] {
   const configured = servers.map(({ address }) => address);
-  const own = servers.find(({ id }) => id === server)!.address;
-  const others = addressesOf(flags, process.env, configured).filter((address) => address !== own);
+  const self = servers.find(({ id }) => id === server)!.address;
+  const others = addressesOf(flags, process.env, configured).filter((address) => address !== self);
   if (others.length > 0) return others;
   throw new FailedError(
-    `last_voter: no server but ${own} is named; give --servers, or restore a backup if there is no other`,
+    `last_voter: no server but ${self} is named; give --servers, or restore a backup if there is no other`,
   );
 }
 
@@ -100,7 +100,7 @@ async function replace(
       file: flags.config,
       config,
       folder: flags.dataDeleted ? null : config.dataDir,
-      ask: async (address) => topologiesOf([await ask(address, flags)])[0] ?? null,
+      probe: async (address) => topologiesOf([await queryServer(address, flags)])[0] ?? null,
     });
     progress.done();
     if (flags.start === undefined) progress.note(`start server ${id} now, unless it runs`);
@@ -123,14 +123,14 @@ async function start(line: string): Promise<void> {
 /**
  * Describes what remains until server `id` has taken over from `formerId`, or returns '' when done.
  */
-function copiesLeft(look: Look, formerId: number, id: number): string {
-  const own = look.views.find(({ serverId }) => serverId === id);
-  const behind = unitsBehind(look, id);
-  if (behind !== '') return own === undefined ? `${behind}; it does not answer from here` : behind;
-  return unitsLeft(look, 'yet to be copied', (unit) => {
-    const { latest, holders, level, isPlaced } = unit;
-    if (latest === undefined || (isPlaced && !isSettledIn(look, unit))) return true;
-    const lags = own !== undefined && holders.includes(id) && !level.includes(id);
+function replicasLeft(state: PollState, formerId: number, id: number): string {
+  const view = state.views.find(({ serverId }) => serverId === id);
+  const behind = unitsBehind(state, id);
+  if (behind !== '') return view === undefined ? `${behind}; it does not answer from here` : behind;
+  return unitsLeft(state, 'yet to be copied', (unit) => {
+    const { latest, holders, caughtUp, isPlaced } = unit;
+    if (latest === undefined || (isPlaced && !isSettledIn(state, unit))) return true;
+    const lags = view !== undefined && holders.includes(id) && !caughtUp.includes(id);
     return lags || [...latest.voters, ...latest.learners].includes(formerId);
   });
 }

@@ -1,23 +1,23 @@
 import type { Command } from 'commander';
 import type { EvenkeelClient } from '../../client/index.ts';
-import { registryViewOf, unitPlaces } from '../../tools/cluster/unit-places.ts';
-import { topologiesOf } from '../../tools/health/answers.ts';
+import { registryViewOf, unitPlacements } from '../../tools/cluster/unit-placements.ts';
+import { topologiesOf } from '../../tools/health/topology-result.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
 import { asList } from '../options/list.ts';
-import { ask } from './ask-servers.ts';
 import {
   type ChangeFlags,
-  COPY_TIMEOUT_SECONDS,
+  MOVE_TIMEOUT_SECONDS,
   parseServerId,
-  report,
+  printOut,
   withChange,
 } from './change.ts';
 import { type ConnectionFlags, withClient, withConnection } from './connect.ts';
 import { register as replace } from './member-replace.ts';
-import { checkAllKnowCertNames, shareOf, unitsBehind } from './new-member.ts';
+import { checkAllKnowCertNames, replicaSummary, unitsBehind } from './new-member.ts';
+import { queryServer } from './query-servers.ts';
 import { isSettledIn, unitsLeft, watchCluster } from './watch-cluster.ts';
 
-const THROUGH = 'every unit has made the change';
+const UNTIL = 'every unit has made the change';
 
 interface AddFlags extends ChangeFlags {
   readonly zone: string;
@@ -42,8 +42,8 @@ export function register(program: Command): void {
         '--cert-name <name>',
         'the name in its certificate (default: the host of --peer-address)',
       ),
-    THROUGH,
-    COPY_TIMEOUT_SECONDS,
+    UNTIL,
+    MOVE_TIMEOUT_SECONDS,
   ).action((id: string, flags: AddFlags) => withClient(flags, (client) => add(client, id, flags)));
   withChange(
     member
@@ -52,8 +52,8 @@ export function register(program: Command): void {
         '--accept-risk',
         'remove them even if the loss of one zone could then stop the cluster',
       ),
-    THROUGH,
-    COPY_TIMEOUT_SECONDS,
+    UNTIL,
+    MOVE_TIMEOUT_SECONDS,
   ).action((ids: string[], flags: RemoveFlags) =>
     withClient(flags, (client) => remove(client, ids, flags)),
   );
@@ -68,23 +68,23 @@ async function add(client: EvenkeelClient, idText: string, flags: AddFlags): Pro
   const { zone, address, peerAddress, certName } = flags;
   if (certName !== undefined) await checkAllKnowCertNames(client, flags);
   await client.addServer({ id, zone, address, peerAddress, certName });
-  const { voting, standsByIn, text } = await followAddition(client, id, flags);
-  report(flags, { added: id, zone, voting, standsByIn, serverId: id }, text);
+  const { voting, standsByIn, text } = await awaitAddition(client, id, flags);
+  printOut(flags, { added: id, zone, voting, standsByIn, serverId: id }, text);
 }
 
 /**
  * Waits until a newly added server has caught up, unless `--background` is set, and returns a
  * summary of its replicas.
  */
-export async function followAddition(
+export async function awaitAddition(
   client: EvenkeelClient,
   id: number,
   flags: ChangeFlags,
 ): Promise<{ voting: boolean; standsByIn: number; text: string }> {
-  const look = await watchCluster(client, flags, `server ${id} catches up`, (now) =>
+  const state = await watchCluster(client, flags, `server ${id} catches up`, (now) =>
     unitsBehind(now, id),
   );
-  const { facts, text } = shareOf(look, id);
+  const { facts, text } = replicaSummary(state, id);
   return { ...facts, text: `server ${id} is a member${text}` };
 }
 
@@ -95,23 +95,23 @@ async function remove(
 ): Promise<void> {
   const ids = idTexts.map((text) => parseServerId('id', text));
   await client.removeServers(ids, { acceptRisk: flags.acceptRisk === true });
-  report(flags, { removed: ids, serverIds: ids }, await followRemoval(client, ids, flags));
+  printOut(flags, { removed: ids, serverIds: ids }, await awaitRemoval(client, ids, flags));
 }
 
 /**
  * Waits until no unit depends on the removed servers, unless `--background` is set, and returns a
  * line that says when they may be stopped.
  */
-export async function followRemoval(
+export async function awaitRemoval(
   client: EvenkeelClient,
   ids: readonly number[],
   flags: ChangeFlags,
 ): Promise<string> {
   const who = `server ${ids.join(', ')}`;
-  const last = await watchCluster(client, flags, `${who} leaves`, (look) =>
-    unitsLeft(look, 'still have it, or lack its replacement', (unit) => {
+  const last = await watchCluster(client, flags, `${who} leaves`, (state) =>
+    unitsLeft(state, 'still have it, or lack its replacement', (unit) => {
       const { latest, holders, isPlaced } = unit;
-      if (latest === undefined || (isPlaced && !isSettledIn(look, unit))) return true;
+      if (latest === undefined || (isPlaced && !isSettledIn(state, unit))) return true;
       const named = [...latest.voters, ...latest.learners, ...(isPlaced ? holders : [])];
       return named.some((id) => ids.includes(id));
     }),
@@ -124,9 +124,9 @@ async function list(client: EvenkeelClient, flags: ConnectionFlags): Promise<voi
   const first = await client.topology();
   // A server knows only its own units' voters, so query all servers unless it has every unit.
   const others = first.units.every(({ hasCopy }) => hasCopy) ? [] : first.servers;
-  const answers = await Promise.all(others.map(({ address }) => ask(address, flags)));
-  const views = [first, ...topologiesOf(answers)];
-  const units = unitPlaces(views).flatMap(({ latest }) => latest ?? []);
+  const results = await Promise.all(others.map(({ address }) => queryServer(address, flags)));
+  const views = [first, ...topologiesOf(results)];
+  const units = unitPlacements(views).flatMap(({ latest }) => latest ?? []);
   const members = registryViewOf(views).servers.map((server) => ({
     ...server,
     votesIn: units.filter(

@@ -1,9 +1,9 @@
 import type { EvenkeelClient } from '../../client/index.ts';
-import { topologiesOf } from '../../tools/health/answers.ts';
+import { topologiesOf } from '../../tools/health/topology-result.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
-import { ask } from './ask-servers.ts';
 import type { ServersFlags } from './connect.ts';
-import { isSettledIn, type Look, unitsLeft } from './watch-cluster.ts';
+import { queryServer } from './query-servers.ts';
+import { isSettledIn, type PollState, unitsLeft } from './watch-cluster.ts';
 
 /**
  * Throws `release_too_old` if any responding server is of the first release. Such a server would
@@ -14,7 +14,7 @@ export async function checkAllKnowCertNames(
   flags: ServersFlags,
 ): Promise<void> {
   const { servers } = await client.topology();
-  const answers = await Promise.all(servers.map(({ address }) => ask(address, flags)));
+  const answers = await Promise.all(servers.map(({ address }) => queryServer(address, flags)));
   const old = topologiesOf(answers).find((topology) => !Object.hasOwn(topology, 'program'));
   if (old === undefined) return;
   throw new FailedError(
@@ -26,18 +26,19 @@ export async function checkAllKnowCertNames(
  * Describes what a new server still has to catch up on, or returns '' when it is done. A unit is
  * outstanding while the server should hold it, but neither votes in it nor is a caught-up standby.
  */
-export function unitsBehind(look: Look, id: number): string {
-  const knows = ({ servers }: Look['registry']) => servers.some((server) => server.id === id);
-  if (!knows(look.registry)) return 'the registry does not list it yet';
-  const own = look.views.find(({ serverId }) => serverId === id);
+export function unitsBehind(state: PollState, id: number): string {
+  const knows = ({ servers }: PollState['registry']) => servers.some((server) => server.id === id);
+  if (!knows(state.registry)) return 'the registry does not list it yet';
+  const view = state.views.find(({ serverId }) => serverId === id);
   // For a server that gets no unit, its own response is the only sign that it has joined.
-  const getsNone = look.units.every(({ holders }) => !holders.includes(id));
-  if (getsNone && (own === undefined || own.registryLeaderServerId === 0 || !knows(own)))
+  const getsNone = state.units.every(({ holders }) => !holders.includes(id));
+  if (getsNone && (view === undefined || view.registryLeaderServerId === 0 || !knows(view)))
     return 'it has not heard from the cluster yet: check that it is running at these addresses';
-  return unitsLeft(look, 'without it', (unit) => {
-    const { latest, holders, level, isPlaced } = unit;
-    if (isPlaced) return holders.includes(id) && !(level.includes(id) && isSettledIn(look, unit));
-    return latest?.standbys.includes(id) ? !level.includes(id) : !latest?.voters.includes(id);
+  return unitsLeft(state, 'without it', (unit) => {
+    const { latest, holders, caughtUp, isPlaced } = unit;
+    if (isPlaced)
+      return holders.includes(id) && !(caughtUp.includes(id) && isSettledIn(state, unit));
+    return latest?.standbys.includes(id) ? !caughtUp.includes(id) : !latest?.voters.includes(id);
   });
 }
 
@@ -45,20 +46,20 @@ export function unitsBehind(look: Look, id: number): string {
  * Summarizes a new server's replicas, as JSON fields and as text to append to a sentence. The text
  * is empty if the server votes in all units, or if the cluster was not polled (null).
  */
-export function shareOf(
-  look: Look | null,
+export function replicaSummary(
+  state: PollState | null,
   id: number,
 ): { facts: { voting: boolean; standsByIn: number }; text: string } {
-  const units = look?.units ?? [];
+  const units = state?.units ?? [];
   const standsByIn = units.filter(({ latest }) => latest?.standbys.includes(id)).length;
-  const lacks = units.filter(({ holders }) => !holders.includes(id)).length;
+  const missing = units.filter(({ holders }) => !holders.includes(id)).length;
   const followsText =
     standsByIn === 0
       ? ''
       : `; in ${standsByIn} units it follows without a vote, which it takes over when another server of its zone is removed or away`;
-  const lacksText =
-    lacks === 0
+  const missingText =
+    missing === 0
       ? ''
-      : `; it holds ${units.length - lacks} of ${units.length} units, and 'evenkeel unit balance --apply' gives it its share`;
-  return { facts: { voting: lacks < units.length, standsByIn }, text: followsText + lacksText };
+      : `; it holds ${units.length - missing} of ${units.length} units, and 'evenkeel unit balance --apply' gives it its share`;
+  return { facts: { voting: missing < units.length, standsByIn }, text: followsText + missingText };
 }

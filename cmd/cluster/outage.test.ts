@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import type { Topology } from '../../client/index.ts';
-import type { Answer } from '../../tools/health/answers.ts';
+import type { TopologyResult } from '../../tools/health/topology-result.ts';
 import { outageText } from './outage.ts';
 
-function answersOf(members: number, answering: readonly number[]): Answer[] {
+function answersOf(members: number, answering: readonly number[]): TopologyResult[] {
   const servers = Array.from({ length: members }, (_, i) => ({ id: i + 1 }));
   const views = answering.map((serverId) => ({ serverId, servers }) as unknown as Topology);
   return [

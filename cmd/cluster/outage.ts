@@ -1,19 +1,19 @@
 import { ClientError } from '../../client/index.ts';
-import { type Answer, topologiesOf } from '../../tools/health/answers.ts';
+import { type TopologyResult, topologiesOf } from '../../tools/health/topology-result.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
-import { ask, othersIn } from './ask-servers.ts';
+import { addressesOf } from './addresses.ts';
 import type { ServersFlags } from './connect.ts';
-import { NoServerError, OUTAGE_HINT } from './reach.ts';
-import { addressesOf } from './servers.ts';
+import { NoServerError, OUTAGE_HINT } from './probe.ts';
+import { othersIn, queryServer } from './query-servers.ts';
 
 /**
  * Describes the outage if the responding servers are not a majority of the members, or else returns
  * null.
  */
-export function outageText(answers: readonly Answer[]): string | null {
-  const views = topologiesOf(answers);
+export function outageText(results: readonly TopologyResult[]): string | null {
+  const views = topologiesOf(results);
   if (views.length === 0)
-    return `no server answers at ${answers.map(({ address }) => address).join(', ')}`;
+    return `no server answers at ${results.map(({ address }) => address).join(', ')}`;
   // Count by id, because one server may have been queried at 2 addresses.
   const members = new Set(views.flatMap(({ servers }) => servers.map(({ id }) => id)));
   const gone = [...members].filter((id) => !views.some(({ serverId }) => serverId === id));
@@ -33,17 +33,17 @@ export async function withOutage(error: unknown, flags: ServersFlags): Promise<u
   const code = clientCodeOf(error);
   if (error instanceof NoServerError || (code !== 'unavailable' && code !== 'outcome_unknown'))
     return error;
-  const askEach = (addresses: readonly string[]) =>
-    Promise.all(addresses.map((address) => ask(address, flags)));
-  const first = await askEach(addressesOf(flags));
-  const outage = outageText([...first, ...(await askEach(othersIn(first)))]);
+  const queryEach = (addresses: readonly string[]) =>
+    Promise.all(addresses.map((address) => queryServer(address, flags)));
+  const first = await queryEach(addressesOf(flags));
+  const outage = outageText([...first, ...(await queryEach(othersIn(first)))]);
   if (outage === null) return error;
   const facts = error instanceof FailedError ? error.facts : {};
   const cause = code === 'unavailable' ? outage : `the request may still take effect; ${outage}`;
   // The client's message only lists failed attempts, so drop it. Keep one that a command wrote.
-  const isOwn =
+  const hasOwnText =
     error instanceof FailedError && error.message !== (error.cause as Error | undefined)?.message;
-  const text = isOwn ? [cause, ...error.message.split('\n')].join('\n  ') : cause;
+  const text = hasOwnText ? [cause, ...error.message.split('\n')].join('\n  ') : cause;
   const hint = [OUTAGE_HINT, ...(facts.hint === undefined ? [] : [facts.hint])].join('\n');
   return new FailedError(text, { ...facts, code, hint, cause: error });
 }

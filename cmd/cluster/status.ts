@@ -8,25 +8,25 @@ import type {
 import { farServerOf } from '../../server/console/wire/far-server.ts';
 import { CLOCK_OFF_MS_MAX } from '../../server/core/limits.ts';
 import { bytesText, durationText } from '../../tools/doctor/forecast.ts';
-import { type Answer, topologiesOf } from '../../tools/health/answers.ts';
-import { certificateNotes, expiredTexts } from '../../tools/health/certificates.ts';
+import { expiryProblems, tlsWarnings } from '../../tools/health/certificates.ts';
 import {
-  isAdrift,
   isHealthy,
-  lastingCopies,
-  lookPastHandovers,
+  isIsolated,
+  pollPastHandovers,
+  stableReplicas,
 } from '../../tools/health/health.ts';
 import { standstillTexts } from '../../tools/health/standstill.ts';
+import { type TopologyResult, topologiesOf } from '../../tools/health/topology-result.ts';
 import { coloured } from '../../tools/terminal/colour.ts';
 import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
 import { ageText, table, timeText, toJson } from '../../tools/terminal/show.ts';
 import { archiveLines } from './archive-text.ts';
-import { askAll, silentTexts } from './ask-servers.ts';
 import { type ServersFlags, withServers } from './connect.ts';
 import { forecastLines } from './forecast-text.ts';
 import { layoutLines, layoutReport } from './layout-text.ts';
 import { outageText } from './outage.ts';
-import { NoServerError, OUTAGE_HINT } from './reach.ts';
+import { NoServerError, OUTAGE_HINT } from './probe.ts';
+import { failureTexts, queryAll } from './query-servers.ts';
 
 /**
  * `status` warns when the ledger's time is at least this far ahead of a server's clock. Less is
@@ -46,26 +46,26 @@ Exit codes:
 export function register(program: Command): void {
   withServers(program.command('status').addHelpText('after', EXIT_CODES)).action(
     async (flags: ServersFlags) => {
-      const answers = await lookPastHandovers(() => askAll(flags)).catch((error: unknown) => {
+      const results = await pollPastHandovers(() => queryAll(flags)).catch((error: unknown) => {
         // Scripts get the same JSON whether servers refuse the connection or time out.
         if (flags.json && error instanceof NoServerError) return error.refusals;
         throw error;
       });
-      const healthy = isHealthy(answers);
-      const views = topologiesOf(answers);
+      const healthy = isHealthy(results);
+      const views = topologiesOf(results);
       const layout = views.length === 0 ? null : layoutReport(views);
       const promotion =
-        views.length === 0 ? null : { ...farServerOf(views), formers: formersOf(views) };
+        views.length === 0 ? null : { ...farServerOf(views), formers: predecessorsOf(views) };
       if (flags.json)
-        console.log(toJson({ healthy, servers: answers, ok: healthy, layout, promotion }));
-      else console.log(describe(answers));
+        console.log(toJson({ healthy, servers: results, ok: healthy, layout, promotion }));
+      else console.log(statusText(results));
       if (!healthy) process.exitCode = EXIT_FAILED;
     },
   );
 }
 
 /** Formats the output of `status`: a table with a row per replica, then warnings and faults. */
-export function describe(answers: readonly Answer[]): string {
+export function statusText(results: readonly TopologyResult[]): string {
   const rows: string[][] = [
     [
       'server',
@@ -83,34 +83,34 @@ export function describe(answers: readonly Answer[]): string {
     ],
   ];
   const problems: string[] = [];
-  const last = lastCommits(answers);
-  for (const answer of answers) {
-    if ('error' in answer) {
-      problems.push(...silentTexts([answer]));
+  const last = lastCommits(results);
+  for (const result of results) {
+    if ('error' in result) {
+      problems.push(...failureTexts([result]));
       continue;
     }
     const { serverId, zone, units, ailment, clockErrorMs, refusedPeers, recoveries } =
-      answer.topology;
-    for (const trouble of answer.topology.auditTroubles)
-      problems.push(`server ${serverId}: ${auditText(trouble)}`);
+      result.topology;
+    for (const problem of result.topology.auditTroubles)
+      problems.push(`server ${serverId}: ${auditText(problem)}`);
     for (const peer of refusedPeers)
       problems.push(
         `server ${serverId} and server ${peer.serverId} don't hear each other: ${peer.reason}`,
       );
     if (ailment !== '')
       problems.push(`server ${serverId} ${healthProblemText(ailment, clockErrorMs)}`);
-    if (answer.topology.clockJumpMs)
+    if (result.topology.clockJumpMs)
       problems.push(
-        `server ${serverId} ignores its machine's clock, which has jumped ahead by ${ageText(answer.topology.clockJumpMs)}: correct the clock, and restart the server only if the new time is right`,
+        `server ${serverId} ignores its machine's clock, which has jumped ahead by ${ageText(result.topology.clockJumpMs)}: correct the clock, and restart the server only if the new time is right`,
       );
     for (const recovery of recoveries)
       problems.push(`server ${serverId} ${recoveryText(recovery)}`);
-    if (isAdrift(answer.topology))
+    if (isIsolated(result.topology))
       problems.push(
         `server ${serverId} does not hear the registry: check that it is a member, and check its network`,
       );
     const held = units.filter(({ hasCopy }) => hasCopy);
-    if (held.length === 0) rows.push(emptyRow(answer.topology));
+    if (held.length === 0) rows.push(emptyRow(result.topology));
     for (const unit of held) {
       const lag = (last.get(unit.id) ?? 0) - unit.appliedIndex;
       rows.push([
@@ -125,31 +125,31 @@ export function describe(answers: readonly Answer[]): string {
         `${unit.booksIndex}`,
         `${lag}`,
         `${unit.ruleVersion}`,
-        answer.topology.program?.version ?? '?',
+        result.topology.program?.version ?? '?',
       ]);
       if (unit.differsIndex !== 0) problems.push(differenceText(serverId, unit));
       if (unit.corruption) problems.push(corruptionText(serverId, unit));
     }
   }
-  const topologies = topologiesOf(answers);
-  problems.push(...cutOffTexts(topologies));
+  const topologies = topologiesOf(results);
+  problems.push(...partitionTexts(topologies));
   const layout = topologies.length === 0 ? null : layoutReport(topologies);
   const notes = [
     ...(layout?.warnings ?? []),
     ...topologies.flatMap(snapshotTexts),
     upgradeText(topologies),
     aheadText(topologies),
-    ...certificateNotes(topologies),
+    ...tlsWarnings(topologies),
     ...topologies.flatMap(({ serverId, access, archive }) =>
       [...(access?.troubles ?? []), ...(archive?.problems ?? [])].map(
         (text) => `server ${serverId}: ${text}`,
       ),
     ),
   ].filter((text) => text !== null);
-  const outage = outageText(answers);
+  const outage = outageText(results);
   const faults = [
     ...standstillTexts(topologies),
-    ...expiredTexts(topologies),
+    ...expiryProblems(topologies),
     ...problems,
     ...(outage === null ? [] : [outage, `  ${OUTAGE_HINT}`]),
   ];
@@ -165,14 +165,14 @@ export function describe(answers: readonly Answer[]): string {
   ].join('\n');
 }
 
-function formersOf(views: readonly Topology[]): NonNullable<Topology['promotion']>['formers'] {
+function predecessorsOf(views: readonly Topology[]): NonNullable<Topology['promotion']>['formers'] {
   return views.find(({ promotion }) => promotion?.formers.length)?.promotion?.formers ?? [];
 }
 
 function promotionLines(views: readonly Topology[]): string[] {
   const { isPromotable, serverId, text } = farServerOf(views);
   const line = `far server: ${text}`;
-  const formers = formersOf(views).map(({ clusterId, resendFrom, isLossless }) => {
+  const formers = predecessorsOf(views).map(({ clusterId, resendFrom, isLossless }) => {
     const loss = isLossless
       ? 'nothing acknowledged was lost'
       : `programs must send again what it answered from ${timeText(BigInt(resendFrom))} on`;
@@ -182,7 +182,11 @@ function promotionLines(views: readonly Topology[]): string[] {
 }
 
 /** Returns the `status` table's row for a server that has no replicas. */
-function emptyRow({ serverId, zone, program }: Extract<Answer, { topology: unknown }>['topology']) {
+function emptyRow({
+  serverId,
+  zone,
+  program,
+}: Extract<TopologyResult, { topology: unknown }>['topology']) {
   return [`${serverId}`, zone, ...new Array<string>(9).fill('-'), program?.version ?? '?'];
 }
 
@@ -190,7 +194,7 @@ function emptyRow({ serverId, zone, program }: Extract<Answer, { topology: unkno
  * Returns a line for each server that knows no leader for units that do have one, which suggests a
  * network partition.
  */
-function cutOffTexts(servers: readonly Topology[]): string[] {
+function partitionTexts(servers: readonly Topology[]): string[] {
   const led = new Set(
     servers.flatMap(({ units }) =>
       units.filter(({ role }) => role === 'leader').map(({ id }) => id),
@@ -198,7 +202,7 @@ function cutOffTexts(servers: readonly Topology[]): string[] {
   );
   return servers.flatMap((server) => {
     const { serverId } = server;
-    const unheard = lastingCopies(server).filter(
+    const unheard = stableReplicas(server).filter(
       ({ id, leaderServerId }) => leaderServerId === 0 && led.has(id),
     );
     if (unheard.length === 0) return [];
@@ -288,11 +292,11 @@ export function recoveryText(recovery: TopologyRecovery): string {
 }
 
 /** Returns, by unit id, the highest commit index that any server reports. */
-function lastCommits(answers: readonly Answer[]): Map<number, number> {
+function lastCommits(results: readonly TopologyResult[]): Map<number, number> {
   const last = new Map<number, number>();
-  for (const answer of answers) {
-    if ('error' in answer) continue;
-    for (const unit of answer.topology.units) {
+  for (const result of results) {
+    if ('error' in result) continue;
+    for (const unit of result.topology.units) {
       last.set(unit.id, Math.max(last.get(unit.id) ?? 0, unit.commitIndex));
     }
   }

@@ -4,16 +4,16 @@ import { PROBE_MS_MAX } from '../../proto/arbiter.ts';
 import { arbiterProblem } from '../../server/core/placement/request.ts';
 import { coloured } from '../../tools/terminal/colour.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
-import { askViews } from './ask-servers.ts';
 import {
   type ChangeFlags,
-  COPY_TIMEOUT_SECONDS,
   changingLayout,
-  report,
+  MOVE_TIMEOUT_SECONDS,
+  printOut,
   withChange,
 } from './change.ts';
 import { layoutReport, ruleText } from './layout-text.ts';
-import { isSettledIn, type Look, unitsLeft, watchCluster } from './watch-cluster.ts';
+import { getViews } from './query-servers.ts';
+import { isSettledIn, type PollState, unitsLeft, watchCluster } from './watch-cluster.ts';
 
 /**
  * Default `--wait` of `survive`. It is long because the servers test a new arbiter (tie-breaker)
@@ -39,11 +39,11 @@ export function register(program: Command): void {
         'with city: a bucket that decides which of two cities goes on alone, as s3://BUCKET/PREFIX',
       ),
     'all units have switched',
-    COPY_TIMEOUT_SECONDS,
+    MOVE_TIMEOUT_SECONDS,
     WAIT_SECONDS,
   ).action(async (survives: Survives | undefined, flags: Flags) => {
     const arbiter = arbiterOf(survives, flags);
-    if (survives === undefined) show(await askViews(flags), flags);
+    if (survives === undefined) show(await getViews(flags), flags);
     else await changingLayout(flags, (client) => change(client, survives, arbiter, flags));
   });
 }
@@ -67,11 +67,11 @@ async function change(
   // Warn before the call, because under the four-eyes rule it throws `approval_needed`.
   if (dropped !== undefined) console.error(droppingText(dropped, survives));
   await client.survive(survives, { arbiter });
-  const last = await followRule(client, survives, flags);
+  const last = await awaitRule(client, survives, flags);
   const more = dropped === undefined ? {} : { droppedArbiter: dropped };
   if (last !== null) return show(last.views, flags, more);
   const text = "the units are switching: 'evenkeel survive' shows how many have";
-  report(flags, { survives, ...more }, text);
+  printOut(flags, { survives, ...more }, text);
 }
 
 function droppingText(url: string, survives: Survives): string {
@@ -86,28 +86,28 @@ function droppingText(url: string, survives: Survives): string {
  * Waits until all units have switched to the commit rule `survives`, and any arbiter (tie-breaker)
  * has recorded that both cities take part. Returns the final state, or null with `--background`.
  */
-export function followRule(
+export function awaitRule(
   client: EvenkeelClient,
   survives: string,
   flags: ChangeFlags,
-): Promise<Look | null> {
+): Promise<PollState | null> {
   return watchCluster(
     client,
     flags,
     `units are switching to survive ${survives}`,
-    (look) =>
+    (state) =>
       unitsLeft(
-        look,
+        state,
         'are left',
         (unit) =>
-          look.registry.survives !== survives ||
+          state.registry.survives !== survives ||
           unit.latest?.survives !== survives ||
-          !isSettledIn(look, unit),
-      ) || arbiterLeft(look),
+          !isSettledIn(state, unit),
+      ) || arbiterLeft(state),
   );
 }
 
-function arbiterLeft({ registry: { arbiter } }: Look): string {
+function arbiterLeft({ registry: { arbiter } }: PollState): string {
   if (arbiter?.isChanging) return 'the former arbiter is being dropped';
   if (arbiter === undefined || arbiter.state === 'both') return '';
   return arbiter.problem === '' ? 'the arbiter has yet to say both' : 'the arbiter does not answer';
@@ -117,7 +117,7 @@ function show(views: readonly Topology[], flags: ChangeFlags, more = {}): void {
   const layout = layoutReport(views);
   const { survives, unitsGoneOver, units, arbiter, warnings } = layout;
   const lines = [ruleText(layout), ...warnings.map((text) => coloured('yellow', text))];
-  report(
+  printOut(
     flags,
     { survives, unitsGoneOver, units: units.length, arbiter, warnings, ...more },
     lines.join('\n'),

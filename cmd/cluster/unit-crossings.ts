@@ -95,7 +95,7 @@ async function list(
   units: readonly number[],
   query: { readonly minAgeMs: number; readonly limit: number },
 ) {
-  const answers = await Promise.all(
+  const results = await Promise.all(
     units.map((unit) =>
       client.openCrossings({ unit, ...query }).catch((error: Error) => {
         const silent = `unit ${unit} does not answer: ${error.message}`;
@@ -103,12 +103,12 @@ async function list(
       }),
     ),
   );
-  const all = answers.flatMap(({ crossings }) => crossings);
+  const all = results.flatMap(({ crossings }) => crossings);
   all.sort((a, b) => (a.ageNs === b.ageNs ? 0 : a.ageNs > b.ageNs ? -1 : 1));
   const crossings = all.slice(0, query.limit);
   return {
     crossings,
-    more: crossings.length < all.length || answers.some(({ more }) => more),
-    silent: answers.flatMap((answer) => ('silent' in answer ? [answer.silent] : [])),
+    more: crossings.length < all.length || results.some(({ more }) => more),
+    silent: results.flatMap((result) => ('silent' in result ? [result.silent] : [])),
   };
 }

@@ -1,14 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Topology, TopologyUnit } from '../../client/index.ts';
-import { copiesOf, unitPlaces } from '../../tools/cluster/unit-places.ts';
-import { topologiesOf } from '../../tools/health/answers.ts';
+import { replicasOf, unitPlacements } from '../../tools/cluster/unit-placements.ts';
+import { topologiesOf } from '../../tools/health/topology-result.ts';
 import { ageText, table, toJson } from '../../tools/terminal/show.ts';
 import type { ListFlags } from '../options/list.ts';
-import { ask, askAll, silentTexts, viewsOf } from './ask-servers.ts';
 import type { ServersFlags } from './connect.ts';
+import { failureTexts, queryAll, queryServer, viewsOf } from './query-servers.ts';
 
 /** The interval over which `unit list` measures each unit's transfer rate. */
-const COUNT_MS = 1_000;
+const SAMPLE_MS = 1_000;
 
 /** One unit's row in `unit list`, merged from the responses of all servers. */
 export interface UnitRow {
@@ -42,21 +42,21 @@ export interface UnitRow {
  * down.
  */
 export async function printUnits(flags: ServersFlags & ListFlags): Promise<void> {
-  const all = await askAll(flags);
+  const all = await queryAll(flags);
   // Servers that failed in the first round are not queried again, because their timeouts would
   // stretch the measurement.
   const again = () =>
     Promise.all(
-      all.map(async (answer) => ('error' in answer ? answer : ask(answer.address, flags))),
+      all.map(async (result) => ('error' in result ? result : queryServer(result.address, flags))),
     );
   const before = await again();
   const sinceMs = performance.now();
-  await sleep(COUNT_MS);
-  const answers = await again();
+  await sleep(SAMPLE_MS);
+  const results = await again();
   const elapsedMs = performance.now() - sinceMs;
-  const silent = answers.filter((answer) => 'error' in answer);
-  const silentText = silentTexts(answers);
-  const units = unitRows(topologiesOf(before), viewsOf(answers), elapsedMs);
+  const silent = results.filter((result) => 'error' in result);
+  const silentText = failureTexts(results);
+  const units = unitRows(topologiesOf(before), viewsOf(results), elapsedMs);
   // Also under the name that the JSON of drills and benchmarks uses.
   const items = units.map((unit) => ({ ...unit, transfers_per_second: unit.transfersPerSecond }));
   if (flags.jsonl) {
@@ -72,17 +72,17 @@ export function unitRows(
   now: readonly Topology[],
   elapsedMs: number,
 ): UnitRow[] {
-  return unitPlaces(now).map(
+  return unitPlacements(now).map(
     ({ id, latest, holders, isPlaced, servers, zones, isMoving, goal }) => {
-      const copies = copiesOf(now, id);
+      const replicas = replicasOf(now, id);
       const { leaderServerId = 0, voters = holders, learners = [] } = latest ?? {};
-      const leader = copies.find(({ serverId }) => serverId === leaderServerId)?.unit;
-      const ledBefore = copiesOf(before, id).find(({ serverId }) => serverId === leaderServerId);
+      const leader = replicas.find(({ serverId }) => serverId === leaderServerId)?.unit;
+      const ledBefore = replicasOf(before, id).find(({ serverId }) => serverId === leaderServerId);
       const { openCrossings = 0, oldestCrossingAgeMs = 0 } = leader ?? latest ?? {};
-      const commit = Math.max(0, ...copies.map(({ unit }) => unit.commitIndex));
+      const commit = Math.max(0, ...replicas.map(({ unit }) => unit.commitIndex));
       const behind = (server: number) => {
-        const copy = copies.find(({ serverId }) => serverId === server);
-        return copy === undefined ? null : commit - copy.unit.appliedIndex;
+        const replica = replicas.find(({ serverId }) => serverId === server);
+        return replica === undefined ? null : commit - replica.unit.appliedIndex;
       };
       // Servers without a replica of the unit also have requests waiting for its leader.
       const seen = now.flatMap(({ units }) => units.filter((unit) => unit.id === id));
@@ -118,7 +118,7 @@ export function unitTable(units: readonly UnitRow[]): string {
     `${unit.waiting}`,
     `${unit.openCrossings}`,
     unit.openCrossings === 0 ? '' : ageText(unit.oldestCrossingAgeMs),
-    ...(anyPlaced ? [placeText(unit)] : []),
+    ...(anyPlaced ? [placementText(unit)] : []),
   ]);
   const header = [
     'unit',
@@ -133,7 +133,7 @@ export function unitTable(units: readonly UnitRow[]): string {
   return table([header, ...rows]);
 }
 
-function placeText({ serverIds, zones, movingTo }: UnitRow): string {
+function placementText({ serverIds, zones, movingTo }: UnitRow): string {
   const moving = movingTo === null ? '' : `, moving to ${movingTo.join(' ')}`;
   const limit = zones.length === 0 ? '' : `, limited to ${zones.join(',')}`;
   return `${serverIds?.join(' ') ?? 'all'}${moving}${limit}`;

@@ -11,13 +11,13 @@ import { parseWhole } from '../../tools/terminal/parse.ts';
 import { table } from '../../tools/terminal/show.ts';
 import {
   type ChangeFlags,
-  COPY_TIMEOUT_SECONDS,
   changingLayout,
+  MOVE_TIMEOUT_SECONDS,
   parseServerId,
-  report,
+  printOut,
   withChange,
 } from './change.ts';
-import { isSettledIn, type Look, unitsLeft, watchCluster } from './watch-cluster.ts';
+import { isSettledIn, type PollState, unitsLeft, watchCluster } from './watch-cluster.ts';
 
 const UNIT_MAX = 65_535;
 
@@ -39,7 +39,7 @@ interface BalanceFlags extends ChangeFlags {
 /** Adds `unit move`, `place`, `balance` and `keepers`, which change the placement of replicas. */
 export function registerMoves(unit: Command): void {
   const moving = (command: Command) =>
-    withChange(command, 'the replicas are in place', COPY_TIMEOUT_SECONDS);
+    withChange(command, 'the replicas are in place', MOVE_TIMEOUT_SECONDS);
   moving(
     unit
       .command('move <unit>')
@@ -75,9 +75,9 @@ function move(unitText: string, flags: MoveFlags): Promise<void> {
   return changingLayout(flags, async (client) => {
     const plan = await client.moveUnit(unitId, { from, to });
     const what = `unit ${unitId} moves from server ${from} to server ${to}`;
-    const done = await follow(client, flags, what, plan);
+    const done = await awaitMoves(client, flags, what, plan);
     const text = done ? `unit ${unitId} has moved from server ${from} to server ${to}` : what;
-    report(flags, { unitId, ...plan, done }, text);
+    printOut(flags, { unitId, ...plan, done }, text);
   });
 }
 
@@ -90,10 +90,10 @@ function place(unitText: string, flags: PlaceFlags): Promise<void> {
     throw new MisuseError(`--zones takes names such as hz1,hz2,sh1, got '${flags.zones}'`);
   return changingLayout(flags, async (client) => {
     const plan = await client.placeUnit(unitId, zones);
-    const done = await follow(client, flags, `unit ${unitId} goes to its zones`, plan);
+    const done = await awaitMoves(client, flags, `unit ${unitId} goes to its zones`, plan);
     const limit = zones.length === 0 ? 'may live in any zone' : `is limited to ${zones.join(', ')}`;
     const moves = plan.moves.length === 0 ? '' : `${planText(plan, await client.topology())}\n`;
-    report(flags, { unitId, zones, ...plan, done }, `${moves}unit ${unitId} ${limit}`);
+    printOut(flags, { unitId, zones, ...plan, done }, `${moves}unit ${unitId} ${limit}`);
   });
 }
 
@@ -107,12 +107,12 @@ function balance(flags: BalanceFlags): Promise<void> {
     if (!flags.json && !isEven) console.log(planText(plan, before));
     // Wait for all units, because the even distribution also depends on moves decided earlier.
     const all = before.units.map(({ id }) => id);
-    const done = applied && (await follow(client, flags, 'units move', plan, all));
+    const done = applied && (await awaitMoves(client, flags, 'units move', plan, all));
     const shown = isEven ? 'no unit needs another move' : 'nothing was changed: --apply does it';
     const carriedOut = done
       ? 'the units are distributed evenly'
       : "'evenkeel status' shows the moves";
-    report(flags, { applied, ...plan, done }, applied ? carriedOut : shown);
+    printOut(flags, { applied, ...plan, done }, applied ? carriedOut : shown);
   });
 }
 
@@ -121,8 +121,8 @@ function keepers(one: string, other: string | undefined, flags: ChangeFlags): Pr
   const ids = named.map((text) => parseServerId('server', text));
   return changingLayout(flags, async (client) => {
     await client.setKeepers(ids);
-    const text = await followKeepers(client, ids, flags);
-    report(flags, { keepers: ids, done: flags.background !== true }, text);
+    const text = await awaitFullReplicas(client, ids, flags);
+    printOut(flags, { keepers: ids, done: flags.background !== true }, text);
   });
 }
 
@@ -130,18 +130,18 @@ function keepers(one: string, other: string | undefined, flags: ChangeFlags): Pr
  * Waits until the servers `ids`, just made full replicas, have caught up in every unit, unless
  * `--background` is set. Returns a line that describes the outcome.
  */
-export async function followKeepers(
+export async function awaitFullReplicas(
   client: EvenkeelClient,
   ids: readonly number[],
   flags: ChangeFlags,
 ): Promise<string> {
   if (ids.length === 0) return 'there are no keepers: each server holds only its own units';
   const [who, s] = [serversText(ids), ids.length === 1 ? 's' : ''];
-  const seen = await watchCluster(client, flags, `${who} get${s} all units`, (look) =>
+  const seen = await watchCluster(client, flags, `${who} get${s} all units`, (state) =>
     unitsLeft(
-      look,
+      state,
       'are missing',
-      (unit) => !isSettledIn(look, unit) || ids.some((id) => !unit.level.includes(id)),
+      (unit) => !isSettledIn(state, unit) || ids.some((id) => !unit.caughtUp.includes(id)),
     ),
   );
   return `${who} ${seen === null ? `${s ? 'is' : 'are'} getting` : `hold${s}`} every unit`;
@@ -150,15 +150,15 @@ export async function followKeepers(
 /**
  * Waits until the units `unitIds` are on their target servers. Returns false with `--background`.
  */
-async function follow(
+async function awaitMoves(
   client: EvenkeelClient,
   flags: ChangeFlags,
   what: string,
   plan: LayoutPlan,
   unitIds = plan.moves.map(({ unitId }) => unitId),
 ): Promise<boolean> {
-  const look = await watchCluster(client, flags, what, movesLeft(plan, unitIds));
-  return look !== null;
+  const state = await watchCluster(client, flags, what, movesLeft(plan, unitIds));
+  return state !== null;
 }
 
 /**
@@ -171,17 +171,17 @@ export function movesLeft({ moves }: LayoutPlan | ApprovedChange, unitIds: reado
   // The units seen with the new target. Until then, a different target may only mean that the
   // responding servers have not learned of the change yet.
   const seen = new Set<number>();
-  return (look: Look): string => {
-    const left = look.units.filter((unit) => {
+  return (state: PollState): string => {
+    const left = state.units.filter((unit) => {
       if (!unitIds.includes(unit.id)) return false;
       const goal = goals.get(unit.id) ?? unit.goal;
-      const isAimed = goal.toSorted(ascending).join() === unit.goal.toSorted(ascending).join();
-      if (isAimed) seen.add(unit.id);
-      else if (seen.has(unit.id) && isSettledIn(look, unit))
+      const hasGoal = goal.toSorted(ascending).join() === unit.goal.toSorted(ascending).join();
+      if (hasGoal) seen.add(unit.id);
+      else if (seen.has(unit.id) && isSettledIn(state, unit))
         throw new FailedError(
           `move_superseded: a later change has given unit ${unit.id} servers ${unit.goal.join(', ')}; look at 'evenkeel unit list'`,
         );
-      return !isAimed || !isSettledIn(look, unit);
+      return !hasGoal || !isSettledIn(state, unit);
     });
     return left.length === 0 ? '' : `${left.length} of ${unitIds.length} units under way`;
   };

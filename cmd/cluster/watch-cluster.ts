@@ -3,9 +3,9 @@ import { EvenkeelClient, type Topology } from '../../client/index.ts';
 import {
   isSettled,
   registryViewOf,
-  type UnitPlace,
-  unitPlaces,
-} from '../../tools/cluster/unit-places.ts';
+  type UnitPlacement,
+  unitPlacements,
+} from '../../tools/cluster/unit-placements.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
 import { type ChangeFlags, timeoutMs } from './change.ts';
@@ -15,16 +15,16 @@ const POLL_MS = 200;
 /**
  * How long to retry one server in each poll. An unresponsive server delays every poll by this time.
  */
-const ANSWER_MS = 1_000;
+const TIMEOUT_MS = 1_000;
 
 /**
  * The result of one poll of the cluster: each responding server's topology (`views`), the most
  * current of them (`registry`), and each unit's merged placement.
  */
-export interface Look {
+export interface PollState {
   readonly registry: Topology;
   readonly views: readonly Topology[];
-  readonly units: readonly UnitPlace[];
+  readonly units: readonly UnitPlacement[];
 }
 
 /**
@@ -36,25 +36,25 @@ export async function watchCluster(
   client: EvenkeelClient,
   flags: ChangeFlags,
   what: string,
-  left: (look: Look) => string,
-): Promise<Look | null> {
+  left: (state: PollState) => string,
+): Promise<PollState | null> {
   if (flags.background === true) return null;
   const progress = new Progress();
   const untilMs = performance.now() + timeoutMs(flags);
-  const lone = new Map<string, EvenkeelClient>();
-  const ask = (address: string) => {
-    const options = { addresses: [address], ...credentialsOf(flags), retryWindowMs: ANSWER_MS };
-    if (!lone.has(address)) lone.set(address, new EvenkeelClient(options));
-    return lone.get(address)!.topology();
+  const clients = new Map<string, EvenkeelClient>();
+  const query = (address: string) => {
+    const options = { addresses: [address], ...credentialsOf(flags), retryWindowMs: TIMEOUT_MS };
+    if (!clients.has(address)) clients.set(address, new EvenkeelClient(options));
+    return clients.get(address)!.topology();
   };
   progress.step(what);
   try {
     for (;;) {
-      const look = await lookAround(await client.topology(), ask);
-      const waitsFor = left(look);
+      const state = await poll(await client.topology(), query);
+      const waitsFor = left(state);
       if (waitsFor === '') {
         progress.done();
-        return look;
+        return state;
       }
       if (performance.now() >= untilMs) {
         throw new FailedError(
@@ -67,21 +67,21 @@ export async function watchCluster(
     }
   } finally {
     progress.stop();
-    for (const one of lone.values()) one.close();
+    for (const one of clients.values()) one.close();
   }
 }
 
-async function lookAround(
+async function poll(
   first: Topology,
-  ask: (address: string) => Promise<Topology>,
-): Promise<Look> {
-  const answers = await Promise.allSettled(first.servers.map(({ address }) => ask(address)));
-  const views = answers
-    .flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []))
+  query: (address: string) => Promise<Topology>,
+): Promise<PollState> {
+  const results = await Promise.allSettled(first.servers.map(({ address }) => query(address)));
+  const views = results
+    .flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []))
     .filter(({ clusterId }) => clusterId === first.clusterId);
   // Behind a proxy the servers' own addresses may be unreachable.
   if (!views.some(({ serverId }) => serverId === first.serverId)) views.push(first);
-  return { registry: registryViewOf(views), views, units: unitPlaces(views) };
+  return { registry: registryViewOf(views), views, units: unitPlacements(views) };
 }
 
 /**
@@ -89,15 +89,15 @@ async function lookAround(
  * or '' if there are none.
  */
 export function unitsLeft(
-  { units }: Look,
+  { units }: PollState,
   how: string,
-  isLeft: (unit: UnitPlace) => boolean,
+  isLeft: (unit: UnitPlacement) => boolean,
 ): string {
   const left = units.filter(isLeft).length;
   return left === 0 && units.length > 0 ? '' : `${left} of ${units.length} units ${how}`;
 }
 
-export function isSettledIn({ views }: Look, unit: UnitPlace): boolean {
+export function isSettledIn({ views }: PollState, unit: UnitPlacement): boolean {
   return isSettled(
     unit,
     views.map(({ serverId }) => serverId),

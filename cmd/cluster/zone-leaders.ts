@@ -1,12 +1,15 @@
 import type { Topology } from '../../client/index.ts';
 import { preferredLeader } from '../../server/core/topology.ts';
-import { type Look, unitsLeft } from './watch-cluster.ts';
+import { type PollState, unitsLeft } from './watch-cluster.ts';
 
 export function serversIn({ servers }: Topology, zone: string): number[] {
   return servers.filter((server) => server.zone === zone).map(({ id }) => id);
 }
 
-export function unitsLedIn({ registry, units }: Pick<Look, 'registry' | 'units'>, zone: string) {
+export function unitsLedIn(
+  { registry, units }: Pick<PollState, 'registry' | 'units'>,
+  zone: string,
+) {
   const there = serversIn(registry, zone);
   return units.filter(({ latest }) => there.includes(latest?.leaderServerId ?? 0)).length;
 }
@@ -15,32 +18,32 @@ export function unitsLedIn({ registry, units }: Pick<Look, 'registry' | 'units'>
  * Returns the minimum number of units that the zone leads once every unit has its preferred leader:
  * by the units' explicit placements or, if none has one, by the zone's leader weight.
  */
-export function homeIn({ registry, units }: Look, zone: string): number {
+export function leadersDueIn({ registry, units }: PollState, zone: string): number {
   const placed = units.filter(({ isPlaced }) => isPlaced);
   const there = serversIn(registry, zone);
   if (placed.length > 0)
-    return placed.filter(({ id }) => there.includes(homeOf(registry, id))).length;
+    return placed.filter(({ id }) => there.includes(preferredOf(registry, id))).length;
   const open = registry.zones.filter(
     ({ name, drained }) => !drained && serversIn(registry, name).length > 0,
   );
   const total = open.reduce((sum, { leaderWeight }) => sum + leaderWeight, 0);
-  const own = open.find(({ name }) => name === zone)?.leaderWeight ?? 0;
-  return total === 0 ? 0 : Math.floor((units.length * own) / total);
+  const weight = open.find(({ name }) => name === zone)?.leaderWeight ?? 0;
+  return total === 0 ? 0 : Math.floor((units.length * weight) / total);
 }
 
 /**
  * Describes how many units are still moving or not yet led by their preferred leader, or returns ''
  * if none. A unit whose preferred leader is down or unhealthy is not waited for, unless it moves.
  */
-export function handOversLeft(look: Look): string {
-  const well = look.views.filter(({ ailment }) => ailment === '').map(({ serverId }) => serverId);
-  return unitsLeft(look, 'to hand over', ({ id, isMoving, latest }) => {
-    const home = homeOf(look.registry, id);
-    return isMoving || (well.includes(home) && latest?.leaderServerId !== home);
+export function handOversLeft(state: PollState): string {
+  const fit = state.views.filter(({ ailment }) => ailment === '').map(({ serverId }) => serverId);
+  return unitsLeft(state, 'to hand over', ({ id, isMoving, latest }) => {
+    const target = preferredOf(state.registry, id);
+    return isMoving || (fit.includes(target) && latest?.leaderServerId !== target);
   });
 }
 
-function homeOf({ zones, servers, units, survives, keepers }: Topology, unit: number): number {
+function preferredOf({ zones, servers, units, survives, keepers }: Topology, unit: number): number {
   const placements = units.flatMap(({ id, placement }) =>
     placement === undefined ? [] : [{ unit: id, servers: placement.servers }],
   );

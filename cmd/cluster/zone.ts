@@ -1,18 +1,18 @@
 import type { Command } from 'commander';
 import type { EvenkeelClient, ZoneSettings } from '../../client/index.ts';
 import { LEADER_WEIGHT_MAX } from '../../server/core/limits.ts';
-import { registryViewOf, unitPlaces } from '../../tools/cluster/unit-places.ts';
+import { registryViewOf, unitPlacements } from '../../tools/cluster/unit-placements.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
 import type { ListFlags } from '../options/list.ts';
 import { asList } from '../options/list.ts';
-import { askViews } from './ask-servers.ts';
-import { type ChangeFlags, changingLayout, report, withChange } from './change.ts';
+import { type ChangeFlags, changingLayout, printOut, withChange } from './change.ts';
 import type { ServersFlags } from './connect.ts';
 import { type ConnectionFlags, withClient, withConnection, withServers } from './connect.ts';
+import { getViews } from './query-servers.ts';
 import { watchCluster } from './watch-cluster.ts';
-import { handOversLeft, homeIn, serversIn, unitsLedIn } from './zone-leaders.ts';
+import { handOversLeft, leadersDueIn, serversIn, unitsLedIn } from './zone-leaders.ts';
 
 const TIMEOUT_SECONDS = '600';
 const MOVED = 'the leaders have moved';
@@ -49,7 +49,7 @@ export function register(program: Command): void {
   withConnection(zone.command('remove <zone>')).action((name: string, flags: ConnectionFlags) =>
     changingLayout(flags, async (client) => {
       await client.removeZone(name);
-      report(flags, { zone: name, removed: true }, `zone ${name} is removed`);
+      printOut(flags, { zone: name, removed: true }, `zone ${name} is removed`);
     }),
   );
   withChange(zone.command('drain <zone>'), MOVED, TIMEOUT_SECONDS).action(
@@ -69,7 +69,7 @@ async function add(client: EvenkeelClient, zone: string, flags: AddFlags): Promi
   const { city, leaderWeight } = flags;
   await client.addZone({ name: zone, city, leaderWeight });
   const text = `zone ${zone} in ${city} is added, with leader weight ${leaderWeight}: 'evenkeel member add' gives it servers`;
-  report(flags, { zone, city, leaderWeight }, text);
+  printOut(flags, { zone, city, leaderWeight }, text);
 }
 
 async function set(
@@ -80,9 +80,9 @@ async function set(
   const { city, leaderWeight } = flags;
   await client.setZone(zone, { city, leaderWeight });
   if (leaderWeight !== undefined) {
-    await watchCluster(client, flags, 'leaders follow the weights', (look) =>
-      look.registry.zones.some((one) => one.name === zone && one.leaderWeight === leaderWeight)
-        ? handOversLeft(look)
+    await watchCluster(client, flags, 'leaders follow the weights', (state) =>
+      state.registry.zones.some((one) => one.name === zone && one.leaderWeight === leaderWeight)
+        ? handOversLeft(state)
         : 'the new weight is not in effect yet',
     );
   }
@@ -90,14 +90,14 @@ async function set(
     ...(city === undefined ? [] : [`is in ${city}`]),
     ...(leaderWeight === undefined ? [] : [`has leader weight ${leaderWeight}`]),
   ];
-  report(flags, { zone, city, leaderWeight }, `zone ${zone} ${changes.join(' and ')}`);
+  printOut(flags, { zone, city, leaderWeight }, `zone ${zone} ${changes.join(' and ')}`);
 }
 
 async function drain(client: EvenkeelClient, zone: string, flags: ChangeFlags): Promise<void> {
   await client.drainZone(zone);
-  await watchCluster(client, flags, `leaders leave ${zone}`, (look) => {
-    const { units, registry } = look;
-    const here = unitsLedIn(look, zone);
+  await watchCluster(client, flags, `leaders leave ${zone}`, (state) => {
+    const { units, registry } = state;
+    const here = unitsLedIn(state, zone);
     const registryHere = serversIn(registry, zone).includes(registry.registryLeaderServerId);
     const areLed = units.every(({ latest }) => (latest?.leaderServerId ?? 0) !== 0);
     if (here === 0 && areLed && !registryHere) return '';
@@ -107,26 +107,26 @@ async function drain(client: EvenkeelClient, zone: string, flags: ChangeFlags): 
     flags.background === true
       ? `zone ${zone} is drained: its servers may be stopped once 'evenkeel zone list' shows that it leads nothing`
       : `zone ${zone} leads nothing: its servers may be stopped`;
-  report(flags, { zone, drained: true }, text);
+  printOut(flags, { zone, drained: true }, text);
 }
 
 async function restore(client: EvenkeelClient, zone: string, flags: ChangeFlags): Promise<void> {
   await client.restoreZone(zone);
-  await watchCluster(client, flags, `leaders move back to ${zone}`, (look) => {
-    const here = unitsLedIn(look, zone);
-    const due = homeIn(look, zone);
+  await watchCluster(client, flags, `leaders move back to ${zone}`, (state) => {
+    const here = unitsLedIn(state, zone);
+    const due = leadersDueIn(state, zone);
     return here >= due ? '' : `${here} of ${due} units are led there`;
   });
-  report(flags, { zone, drained: false }, `zone ${zone} is back`);
+  printOut(flags, { zone, drained: false }, `zone ${zone} is back`);
 }
 
 async function printZones(flags: ServersFlags & ListFlags): Promise<void> {
-  const views = await askViews(flags);
-  const look = { registry: registryViewOf(views), units: unitPlaces(views) };
-  const zones = look.registry.zones.map(({ name, city, leaderWeight, drained }) => {
-    const serverIds = serversIn(look.registry, name);
-    const held = look.units.filter(({ holders }) => holders.some((id) => serverIds.includes(id)));
-    const units = { holds: held.length, leads: unitsLedIn(look, name) };
+  const views = await getViews(flags);
+  const state = { registry: registryViewOf(views), units: unitPlacements(views) };
+  const zones = state.registry.zones.map(({ name, city, leaderWeight, drained }) => {
+    const serverIds = serversIn(state.registry, name);
+    const held = state.units.filter(({ holders }) => holders.some((id) => serverIds.includes(id)));
+    const units = { holds: held.length, leads: unitsLedIn(state, name) };
     return { zone: name, city, leaderWeight, drained, serverIds, ...units };
   });
   if (flags.jsonl) {

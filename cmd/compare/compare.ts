@@ -2,7 +2,7 @@ import { type Command, Option } from 'commander';
 import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
 import { withConnection } from '../cluster/connect.ts';
 import { exitWith } from '../exit-with.ts';
-import type { Flags } from './flags.ts';
+import type { CompareFlags } from './flags.ts';
 
 /**
  * Exit code for a comparison that could not be completed, so that a scheduler can distinguish it
@@ -33,7 +33,7 @@ const half = (flags: string, description: string) =>
 
 export function register(program: Command): void {
   const numberIn = ['id', 'party', 'user-data-128', 'user-data-64', 'user-data-32'];
-  const learnt = '(default: detected, if the files leave no doubt)';
+  const byFile = '(default: detected, if the files leave no doubt)';
   withConnection(
     program
       .command('compare <file...>')
@@ -52,10 +52,10 @@ export function register(program: Command): void {
         ),
       )
       .option('--currency-column <column>', 'leave out rows of other currencies')
-      .option('--encoding <name>', `such as gbk, big5 or windows-1250 ${learnt}`)
-      .addOption(choice('--decimal <mark>', `the decimal mark ${learnt}`, ['point', 'comma']))
+      .option('--encoding <name>', `such as gbk, big5 or windows-1250 ${byFile}`)
+      .addOption(choice('--decimal <mark>', `the decimal mark ${byFile}`, ['point', 'comma']))
       .addOption(
-        choice('--date-order <order>', `how to read a date such as 01/02/26 ${learnt}`, [
+        choice('--date-order <order>', `how to read a date such as 01/02/26 ${byFile}`, [
           'dmy',
           'mdy',
           'ymd',
@@ -98,11 +98,11 @@ export function register(program: Command): void {
       .option('--tolerance <amount>', 'balances this far apart still agree', '0')
       .addHelpText('after', HELP),
     WAIT_SECONDS,
-  ).action(async (files: string[], flags: Flags) => {
+  ).action(async (files: string[], flags: CompareFlags) => {
     try {
       // Loaded lazily, to keep the CSV parser out of other commands.
-      const { run } = await import('./run.ts');
-      await run(files, flags);
+      const { runCompare } = await import('./run.ts');
+      await runCompare(files, flags);
     } catch (error) {
       exitWith(error, flags.json === true, ['compare']);
       if (process.exitCode === EXIT_FAILED) process.exitCode = EXIT_UNFINISHED;

@@ -7,7 +7,7 @@ import { MisuseError, misuseOnError } from '../../tools/terminal/exit.ts';
 import { parseAmount, parseId, parseWhole } from '../../tools/terminal/parse.ts';
 import type { ConnectionFlags } from '../cluster/connect.ts';
 
-export interface Flags extends ConnectionFlags {
+export interface CompareFlags extends ConnectionFlags {
   readonly ledger: string;
   readonly accountColumn: string;
   readonly balanceColumn: string;
@@ -37,7 +37,7 @@ const MINUTES_PER_DAY = 1_440;
 export function checkColumns({
   debitColumn,
   creditColumn,
-}: Pick<Flags, 'debitColumn' | 'creditColumn'>): void {
+}: Pick<CompareFlags, 'debitColumn' | 'creditColumn'>): void {
   if ((debitColumn === undefined) !== (creditColumn === undefined))
     throw new MisuseError('give both --debit-column and --credit-column, or --balance-column');
   if (debitColumn !== undefined && debitColumn.toLowerCase() === creditColumn?.toLowerCase())
@@ -50,7 +50,10 @@ export function parseDayFlag(text: string): Day {
   return day;
 }
 
-export function parseDayEnds({ timeZone, dayEnds }: Pick<Flags, 'timeZone' | 'dayEnds'>): DayEnds {
+export function parseDayEnds({
+  timeZone,
+  dayEnds,
+}: Pick<CompareFlags, 'timeZone' | 'dayEnds'>): DayEnds {
   const [, hours, minutes, nextDay] = /^(\d\d?):([0-5]\d)(\+1)?$/.exec(dayEnds) ?? [];
   const ofDay = Number(hours) * 60 + Number(minutes);
   // 00:00 means the midnight that ends the day, not the one that begins it.

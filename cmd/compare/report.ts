@@ -1,27 +1,31 @@
 import type { Ledger } from '../../client/index.ts';
-import type { Finding, Summary } from '../../tools/migrate/compare/compare.ts';
+import type { CompareSummary, Discrepancy } from '../../tools/migrate/compare/compare.ts';
 import { type Day, type DayEnds, dayText } from '../../tools/migrate/compare/days.ts';
-import type { Difference, Suspect } from '../../tools/migrate/compare/differences.ts';
-import type { Movement } from '../../tools/migrate/compare/histories.ts';
+import type {
+  BalanceDifference,
+  SuspectTransfer,
+} from '../../tools/migrate/compare/differences.ts';
+import type { PostedChange } from '../../tools/migrate/compare/histories.ts';
 import type { OldBalance } from '../../tools/migrate/compare/worksheet.ts';
 import { formatId } from '../../tools/terminal/parse.ts';
 import { amountText, timeText, toJson } from '../../tools/terminal/show.ts';
-import type { Flags } from './flags.ts';
+import type { CompareFlags } from './flags.ts';
 
 /** The inputs of a balance comparison that are needed to format its findings. */
-export interface Context extends Pick<Flags, 'numberIn' | 'code' | 'positive' | 'dayBy'> {
+export interface ReportContext
+  extends Pick<CompareFlags, 'numberIn' | 'code' | 'positive' | 'dayBy'> {
   readonly files: readonly string[];
   readonly ledger: Ledger;
   readonly ends: DayEnds;
 }
 
-const WOULD_AGREE: Readonly<Record<Suspect['reason'], string>> = {
+const WOULD_AGREE: Readonly<Record<SuspectTransfer['reason'], string>> = {
   same_amount: 'without it they would agree',
   opposite_side: 'they would agree if it had gone the other way',
   from_here_on: 'they would agree without it and those that follow it',
 };
 
-export function findingText(finding: Finding, context: Context): string {
+export function findingText(finding: Discrepancy, context: ReportContext): string {
   const account = `account ${formatId(finding.account)}`;
   const has = `this number as ${context.numberIn}`;
   switch (finding.kind) {
@@ -30,7 +34,7 @@ export function findingText(finding: Finding, context: Context): string {
       const code = context.code === undefined ? '' : ` of code ${context.code}`;
       const listed = `the old core has ${money(old.balance, context)} on ${dayText(old.day)}`;
       const none = `no account${code} has ${has}`;
-      return `${account} is not in the ledger: ${none}; ${listed} (${placeOf(old, context)})`;
+      return `${account} is not in the ledger: ${none}; ${listed} (${locationOf(old, context)})`;
     }
     case 'ambiguous': {
       const ids = finding.ids.map(formatId).join(', ');
@@ -51,11 +55,11 @@ function idText({ account, id }: { readonly account: bigint; readonly id: bigint
   return account === id ? '' : ` (${formatId(id)})`;
 }
 
-function differenceLines(difference: Difference, context: Context): string[] {
+function differenceLines(difference: BalanceDifference, context: ReportContext): string[] {
   const { agreedOn, old, ledgerBalance, agreesAgainOn, lastDifference } = difference;
   const gap = money(ledgerBalance - old.balance, context);
   return [
-    `old core  ${money(old.balance, context)} (${placeOf(old, context)})`,
+    `old core  ${money(old.balance, context)} (${locationOf(old, context)})`,
     `ledger    ${money(ledgerBalance, context)}, a difference of ${gap}`,
     agreedOn === null
       ? 'before    no earlier day was compared, so the difference may be older'
@@ -67,7 +71,7 @@ function differenceLines(difference: Difference, context: Context): string[] {
   ];
 }
 
-function transferLines(difference: Difference, context: Context): string[] {
+function transferLines(difference: BalanceDifference, context: ReportContext): string[] {
   const { agreedOn, transfers, firstTransfer, suspect } = difference;
   const when = agreedOn === null ? 'on that day' : 'since then';
   if (firstTransfer === null) {
@@ -86,11 +90,14 @@ function transferLines(difference: Difference, context: Context): string[] {
   return [first, `suspect   ${named}: ${WOULD_AGREE[reason]}${others}`];
 }
 
-function movementText({ id, change, timestamp }: Movement, context: Context): string {
+function movementText({ id, change, timestamp }: PostedChange, context: ReportContext): string {
   return `${formatId(id)}, ${money(change, context)} at ${timeText(timestamp)}`;
 }
 
-export function summaryText(summary: Summary, { ends, positive, dayBy }: Context): string {
+export function summaryText(
+  summary: CompareSummary,
+  { ends, positive, dayBy }: ReportContext,
+): string {
   const { firstDay, lastDay, balances, agree, differ, agreeAgain, endEarly } = summary;
   const days = [...new Set([firstDay, lastDay])].map(dayText).join(' to ');
   const counts = [
@@ -114,18 +121,18 @@ export function summaryText(summary: Summary, { ends, positive, dayBy }: Context
   ].join('\n');
 }
 
-function money(minor: bigint, { ledger }: Context): string {
+function money(minor: bigint, { ledger }: ReportContext): string {
   return amountText({ ledgers: [ledger] }, ledger.number, minor);
 }
 
-function placeOf({ file, line }: OldBalance, { files }: Context): string {
+function locationOf({ file, line }: OldBalance, { files }: ReportContext): string {
   return `${files[file]}:${line}`;
 }
 
 /**
  * Formats a finding as one line of JSON, with days as YYYY-MM-DD and the file's name for its index.
  */
-export function findingJson(finding: Finding, { files }: Context): string {
+export function findingJson(finding: Discrepancy, { files }: ReportContext): string {
   const head = { kind: finding.kind, account: formatId(finding.account) };
   const oldJson = ({ day, balance, file, line }: OldBalance) => ({
     day: dayText(day),
@@ -156,7 +163,7 @@ export function findingJson(finding: Finding, { files }: Context): string {
   }
 }
 
-export function summaryJson(summary: Summary, { ledger }: Context): string {
+export function summaryJson(summary: CompareSummary, { ledger }: ReportContext): string {
   const days = { firstDay: dayText(summary.firstDay), lastDay: dayText(summary.lastDay) };
   return toJson({ kind: 'summary', ledger: ledger.number, ...summary, ...days });
 }
@@ -165,6 +172,6 @@ function dayJson(day: Day | null): string | null {
   return day === null ? null : dayText(day);
 }
 
-function movementJson(movement: Movement | null) {
+function movementJson(movement: PostedChange | null) {
   return movement && { ...movement, day: dayText(movement.day) };
 }

@@ -1,5 +1,5 @@
-import { type FileForm, readBalances } from '../../tools/migrate/balances/balances.ts';
-import { compare } from '../../tools/migrate/compare/compare.ts';
+import { type BalanceFileFormat, readBalances } from '../../tools/migrate/balances/balances.ts';
+import { reconcile } from '../../tools/migrate/compare/compare.ts';
 import { type DayEnds, dayText } from '../../tools/migrate/compare/days.ts';
 import { Worksheet } from '../../tools/migrate/compare/worksheet.ts';
 import { parseEncoding } from '../../tools/migrate/csv/encodings.ts';
@@ -12,8 +12,8 @@ import { Progress } from '../../tools/terminal/progress.ts';
 import { timeText } from '../../tools/terminal/show.ts';
 import { withClient } from '../cluster/connect.ts';
 import {
+  type CompareFlags,
   checkColumns,
-  type Flags,
   parseAccounts,
   parseCodes,
   parseDayEnds,
@@ -32,10 +32,10 @@ interface Scope {
 }
 
 /**
- * Runs `compare`: reads and validates all CSV files first, then compares their balances with the
+ * Runs `reconcile`: reads and validates all CSV files first, then compares their balances with the
  * ledger and prints each difference.
  */
-export async function run(files: readonly string[], flags: Flags): Promise<void> {
+export async function runCompare(files: readonly string[], flags: CompareFlags): Promise<void> {
   const ends = parseDayEnds(flags);
   const isWanted = parseAccounts(flags.accounts);
   const codes = parseCodes(flags.code);
@@ -63,7 +63,7 @@ export async function run(files: readonly string[], flags: Flags): Promise<void>
       process.exitCode = EXIT_FAILED;
       await printing(async (signal) => {
         const print = (text: string) => printLine(text, signal);
-        const summary = await compare(client, sheet, {
+        const summary = await reconcile(client, sheet, {
           ...{ ...flags, ledger: ledger.number, codes, ends, isWanted, isListedOnly, tolerance },
           report: (finding) => print((flags.json ? findingJson : findingText)(finding, context)),
           onProgress: (step, accounts) => {
@@ -88,7 +88,7 @@ export async function run(files: readonly string[], flags: Flags): Promise<void>
 async function fill(
   sheet: Worksheet,
   files: readonly string[],
-  form: FileForm,
+  form: BalanceFileFormat,
   { ends, isByTime, isWanted, progress }: Scope,
 ): Promise<void> {
   const today = ends.dayAt(BigInt(Date.now()) * 1_000_000n);

@@ -1,6 +1,6 @@
 import { Argument, type Command } from 'commander';
 import { SCRIPTS } from './scripts.ts';
-import { placesOf } from './words.ts';
+import { nodesOf } from './words.ts';
 
 const HOW = `
 Add to the file that your shell reads when it starts:
@@ -19,5 +19,5 @@ export function register(program: Command): void {
       new Argument('<shell>', 'the shell to write the script for').choices(Object.keys(SCRIPTS)),
     )
     .addHelpText('after', HOW)
-    .action((shell: keyof typeof SCRIPTS) => console.log(SCRIPTS[shell](placesOf(program))));
+    .action((shell: keyof typeof SCRIPTS) => console.log(SCRIPTS[shell](nodesOf(program))));
 }

@@ -1,4 +1,4 @@
-import type { Place, Word } from './words.ts';
+import type { CommandNode, Completion } from './words.ts';
 
 /**
  * Generators of completion scripts, by shell. A script finds the subcommand from the words typed so
@@ -6,9 +6,9 @@ import type { Place, Word } from './words.ts';
  */
 export const SCRIPTS = { bash, zsh, fish };
 
-function bash(places: readonly Place[]): string {
-  const list = (words: readonly Word[]) => `'${words.map(({ text }) => text).join(' ')}'`;
-  const cases = places.map(({ path, words, options }) => {
+function bash(nodes: readonly CommandNode[]): string {
+  const list = (words: readonly Completion[]) => `'${words.map(({ text }) => text).join(' ')}'`;
+  const cases = nodes.map(({ path, words, options }) => {
     const valued = list(options.filter(({ takesValue }) => takesValue));
     return `    '${path}') names=${list(words)} flags=${list(options)} valued=${valued} ;;`;
   });
@@ -32,14 +32,14 @@ _evenkeel() {
 complete -o default -F _evenkeel evenkeel`;
 }
 
-function zsh(places: readonly Place[]): string {
-  return `autoload -U +X bashcompinit && bashcompinit\n${bash(places)}`;
+function zsh(nodes: readonly CommandNode[]): string {
+  return `autoload -U +X bashcompinit && bashcompinit\n${bash(nodes)}`;
 }
 
-function fish(places: readonly Place[]): string {
+function fish(nodes: readonly CommandNode[]): string {
   const quoted = (text: string) => `'${text.replace(/['\\]/g, '\\$&')}'`;
-  const lines = places.flatMap(({ path, words, options }) => {
-    const offer = (what: string, { description }: Word) =>
+  const lines = nodes.flatMap(({ path, words, options }) => {
+    const offer = (what: string, { description }: Completion) =>
       `complete -c evenkeel -n '__evenkeel_at ${path}' ${what} -d ${quoted(description)}`;
     return [
       ...words.map((word) => offer(`-f -a ${word.text}`, word)),
@@ -49,7 +49,7 @@ function fish(places: readonly Place[]): string {
   return `function __evenkeel_at
   set -l place evenkeel
   for word in (commandline -opc)
-    contains -- "$place $word" ${places.map(({ path }) => quoted(path)).join(' ')}
+    contains -- "$place $word" ${nodes.map(({ path }) => quoted(path)).join(' ')}
     and set place "$place $word"
   end
   test "$place" = "$argv"

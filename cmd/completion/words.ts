@@ -1,20 +1,20 @@
 import type { Command } from 'commander';
 import { DRILLS } from '../../sim/drills/index.ts';
 
-export interface Word {
+export interface Completion {
   readonly text: string;
   readonly description: string;
 }
 
 /** The completions that are available after one command or subcommand. */
-export interface Place {
+export interface CommandNode {
   /** The command's full name, such as `evenkeel account create`. */
   readonly path: string;
   /**
    * The command's subcommands, or the values of its first argument. If empty, shells offer files.
    */
-  readonly words: readonly Word[];
-  readonly options: readonly (Word & { readonly takesValue: boolean })[];
+  readonly words: readonly Completion[];
+  readonly options: readonly (Completion & { readonly takesValue: boolean })[];
 }
 
 /**
@@ -27,7 +27,7 @@ const VALUES: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** Returns the completions for a command and, recursively, for all its subcommands. */
-export function placesOf(command: Command, path = command.name()): Place[] {
+export function nodesOf(command: Command, path = command.name()): CommandNode[] {
   const values = VALUES[path] ?? command.registeredArguments[0]?.argChoices ?? [];
   const words = [
     ...command.commands.map((sub) => ({ text: sub.name(), description: sub.summary() })),
@@ -39,6 +39,6 @@ export function placesOf(command: Command, path = command.name()): Place[] {
     .flatMap(({ long, description, required }) =>
       long === undefined ? [] : [{ text: long, description, takesValue: required }],
     );
-  const below = command.commands.flatMap((sub) => placesOf(sub, `${path} ${sub.name()}`));
+  const below = command.commands.flatMap((sub) => nodesOf(sub, `${path} ${sub.name()}`));
   return [{ path, words, options }, ...below];
 }

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { withDataFolder } from '../../live/cluster/data-folder.ts';
-import type { Expectation } from '../../live/demo/input.ts';
-import { readInput } from '../../live/demo/input.ts';
+import type { ExpectedBalances } from '../../live/demo/input.ts';
+import { readDemoInput } from '../../live/demo/input.ts';
 import type { DemoReport } from '../../live/demo/run.ts';
 import { runDemo } from '../../live/demo/run.ts';
 import { parseEncoding } from '../../tools/migrate/csv/encodings.ts';
@@ -44,7 +44,7 @@ export function register(program: Command): void {
 
 async function demo(flags: Flags, signal: AbortSignal): Promise<void> {
   const rate = parseRateFlag(flags.rate);
-  const { book, expected } = await readInput(flags.input, parseEncoding(flags.encoding));
+  const { book, expected } = await readDemoInput(flags.input, parseEncoding(flags.encoding));
   await withDataFolder(flags.keep, 'demo', async (dataDir) => {
     const { report, debitsEqualCredits } = await withProgress((progress) =>
       runDemo({
@@ -67,7 +67,7 @@ async function demo(flags: Flags, signal: AbortSignal): Promise<void> {
 /** Formats the demo's checks and measurements for people. */
 function reportText(
   report: DemoReport,
-  expected: Expectation,
+  expected: ExpectedBalances,
   debitsEqualCredits: boolean,
 ): string {
   const { rows, transfers_per_second: rate } = report;

@@ -3,9 +3,9 @@ import type { Drill } from '../../sim/drills/drill.ts';
 import { DRILLS, drillsWith } from '../../sim/drills/index.ts';
 import { needsMajorityInOneCity, rolesOf } from '../../sim/drills/roles.ts';
 import { zoneLoss } from '../../sim/drills/zone-loss.ts';
-import { hasOlderRelease, type Plan } from '../../sim/plan/plan.ts';
+import { hasOlderRelease, type RunPlan } from '../../sim/plan/plan.ts';
 import { clusterFacts } from '../../sim/report/cluster-text.ts';
-import { FIVE_ROOMS } from '../../sim/world/topologies.ts';
+import { FIVE_ZONES } from '../../sim/world/topologies.ts';
 import type { PlanResult } from '../../tools/swarm/plan-child.ts';
 import { runPlans } from '../../tools/swarm/plan-pool.ts';
 import { colouredVerdicts } from '../../tools/terminal/colour.ts';
@@ -13,8 +13,8 @@ import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
 import { withProgress } from '../../tools/terminal/progress.ts';
-import { type OwnCluster, ownClusterOf } from './own-cluster.ts';
 import { addPlanFlags, commandOf, type PlanFlags, planOf, UnfitError } from './plan-flags.ts';
+import { type UserCluster, userClusterOf } from './user-cluster.ts';
 
 interface Flags extends PlanFlags {
   readonly jobs: string;
@@ -33,26 +33,26 @@ export function register(drill: Command): void {
 
 async function all(flags: Flags, signal: AbortSignal): Promise<void> {
   const jobs = parseWhole('--jobs', flags.jobs, 64, 1);
-  const own = await ownClusterOf(flags);
+  const custom = await userClusterOf(flags);
   const { plans, skipped } =
-    own === null
-      ? { plans: DRILLS.map((drill) => usualPlan(drill, flags)), skipped: [] }
-      : plansFor(own, flags);
-  if (own !== null) for (const fact of clusterFacts(plans[0]!)) console.error(fact.join(': '));
+    custom === null
+      ? { plans: DRILLS.map((drill) => builtInPlan(drill, flags)), skipped: [] }
+      : plansFor(custom, flags);
+  if (custom !== null) for (const fact of clusterFacts(plans[0]!)) console.error(fact.join(': '));
   for (const { drill, why } of skipped) console.error(`SKIP ${drill}: ${why}`);
   let done = 0;
   const failed: { drill: string; check: string }[] = [];
   await withProgress((progress) => {
     progress.step(`${plans.length} drills`);
-    const take = (result: PlanResult) => {
+    const onResult = (result: PlanResult) => {
       done += 1;
       const [first] = result.failed;
       if (first !== undefined) failed.push({ drill: result.plan.drill, check: first.check });
-      for (const line of linesOf(result, flags))
+      for (const line of resultLines(result, flags))
         progress.note(colouredVerdicts(line, process.stderr));
       progress.update(`${done} of ${plans.length} drills, ${failed.length} failed`);
     };
-    return runPlans(plans, jobs, take, signal);
+    return runPlans(plans, jobs, onResult, signal);
   });
   const ok = failed.length === 0;
   const rest = skipped.length === 0 ? '' : `, ${skipped.length} do not apply`;
@@ -70,7 +70,7 @@ function rateOf({ load }: Drill): PlanFlags {
 }
 
 /** Returns a drill's plan on a built-in topology, overriding the flags that it can't run with. */
-function usualPlan(drill: Drill, flags: PlanFlags): Plan {
+function builtInPlan(drill: Drill, flags: PlanFlags): RunPlan {
   // A drill of two cities is meaningless under another commit rule, or without a far city.
   const cities = drill.bounds.banks && {
     survive: drill.survives ?? 'zone',
@@ -84,18 +84,21 @@ function usualPlan(drill: Drill, flags: PlanFlags): Plan {
 }
 
 /** Returns the plans of all drills that apply to the user's cluster, and why the others don't. */
-export function plansFor(own: OwnCluster, flags: PlanFlags): { plans: Plan[]; skipped: Skipped[] } {
-  const roles = rolesOf(planOf(zoneLoss, flags, own));
+export function plansFor(
+  custom: UserCluster,
+  flags: PlanFlags,
+): { plans: RunPlan[]; skipped: Skipped[] } {
+  const roles = rolesOf(planOf(zoneLoss, flags, custom));
   const { zones, cities, leading } = roles;
-  const plans: Plan[] = [];
+  const plans: RunPlan[] = [];
   const skipped: Skipped[] = [];
   for (const drill of drillsWith(zones.filter((zone) => zone !== leading))) {
     try {
       // With only two cities, nobody expects to survive the loss of one. Run by name, the drill
       // fails.
-      if (drill.topology === FIVE_ROOMS && cities.length === 2 && !needsMajorityInOneCity(roles))
+      if (drill.topology === FIVE_ZONES && cities.length === 2 && !needsMajorityInOneCity(roles))
         throw new UnfitError(drill.name, 'with two cities the loss of one takes a promotion');
-      plans.push(planOf(drill, { ...flags, ...rateOf(drill) }, own));
+      plans.push(planOf(drill, { ...flags, ...rateOf(drill) }, custom));
     } catch (error) {
       if (!(error instanceof UnfitError)) throw error;
       skipped.push({ drill: drill.name, why: error.why });
@@ -104,7 +107,7 @@ export function plansFor(own: OwnCluster, flags: PlanFlags): { plans: Plan[]; sk
   return { plans, skipped };
 }
 
-function linesOf({ plan, failed, advice }: PlanResult, flags: Flags): string[] {
+function resultLines({ plan, failed, advice }: PlanResult, flags: Flags): string[] {
   const assumed = plan.arbiter && flags.config ? ', if you have an arbiter' : '';
   const unjudged = plan.bounds?.availability === undefined ? ' (no bound on availability)' : '';
   if (failed.length === 0) return [`PASS ${plan.drill}${assumed}${unjudged}`];

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { findKnee, type Probe } from '../../sim/capacity/knee.ts';
+import { findKnee, type RateResult } from '../../sim/capacity/knee.ts';
 import { probeRate } from '../../sim/capacity/probe.ts';
 import { COSTS } from '../../sim/world/costs.ts';
 import { EXIT_FAILED, MisuseError } from '../../tools/terminal/exit.ts';
@@ -66,23 +66,24 @@ function run(flags: Flags): void {
   const options = optionsOf(flags);
   const p99MsMax = parseDuration('--p99', flags.p99);
   const progress = new Progress({ plain: true });
-  const probes: Probe[] = [];
-  const at = (perSecond: number): Probe => {
+  const probes: RateResult[] = [];
+  const probeAt = (perSecond: number): RateResult => {
     progress.step(`${perSecond.toLocaleString('en-US')} transfers/s`);
     const probe = probeRate(options, perSecond);
     probes.push(probe);
     return probe;
   };
-  const knee = findKnee(at, {
+  const knee = findKnee(probeAt, {
     p99MsMax,
-    stepShare: STEP_SHARE,
+    precision: STEP_SHARE,
     // A rate below a few requests per second would measure nothing.
     fromPerSecond: Math.max(FROM_PER_SECOND, options.batch * REQUESTS_PER_SECOND_MIN),
     toPerSecond: TO_PER_SECOND,
     durationMs: options.durationMs,
     batch: options.batch,
   });
-  const easy = knee === null ? null : at(Math.round(knee.offeredPerSecond * LATENCY_LOAD));
+  const belowKnee =
+    knee === null ? null : probeAt(Math.round(knee.offeredPerSecond * LATENCY_LOAD));
   const { seed, clients, units, cores, batch, crossings } = options;
   const report = {
     topology: flags.topology,
@@ -94,7 +95,7 @@ function run(flags: Flags): void {
     crossings,
     seed,
     transfers_per_second: knee?.offeredPerSecond ?? 0,
-    latency_ms: easy && { p50: easy.p50Ms, p99: easy.p99Ms },
+    latency_ms: belowKnee && { p50: belowKnee.p50Ms, p99: belowKnee.p99Ms },
     tried: probes.map((probe) => probe.offeredPerSecond),
     ok: knee !== null,
   };

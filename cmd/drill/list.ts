@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { claimOf } from '../../sim/drills/drill.ts';
+import { criteriaFor } from '../../sim/drills/drill.ts';
 import { DRILLS } from '../../sim/drills/index.ts';
 import { boundsText } from '../../sim/report/bounds-text.ts';
 import { toJson } from '../../tools/terminal/show.ts';
@@ -19,7 +19,7 @@ export function register(drill: Command): void {
 function described() {
   return DRILLS.map((drill) => {
     const plan = planOf(drill, {});
-    return { ...drill, ...claimOf(drill, plan), faults: plan.faults };
+    return { ...drill, ...criteriaFor(drill, plan), faults: plan.faults };
   });
 }
 

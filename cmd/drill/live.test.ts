@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { notLive } from '../../live/drill/possible.ts';
+import { whyNotLive } from '../../live/drill/supported.ts';
 import { DRILLS } from '../../sim/drills/index.ts';
 import { zoneLoss } from '../../sim/drills/zone-loss.ts';
 import type { Fault } from '../../sim/plan/faults.ts';
@@ -8,14 +8,14 @@ import { planOf } from './plan-flags.ts';
 
 describe('what can run live', () => {
   it.each(DRILLS)('$name: its notLive field agrees with its faults', (drill) => {
-    expect(notLive(planOf(drill, { seed: '1' })).length > 0).toBe(drill.notLive !== null);
+    expect(whyNotLive(planOf(drill, { seed: '1' })).length > 0).toBe(drill.notLive !== null);
   });
 
   it('names every fault that cannot, and no other', () => {
     const plan = planOf(zoneLoss, { seed: '1' });
     const refused = FAULT_KINDS.filter((kind) => {
       const what = { kind, at: { server: 1 } } as unknown as Fault;
-      return notLive({ ...plan, faults: [{ atMs: 0, forMs: null, what }] }).length > 0;
+      return whyNotLive({ ...plan, faults: [{ atMs: 0, forMs: null, what }] }).length > 0;
     });
     expect(FAULT_KINDS.filter((kind) => !refused.includes(kind)).sort()).toEqual(
       [
@@ -36,13 +36,13 @@ describe('what can run live', () => {
   it('refuses a whole plan for one fault, a day, and a load of another shape', () => {
     const plan = planOf(zoneLoss, { seed: '1' });
     const lying = { atMs: 1, forMs: 1, what: { kind: 'lying disk', at: { server: 1 } } } as const;
-    expect(notLive({ ...plan, faults: [...plan.faults, lying] })).toEqual([
+    expect(whyNotLive({ ...plan, faults: [...plan.faults, lying] })).toEqual([
       expect.stringMatching(/^faults\[3\] \(lying disk\): /),
     ]);
-    expect(notLive({ ...plan, durationMs: 86_400_000 })).toEqual([
+    expect(whyNotLive({ ...plan, durationMs: 86_400_000 })).toEqual([
       expect.stringContaining('1440 minutes'),
     ]);
     const load = { ...plan.load, shape: 'bank day' } as const;
-    expect(notLive({ ...plan, load })).toEqual([expect.stringContaining("'bank day'")]);
+    expect(whyNotLive({ ...plan, load })).toEqual([expect.stringContaining("'bank day'")]);
   });
 });

@@ -1,17 +1,17 @@
 import type { Command } from 'commander';
 import { withDataFolder } from '../../live/cluster/data-folder.ts';
-import { notLive } from '../../live/drill/possible.ts';
 import { runLive } from '../../live/drill/run.ts';
+import { whyNotLive } from '../../live/drill/supported.ts';
 import { arbiterProblem } from '../../server/core/placement/request.ts';
-import type { Plan } from '../../sim/plan/plan.ts';
-import { judgedBy } from '../../sim/report/report.ts';
+import type { RunPlan } from '../../sim/plan/plan.ts';
+import { criteriaOf } from '../../sim/report/report.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { SERVER_COMMAND } from '../servers/server-command.ts';
-import { ownClusterOf } from './own-cluster.ts';
 import { addPlanFlags, commandOf, drillOf, type PlanFlags, planOf } from './plan-flags.ts';
 import { isPlanFile, planOfFile } from './plan-source.ts';
-import { addOutputFlags, type OutputFlags, tell } from './run.ts';
+import { addOutputFlags, type OutputFlags, runAndReport } from './run.ts';
+import { userClusterOf } from './user-cluster.ts';
 
 interface Flags extends PlanFlags, OutputFlags {
   readonly keep?: string;
@@ -39,7 +39,7 @@ async function run(name: string, flags: Flags, signal: AbortSignal): Promise<voi
   const [plan, again] = isPlanFile(name)
     ? planOfFile(name, flags, 'live')
     : await planOfDrill(name, flags);
-  const problems = notLive(plan);
+  const problems = whyNotLive(plan);
   if (problems.length > 0)
     throw new MisuseError(`${name} can't be run on real processes: ${problems.join('; ')}`);
   const { arbiter } = flags;
@@ -50,21 +50,24 @@ async function run(name: string, flags: Flags, signal: AbortSignal): Promise<voi
   const problem = arbiter === undefined ? null : arbiterProblem(arbiter);
   if (problem !== null) throw new MisuseError(`--${problem}`);
 
-  const judged = judgedBy(plan, arbiter === undefined ? again : `${again} --arbiter ${arbiter}`);
+  const criteria = criteriaOf(
+    plan,
+    arbiter === undefined ? again : `${again} --arbiter ${arbiter}`,
+  );
   await withDataFolder(flags.keep, 'drill', (dataDir) =>
-    tell(judged, flags, (progress) =>
+    runAndReport(criteria, flags, (progress) =>
       runLive(plan, { dataDir, command: SERVER_COMMAND, progress, signal, arbiter }),
     ),
   );
 }
 
 /** Returns the plan of the named drill, and the command line that repeats it. */
-async function planOfDrill(name: string, flags: Flags): Promise<[Plan, string]> {
-  const own = await ownClusterOf(flags);
-  const drill = drillOf(name, own);
+async function planOfDrill(name: string, flags: Flags): Promise<[RunPlan, string]> {
+  const custom = await userClusterOf(flags);
+  const drill = drillOf(name, custom);
   if (drill.notLive !== null)
     throw new MisuseError(`${name} can't be run on real processes: ${drill.notLive}`);
   const rate = flags.rate ?? String(Math.min(RATE_MAX, drill.load.perSecond));
-  const plan = planOf(drill, { ...flags, rate }, own);
+  const plan = planOf(drill, { ...flags, rate }, custom);
   return [plan, commandOf(plan, flags, 'live')];
 }

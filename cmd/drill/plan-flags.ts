@@ -2,19 +2,19 @@ import type { Command } from 'commander';
 import { COMMAND } from '../../package/command.ts';
 import type { UnitCounts } from '../../server/core/topology.ts';
 import type { Drill } from '../../sim/drills/drill.ts';
-import { claimOf } from '../../sim/drills/drill.ts';
+import { criteriaFor } from '../../sim/drills/drill.ts';
 import { DRILLS, drillsWith } from '../../sim/drills/index.ts';
 import { rolesOf } from '../../sim/drills/roles.ts';
 import { ruleProblem, unplaced } from '../../sim/plan/cluster.ts';
 import { PlanError } from '../../sim/plan/error.ts';
 import { parsePlan } from '../../sim/plan/parse.ts';
-import type { Plan } from '../../sim/plan/plan.ts';
+import type { RunPlan } from '../../sim/plan/plan.ts';
 import { ZONES } from '../../sim/world/topologies.ts';
 import { impliedUnits, parseUnits, unitFlagsText } from '../../tools/init/unit-flags.ts';
 import { shellWord } from '../../tools/promote/text.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseDuration, parseWhole } from '../../tools/terminal/parse.ts';
-import { addClusterFlags, type ClusterFlags, type OwnCluster } from './own-cluster.ts';
+import { addClusterFlags, type ClusterFlags, type UserCluster } from './user-cluster.ts';
 
 /** Command-line flags that override a built-in drill's settings, as unparsed strings. */
 export interface PlanFlags extends ClusterFlags {
@@ -57,8 +57,8 @@ export class UnfitError extends MisuseError {
 }
 
 /** Returns the built-in drill of that name, or throws a usage error that lists all names. */
-export function drillOf(name: string, own: OwnCluster | null = null): Drill {
-  const drills = drillsWith((own?.topology.zones ?? ZONES).map((zone) => zone.name));
+export function drillOf(name: string, custom: UserCluster | null = null): Drill {
+  const drills = drillsWith((custom?.topology.zones ?? ZONES).map((zone) => zone.name));
   const drill = drills.find((candidate) => candidate.name === name);
   if (drill !== undefined) return drill;
   const known = drills.map((candidate) => candidate.name).join(', ');
@@ -69,17 +69,17 @@ export function drillOf(name: string, own: OwnCluster | null = null): Drill {
  * Builds a drill's plan, with the overrides from the flags, on the user's cluster if one is given.
  * Throws `UnfitError` if the drill doesn't apply to that cluster.
  */
-export function planOf(drill: Drill, flags: PlanFlags, own: OwnCluster | null = null): Plan {
+export function planOf(drill: Drill, flags: PlanFlags, custom: UserCluster | null = null): RunPlan {
   const durationMs =
     flags.duration === undefined ? drill.durationMs : parseDuration('--duration', flags.duration);
-  const { arbiter, ...stage } = stageOf(drill, flags, own);
+  const { arbiter, ...spec } = specOf(drill, flags, custom);
   // With a single unit no transfer can cross to another one.
-  const load = { ...drill.load, ...(stage.units === 1 && { crossings: 0 }) };
+  const load = { ...drill.load, ...(spec.units === 1 && { crossings: 0 }) };
   const cores = drill.cores !== undefined && { cores: drill.cores };
-  const calm = checked({
+  const base = validated({
     drill: drill.name,
     seed: 1,
-    ...stage,
+    ...spec,
     durationMs,
     ...cores,
     load,
@@ -87,30 +87,30 @@ export function planOf(drill: Drill, flags: PlanFlags, own: OwnCluster | null = 
   });
   // A configuration file doesn't say whether there is an arbiter, so the user must ask for one.
   const isAssumed = drill.arbiter && flags.config !== undefined && flags.survive === 'city';
-  const plan: Plan = {
-    ...withSeedAndRate(calm, flags),
-    ...((own === null ? drill.arbiter : arbiter) && { arbiter: true }),
+  const plan: RunPlan = {
+    ...withSeedAndRate(base, flags),
+    ...((custom === null ? drill.arbiter : arbiter) && { arbiter: true }),
     ...(isAssumed && { arbiter: true }),
   };
   const roles = rolesOf(plan);
-  if (own !== null) {
+  if (custom !== null) {
     const none = flags.config
       ? 'a configuration names no arbiter; --survive city assumes one here'
       : 'it has no arbiter';
-    const lack = drill.arbiter && !plan.arbiter ? none : null;
-    const why = drill.unfit?.(roles) ?? lack ?? ruleProblem(plan);
+    const missing = drill.arbiter && !plan.arbiter ? none : null;
+    const why = drill.unfit?.(roles) ?? missing ?? ruleProblem(plan);
     if (why !== null) throw new UnfitError(drill.name, why);
   } else if (drill.spareUnits !== undefined && plan.units - 1 !== plan.spareUnits) {
     throw new MisuseError(
       `${drill.name} needs one busy unit and spare ones: give --spare-units without --units`,
     );
   }
-  const { hypothesis: claim, bounds } = claimOf(drill, plan);
+  const { hypothesis: claim, bounds } = criteriaFor(drill, plan);
   const hypothesis = isAssumed ? `${claim} The arbiter is assumed.` : claim;
-  return checked({ ...plan, hypothesis, bounds, faults: drill.faults(durationMs, roles) });
+  return validated({ ...plan, hypothesis, bounds, faults: drill.faults(durationMs, roles) });
 }
 
-export function withSeedAndRate(plan: Plan, { seed, rate }: PlanFlags): Plan {
+export function withSeedAndRate(plan: RunPlan, { seed, rate }: PlanFlags): RunPlan {
   const perSecond =
     rate === undefined ? plan.load.perSecond : parseWhole('--rate', rate, 1_000_000, 1);
   return {
@@ -123,44 +123,45 @@ export function withSeedAndRate(plan: Plan, { seed, rate }: PlanFlags): Plan {
 /**
  * Returns the plan's fields that describe the cluster. Names of topology and weights are unchecked.
  */
-function stageOf(drill: Drill, flags: PlanFlags, own: OwnCluster | null) {
-  const survives = flags.survive ?? (own ?? drill).survives ?? 'zone';
+function specOf(drill: Drill, flags: PlanFlags, custom: UserCluster | null) {
+  const survives = flags.survive ?? (custom ?? drill).survives ?? 'zone';
   if (survives !== 'zone' && survives !== 'city')
     throw new MisuseError(`--survive takes zone or city, got '${survives}'`);
-  if (own !== null && (flags.topology ?? flags.weights) !== undefined)
+  if (custom !== null && (flags.topology ?? flags.weights) !== undefined)
     throw new MisuseError('your cluster has its own zones: leave out --topology and --weights');
   const { topology = drill.topology, weights = drill.weights } = flags;
-  const counts = unitsOf(own ?? drill, flags);
+  const counts = unitsOf(custom ?? drill, flags);
   // The placements are meaningless for a different number of units.
-  const cluster = own && (counts.units === own.units ? own.topology : unplaced(own.topology));
+  const cluster =
+    custom && (counts.units === custom.units ? custom.topology : unplaced(custom.topology));
   return {
-    ...(own === null ? { topology, weights } : { topology: cluster, copies: own.copies }),
+    ...(custom === null ? { topology, weights } : { topology: cluster, copies: custom.copies }),
     ...counts,
-    ...(survives === 'city' && { survives, arbiter: own?.arbiter }),
+    ...(survives === 'city' && { survives, arbiter: custom?.arbiter }),
   };
 }
 
 /** Returns the numbers of units and spare units. Either flag overrides both defaults. */
-function unitsOf(usual: UnitCounts, { units, spareUnits }: PlanFlags): UnitCounts {
+function unitsOf(preset: UnitCounts, { units, spareUnits }: PlanFlags): UnitCounts {
   return parseUnits({
-    units: units ?? impliedUnits(spareUnits) ?? `${usual.units}`,
-    spareUnits: spareUnits ?? (units === undefined ? usual.spareUnits?.toString() : undefined),
+    units: units ?? impliedUnits(spareUnits) ?? `${preset.units}`,
+    spareUnits: spareUnits ?? (units === undefined ? preset.spareUnits?.toString() : undefined),
   });
 }
 
 /** Returns the command line that runs a built-in drill's plan again. */
 export function commandOf(
-  plan: Plan,
+  plan: RunPlan,
   flags: PlanFlags = {},
   command: 'run' | 'live' = 'run',
 ): string {
   const { drill, seed, load, durationMs, topology, weights, survives } = plan;
-  const usual = DRILLS.find(({ name }) => name === drill)?.survives;
+  const preset = DRILLS.find(({ name }) => name === drill)?.survives;
   const cluster =
     typeof topology === 'string'
       ? [
           `--topology ${topology} --weights ${weights}`,
-          ...(survives === usual ? [] : [`--survive ${survives ?? 'zone'}`]),
+          ...(survives === preset ? [] : [`--survive ${survives ?? 'zone'}`]),
         ]
       : flagTexts(flags, [...CLUSTER_FLAGS, 'survive']);
   return [
@@ -181,7 +182,7 @@ export function flagTexts(flags: PlanFlags, names: readonly (keyof PlanFlags)[])
 }
 
 /** Validates a plan, and reports its problems as a usage error. */
-function checked(plan: unknown): Plan {
+function validated(plan: unknown): RunPlan {
   try {
     return parsePlan(plan);
   } catch (error) {

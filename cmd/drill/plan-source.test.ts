@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { serverCrash } from '../../sim/drills/server-crash.ts';
-import { judgedBy } from '../../sim/report/report.ts';
+import { criteriaOf } from '../../sim/report/report.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { planOf } from './plan-flags.ts';
 import { planFrom } from './plan-source.ts';
@@ -22,7 +22,7 @@ const PLAN = planOf(serverCrash, { seed: '3' });
 describe('where a plan comes from', () => {
   it('is a file that holds it', () => {
     expect(planFrom(fileOf(PLAN))).toEqual(PLAN);
-    expect(judgedBy(PLAN, 'again').bounds).toEqual(serverCrash.bounds);
+    expect(criteriaOf(PLAN, 'again').bounds).toEqual(serverCrash.bounds);
   });
 
   it('has its own bounds, or those of the drill whose name it bears, or none', () => {
@@ -39,7 +39,7 @@ describe('where a plan comes from', () => {
     expect(plan).toEqual(planFrom('12'));
     expect(plan.seed).toBe(12);
     expect(plan).not.toEqual({ ...planFrom('13'), seed: 12 });
-    expect(judgedBy(plan, 'again').bounds).toEqual({});
+    expect(criteriaOf(plan, 'again').bounds).toEqual({});
   });
 
   const past = { ...PLAN.faults[0]!, atMs: PLAN.durationMs + 1 };

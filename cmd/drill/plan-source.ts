@@ -1,13 +1,13 @@
 import { COMMAND } from '../../package/command.ts';
 import { timeProblems } from '../../server/system/config/checks.ts';
 import { readTextFile } from '../../server/system/text/text-file.ts';
-import { claimOf } from '../../sim/drills/drill.ts';
+import { criteriaFor } from '../../sim/drills/drill.ts';
 import { DRILLS } from '../../sim/drills/index.ts';
 import { clusterOf } from '../../sim/plan/cluster.ts';
 import { drawPlan } from '../../sim/plan/draw.ts';
 import { PlanError } from '../../sim/plan/error.ts';
 import { parsePlanText } from '../../sim/plan/parse.ts';
-import type { Plan } from '../../sim/plan/plan.ts';
+import type { RunPlan } from '../../sim/plan/plan.ts';
 import { shellWord } from '../../tools/promote/text.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
@@ -16,7 +16,7 @@ import { CLUSTER_FLAGS, flagTexts, type PlanFlags, withSeedAndRate } from './pla
 const SEED_MAX = 0xffff_ffff;
 
 /** Returns the random plan of a seed if `source` is a number, else the plan in that file. */
-export function planFrom(source: string): Plan {
+export function planFrom(source: string): RunPlan {
   if (/^\d+$/.test(source)) return drawPlan(parseWhole('the seed', source, SEED_MAX));
   let text: string;
   try {
@@ -33,7 +33,7 @@ export function planFrom(source: string): Plan {
     const { consensus } = clusterOf(plan);
     const problems = consensus === undefined ? [] : timeProblems(consensus);
     if (problems.length > 0) throw new PlanError(problems.map((problem) => `topology.${problem}`));
-    return withClaim(plan);
+    return withCriteria(plan);
   } catch (error) {
     if (!(error instanceof PlanError)) throw error;
     throw new MisuseError(`${source}: ${error.message}`, { cause: error });
@@ -49,7 +49,7 @@ export function isPlanFile(name: string): boolean {
  * Returns the plan in a file, with `--seed` and `--rate` applied, and the command line that repeats
  * it. Other plan flags are refused. `command` is `run` or `live`.
  */
-export function planOfFile(file: string, flags: PlanFlags, command: string): [Plan, string] {
+export function planOfFile(file: string, flags: PlanFlags, command: string): [RunPlan, string] {
   const fixed = ['duration', 'units', 'spareUnits', 'topology', 'weights', 'survive'] as const;
   const [refused] = flagTexts(flags, [...fixed, ...CLUSTER_FLAGS]);
   if (refused !== undefined)
@@ -63,11 +63,11 @@ export function planOfFile(file: string, flags: PlanFlags, command: string): [Pl
  * has either. A near miss of a drill's name is refused, because the plan would otherwise pass
  * without any bounds.
  */
-function withClaim(plan: Plan): Plan {
+function withCriteria(plan: RunPlan): RunPlan {
   if (plan.hypothesis !== undefined || plan.bounds !== undefined) return plan;
   const letters = (text: string) => text.toLowerCase().replace(/[^a-z0-9]/g, '');
   const meant = DRILLS.find(({ name }) => letters(name) === letters(plan.drill));
   if (meant === undefined) return plan;
-  if (meant.name === plan.drill) return { ...plan, ...claimOf(meant, plan) };
+  if (meant.name === plan.drill) return { ...plan, ...criteriaFor(meant, plan) };
   throw new PlanError([`drill: there is no '${plan.drill}'; write '${meant.name}'`]);
 }

@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import { COMMAND } from '../../package/command.ts';
-import { judgedBy } from '../../sim/report/report.ts';
+import { criteriaOf } from '../../sim/report/report.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { planFrom } from './plan-source.ts';
-import { addOutputFlags, type OutputFlags, runAndTell } from './run.ts';
+import { addOutputFlags, type OutputFlags, simulateAndReport } from './run.ts';
 
 /** Adds `drill replay`, which simulates the random plan of a seed, or a plan from a file. */
 export function register(drill: Command): void {
@@ -11,8 +11,8 @@ export function register(drill: Command): void {
   addOutputFlags(command).action((source: string, flags: OutputFlags) =>
     interruptible(async (signal) => {
       const plan = planFrom(source);
-      const judged = judgedBy(plan, `${COMMAND} drill replay ${source}`);
-      await runAndTell(plan, judged, flags, signal);
+      const criteria = criteriaOf(plan, `${COMMAND} drill replay ${source}`);
+      await simulateAndReport(plan, criteria, flags, signal);
     }),
   );
 }

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { Command } from 'commander';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { serverCrash } from '../../sim/drills/server-crash.ts';
-import { judgedBy } from '../../sim/report/report.ts';
+import { criteriaOf } from '../../sim/report/report.ts';
 import { saveRun } from '../../sim/report/saved.ts';
-import { expectSameFigures } from '../../sim/report/testing/same-figures.ts';
+import { expectSameMetrics } from '../../sim/report/testing/same-metrics.ts';
 import { runPlan } from '../../sim/run/run-plan.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { planOf } from './plan-flags.ts';
@@ -39,13 +39,13 @@ describe('drill report', () => {
   it('turns a saved run into a page with the metrics of its JSON line', () => {
     const whole = planOf(serverCrash, { seed: '3', rate: '200', duration: '2s', units: '2' });
     const plan = { ...whole, load: { ...whole.load, accounts: 200 } };
-    const record = judgedBy(plan, 'drill run server-crash');
+    const record = criteriaOf(plan, 'drill run server-crash');
     const file = fileWith('run.json', saveRun(runPlan(plan), record));
     run(file, '--json');
     const json = JSON.parse(lines[0]!);
     expect(json).toMatchObject({ drill: 'server-crash', seed: 3, ok: json.verdict === 'pass' });
     expect(json.acknowledged).toBeGreaterThan(200);
-    expectSameFigures(readFileSync(join(folder, 'run.html'), 'utf8'), json);
+    expectSameMetrics(readFileSync(join(folder, 'run.html'), 'utf8'), json);
     expect(process.exitCode).toBe(json.verdict === 'pass' ? undefined : 1);
   });
 

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { jsonLine } from '../../sim/report/json.ts';
 import { pageOf } from '../../sim/report/page/page.ts';
-import { type Report, reportOf } from '../../sim/report/report.ts';
+import { type RunReport, reportOf } from '../../sim/report/report.ts';
 import { loadRun, SavedRunError } from '../../sim/report/saved.ts';
 import { reportText } from '../../sim/report/terminal.ts';
 import { colouredVerdicts } from '../../tools/terminal/colour.ts';
@@ -33,18 +33,18 @@ function report(files: readonly string[], { json, output }: Flags): void {
     const page = pages[i]!;
     if (files.includes(page))
       throw new MisuseError(`${page} is a record itself: name another page`);
-    const judged = reportFrom(file);
-    writeFileSync(page, pageOf(judged));
-    console.log(json ? jsonLine(judged) : `${colouredVerdicts(reportText(judged))}\npage: ${page}`);
-    if (judged.verdict !== 'pass') process.exitCode = EXIT_FAILED;
+    const result = reportFrom(file);
+    writeFileSync(page, pageOf(result));
+    console.log(json ? jsonLine(result) : `${colouredVerdicts(reportText(result))}\npage: ${page}`);
+    if (result.verdict !== 'pass') process.exitCode = EXIT_FAILED;
   });
 }
 
-function reportFrom(file: string): Report {
+function reportFrom(file: string): RunReport {
   const text = readText(file);
   try {
-    const { record, judged } = loadRun(text);
-    return reportOf(record, judged);
+    const { record, criteria } = loadRun(text);
+    return reportOf(record, criteria);
   } catch (error) {
     if (!(error instanceof SavedRunError)) throw error;
     throw new MisuseError(`${file}: ${error.message}`, { cause: error });

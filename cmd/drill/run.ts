@@ -1,10 +1,10 @@
 import { writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { COMMAND } from '../../package/command.ts';
-import type { Plan } from '../../sim/plan/plan.ts';
+import type { RunPlan } from '../../sim/plan/plan.ts';
 import { jsonLine } from '../../sim/report/json.ts';
 import { pageOf } from '../../sim/report/page/page.ts';
-import { type Judged, judgedBy, reportOf } from '../../sim/report/report.ts';
+import { criteriaOf, type RunCriteria, reportOf } from '../../sim/report/report.ts';
 import { saveRun } from '../../sim/report/saved.ts';
 import { reportText } from '../../sim/report/terminal.ts';
 import type { RunRecord } from '../../sim/run/record.ts';
@@ -13,10 +13,10 @@ import { EXIT_FAILED, MisuseError, misuseOnError } from '../../tools/terminal/ex
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { type Progress, withProgress } from '../../tools/terminal/progress.ts';
 import { checkWritable } from './files.ts';
-import { ownClusterOf } from './own-cluster.ts';
 import { addPlanFlags, commandOf, drillOf, type PlanFlags, planOf } from './plan-flags.ts';
 import { isPlanFile, planOfFile } from './plan-source.ts';
-import { rehearse } from './rehearse.ts';
+import { simulate } from './simulate.ts';
+import { userClusterOf } from './user-cluster.ts';
 
 interface Flags extends PlanFlags, OutputFlags {
   readonly plan?: string;
@@ -50,7 +50,7 @@ async function run(name: string, flags: Flags, signal: AbortSignal): Promise<voi
     ? planOfFile(name, flags, 'run')
     : await planOfDrill(name, flags);
   const file = flags.plan;
-  if (file === undefined) return runAndTell(plan, judgedBy(plan, again), flags, signal);
+  if (file === undefined) return simulateAndReport(plan, criteriaOf(plan, again), flags, signal);
   if ((flags.report ?? flags.record) !== undefined)
     throw new MisuseError('--plan runs nothing: leave out --report and --record');
   const next = `${COMMAND} drill run ${isPlanFile(file) ? '' : './'}${file}`;
@@ -63,36 +63,36 @@ async function run(name: string, flags: Flags, signal: AbortSignal): Promise<voi
 }
 
 /** Returns the plan of the named drill, and the command line that repeats it. */
-async function planOfDrill(name: string, flags: Flags): Promise<[Plan, string]> {
-  const own = await ownClusterOf(flags);
-  const plan = planOf(drillOf(name, own), flags, own);
+async function planOfDrill(name: string, flags: Flags): Promise<[RunPlan, string]> {
+  const custom = await userClusterOf(flags);
+  const plan = planOf(drillOf(name, custom), flags, custom);
   return [plan, commandOf(plan, flags)];
 }
 
 /** Simulates the plan, prints the verdict, and writes the files that the flags ask for. */
-export function runAndTell(
-  plan: Plan,
-  judged: Judged,
+export function simulateAndReport(
+  plan: RunPlan,
+  criteria: RunCriteria,
   flags: OutputFlags,
   signal: AbortSignal,
 ): Promise<void> {
-  return tell(judged, flags, (progress) => rehearse(plan, progress, signal));
+  return runAndReport(criteria, flags, (progress) => simulate(plan, progress, signal));
 }
 
 /**
  * Calls `run`, prints the verdict, and writes the files that the flags ask for. Sets the exit code
  * if the run fails.
  */
-export async function tell(
-  judged: Judged,
+export async function runAndReport(
+  criteria: RunCriteria,
   flags: OutputFlags,
   run: (progress: Progress) => Promise<RunRecord>,
 ): Promise<void> {
   checkWritable('--report', flags.report);
   checkWritable('--record', flags.record);
   const record = await withProgress(run);
-  if (flags.record !== undefined) writeFileSync(flags.record, saveRun(record, judged));
-  const report = reportOf(record, judged);
+  if (flags.record !== undefined) writeFileSync(flags.record, saveRun(record, criteria));
+  const report = reportOf(record, criteria);
   if (flags.report !== undefined) writeFileSync(flags.report, pageOf(report));
   console.log(flags.json ? jsonLine(report) : colouredVerdicts(reportText(report)));
   if (report.verdict !== 'pass') process.exitCode = EXIT_FAILED;

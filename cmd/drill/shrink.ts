@@ -2,14 +2,14 @@ import { writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { PlanError } from '../../sim/plan/error.ts';
 import { parsePlan } from '../../sim/plan/parse.ts';
-import type { Plan } from '../../sim/plan/plan.ts';
+import type { RunPlan } from '../../sim/plan/plan.ts';
 import { shrink } from '../../sim/plan/shrink.ts';
-import { judgedBy, reportOf } from '../../sim/report/report.ts';
+import { criteriaOf, reportOf } from '../../sim/report/report.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { type Progress, withProgress } from '../../tools/terminal/progress.ts';
 import { planFrom } from './plan-source.ts';
-import { rehearse } from './rehearse.ts';
+import { simulate } from './simulate.ts';
 
 interface Flags {
   readonly output?: string;
@@ -39,11 +39,11 @@ async function shrinkPlan(source: string, flags: Flags, signal: AbortSignal): Pr
 }
 
 async function search(
-  failing: Plan,
+  failing: RunPlan,
   check: string,
   progress: Progress,
   signal: AbortSignal,
-): Promise<Plan> {
+): Promise<RunPlan> {
   const found = shrink(failing);
   let step = found.next();
   while (step.done !== true) {
@@ -60,18 +60,18 @@ async function search(
  * first, because missed bounds may be their consequence.
  */
 async function failedChecks(
-  plan: Plan,
+  plan: RunPlan,
   progress: Progress,
   signal: AbortSignal,
 ): Promise<string[]> {
-  const record = await rehearse(plan, progress, signal);
-  const { checks } = reportOf(record, judgedBy(plan, ''));
+  const record = await simulate(plan, progress, signal);
+  const { checks } = reportOf(record, criteriaOf(plan, ''));
   const found = record.findings.map(({ check }) => check);
   const missed = checks.filter(({ pass }) => !pass).map(({ check }) => check);
   return [...new Set([...found, ...missed])];
 }
 
-function isValid(plan: Plan): boolean {
+function isValid(plan: RunPlan): boolean {
   try {
     parsePlan(plan);
     return true;
@@ -81,6 +81,6 @@ function isValid(plan: Plan): boolean {
   }
 }
 
-function sizeText({ faults, durationMs, units, load }: Plan): string {
+function sizeText({ faults, durationMs, units, load }: RunPlan): string {
   return `${faults.length} faults, ${durationMs} ms, ${units} units, ${load.perSecond} requests a second`;
 }

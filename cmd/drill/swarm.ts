@@ -2,8 +2,8 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Command, Option } from 'commander';
 import { COMMAND } from '../../package/command.ts';
-import { drawPlan, SMALL_PLANS, type SmallPlans } from '../../sim/plan/draw.ts';
-import type { Plan } from '../../sim/plan/plan.ts';
+import { drawPlan, SMALL_PLANS, type SwarmMode } from '../../sim/plan/draw.ts';
+import type { RunPlan } from '../../sim/plan/plan.ts';
 import type { PlanResult } from '../../tools/swarm/plan-child.ts';
 import { runPlans } from '../../tools/swarm/plan-pool.ts';
 import { hasFailed, summaryOf, summaryText } from '../../tools/swarm/summary.ts';
@@ -12,7 +12,7 @@ import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
 import { type Progress, withProgress } from '../../tools/terminal/progress.ts';
 
-interface Flags extends Partial<Readonly<Record<SmallPlans, true>>> {
+interface Flags extends Partial<Readonly<Record<SwarmMode, true>>> {
   readonly seeds: string;
   readonly from: string;
   readonly jobs: string;
@@ -26,7 +26,7 @@ const TEXT_MAX = 500;
  * Help text for each flag that restricts the swarm to one kind of small plan. The flags are
  * mutually exclusive.
  */
-const SMALL_RUNS: Readonly<Record<SmallPlans, string>> = {
+const MODE_HELP: Readonly<Record<SwarmMode, string>> = {
   contended: 'in which all clients use the same few accounts',
   promotions: 'that end with a promotion',
   splits: 'that split two cities with an arbiter',
@@ -42,9 +42,9 @@ export function register(drill: Command): void {
     .option('--from <n>', 'the first seed', '1')
     .option('--jobs <n>', 'processes at a time', '2')
     .option('--keep <dir>', 'where plans that fail are kept', 'drill-failures');
-  const modes = Object.keys(SMALL_RUNS) as SmallPlans[];
+  const modes = Object.keys(MODE_HELP) as SwarmMode[];
   for (const [i, mode] of modes.entries()) {
-    const option = new Option(`--${mode}`, `only small runs ${SMALL_RUNS[mode]}`);
+    const option = new Option(`--${mode}`, `only small runs ${MODE_HELP[mode]}`);
     command.addOption(option.conflicts(modes.slice(0, i)));
   }
   command
@@ -61,26 +61,26 @@ async function swarm(flags: Flags, signal: AbortSignal): Promise<void> {
   const startMs = performance.now();
   await withProgress((progress) => {
     progress.step(`swarm: ${seeds} seeds from ${from}`);
-    const take = (result: PlanResult) => {
+    const onResult = (result: PlanResult) => {
       results.push(result);
       if (hasFailed(result)) {
         failed += 1;
-        tellFailure(result, flags.keep, progress);
+        reportFailure(result, flags.keep, progress);
       }
       progress.update(`swarm: ${results.length} of ${seeds} seeds, ${failed} failed`);
     };
-    return runPlans(plansOf(from, seeds, flags), jobs, take, signal);
+    return runPlans(plansOf(from, seeds, flags), jobs, onResult, signal);
   });
   const summary = summaryOf(results, from, Math.round((performance.now() - startMs) / 1_000));
   // In a few plans no fault may take effect. If that is so in most, the swarm has tested nothing.
-  const hasShown = summary.without_effect.length * 2 <= seeds;
-  const ok = failed === 0 && hasShown;
+  const isConclusive = summary.without_effect.length * 2 <= seeds;
+  const ok = failed === 0 && isConclusive;
   console.log(flags.json ? JSON.stringify({ ...summary, ok }) : summaryText(summary));
   if (!ok) process.exitCode = EXIT_FAILED;
 }
 
-function* plansOf(from: number, seeds: number, flags: Flags): Generator<Plan> {
-  const mode = (Object.keys(SMALL_PLANS) as SmallPlans[]).find((name) => flags[name]);
+function* plansOf(from: number, seeds: number, flags: Flags): Generator<RunPlan> {
+  const mode = (Object.keys(SMALL_PLANS) as SwarmMode[]).find((name) => flags[name]);
   const draw = mode === undefined ? drawPlan : SMALL_PLANS[mode];
   for (let i = 0; i < seeds; i += 1) {
     yield draw((from + i) % (SEED_MAX + 1));
@@ -88,7 +88,7 @@ function* plansOf(from: number, seeds: number, flags: Flags): Generator<Plan> {
 }
 
 /** Saves a failed plan to a file, and prints the failure and the command that replays it. */
-function tellFailure({ plan, failed }: PlanResult, folder: string, progress: Progress): void {
+function reportFailure({ plan, failed }: PlanResult, folder: string, progress: Progress): void {
   mkdirSync(folder, { recursive: true });
   const file = join(folder, `swarm-${plan.seed}.json`);
   writeFileSync(file, `${JSON.stringify(plan, null, 2)}\n`);

@@ -82,10 +82,10 @@ async function feed(address: string, flags: Flags): Promise<void> {
   const open = await prepareTarget(address, flags);
   const { runFeed } = await import('./run.ts');
   // Strip the user info and query from a URL, because they may contain a password.
-  const place = address.includes('://')
+  const location = address.includes('://')
     ? address.replace(/(?<=:\/\/)[^?]*@|\?.*/gs, '')
     : resolve(address);
-  const known = `${feedName}@${place}`.slice(0, FEED_NAME_CHARS_MAX);
+  const feedId = `${feedName}@${location}`.slice(0, FEED_NAME_CHARS_MAX);
   await withClient(flags, (cluster) =>
     runFeed(
       { cluster, open, feedName, after, notes, acceptsLostOf, endsCaughtUp: flags.until === 'now' },
@@ -93,7 +93,7 @@ async function feed(address: string, flags: Flags): Promise<void> {
         json: flags.json === true,
         isFromGiven: from !== undefined,
         metricsListen,
-        report: (ms, signal) => cluster.reportFeed(known, BigInt(ms) * 1_000_000n, { signal }),
+        report: (ms, signal) => cluster.reportFeed(feedId, BigInt(ms) * 1_000_000n, { signal }),
       },
     ),
   );

@@ -16,10 +16,10 @@ export function preparePostgres(
   const password = passwordFile === undefined ? undefined : () => passwordIn(passwordFile);
   // Read the file once now, to fail early.
   password?.();
-  const told = new Set<string>();
+  const warned = new Set<string>();
   const onWarning = (text: string) => {
-    if (!told.has(text)) console.error(`warning: ${text}`);
-    told.add(text);
+    if (!warned.has(text)) console.error(`warning: ${text}`);
+    warned.add(text);
   };
   return postgresTarget(address, { password, onWarning });
 }

@@ -1,7 +1,7 @@
 import { serveEndpoint } from '../../server/api/metrics/endpoint.ts';
-import { Feed, type FeedEvent, type FeedOptions, type FeedStatus } from '../../tools/feed/feed.ts';
+import { Feed, type FeedNotice, type FeedOptions, type FeedStatus } from '../../tools/feed/feed.ts';
 import { metricsOf } from '../../tools/feed/metrics.ts';
-import { type Report, Reports } from '../../tools/feed/reports.ts';
+import { ProgressReporter, type ReportProgress } from '../../tools/feed/progress-reporter.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
 import { timeText, toJson } from '../../tools/terminal/show.ts';
@@ -10,7 +10,7 @@ interface Display {
   readonly json: boolean;
   readonly isFromGiven: boolean;
   readonly metricsListen: string | undefined;
-  readonly report: Report;
+  readonly report: ReportProgress;
 }
 
 const SHOW_MS = 1_000;
@@ -24,7 +24,7 @@ const REPEAT_MS = 60_000;
 export function runFeed(options: Omit<FeedOptions, 'onEvent'>, display: Display): Promise<void> {
   return interruptible(async (signal) => {
     const progress = new Progress();
-    const onEvent = teller(progress, options.after, display);
+    const onEvent = loggerOf(progress, options.after, display);
     const feed = await Feed.create({ ...options, onEvent }, signal);
     const { metricsListen } = display;
     const endpoint =
@@ -35,9 +35,9 @@ export function runFeed(options: Omit<FeedOptions, 'onEvent'>, display: Display)
     progress.step(`feeding the ${units.length} units of cluster ${clusterId}`);
     const startMs = performance.now();
     let before = 0;
-    const reports = new Reports(display.report, (text) => progress.note(text));
+    const reports = new ProgressReporter(display.report, (text) => progress.note(text));
     const showing = setInterval(() => {
-      reports.keepUp(feed.storedBeforeMs);
+      reports.sendIfIdle(feed.storedBeforeMs);
       const { status } = feed;
       const { events, lagSeconds } = summaryOf(status);
       // Show the rate of reading, because a target that buffers for minutes stores in bursts.
@@ -68,8 +68,8 @@ export function runFeed(options: Omit<FeedOptions, 'onEvent'>, display: Display)
   });
 }
 
-function teller(progress: Progress, asked: bigint, display: Display): (event: FeedEvent) => void {
-  const toldMs = new Map<string, number>();
+function loggerOf(progress: Progress, from: bigint, display: Display): (event: FeedNotice) => void {
+  const loggedMs = new Map<string, number>();
   let wasOpen = false;
   return (event) => {
     if (event.kind === 'opened') {
@@ -78,19 +78,19 @@ function teller(progress: Progress, asked: bigint, display: Display): (event: Fe
       if (wasOpen) progress.note('the target is open again');
       else if (positions.size > 0) progress.note("continuing from the target's position");
       else progress.note(`beginning at ${begin}`);
-      if (!wasOpen && display.isFromGiven && after !== asked)
+      if (!wasOpen && display.isFromGiven && after !== from)
         progress.note(`--from counts for a new target only, and this one began at ${begin}`);
       for (const warning of warnings) progress.note(`warning: ${warning}`);
       wasOpen = true;
-      toldMs.delete('target_failed');
+      loggedMs.delete('target_failed');
       return;
     }
     if (event.kind === 'succeeded') {
       progress.note(`the cluster was succeeded by a promotion; now feeding ${event.clusterId}`);
       return;
     }
-    if (performance.now() - (toldMs.get(event.kind) ?? -Infinity) < REPEAT_MS) return;
-    toldMs.set(event.kind, performance.now());
+    if (performance.now() - (loggedMs.get(event.kind) ?? -Infinity) < REPEAT_MS) return;
+    loggedMs.set(event.kind, performance.now());
     const who =
       event.kind === 'target_failed' ? 'the target has failed' : 'the cluster does not answer';
     progress.note(`${who}, and the feed keeps trying: ${reasonOf(event.error)}`);

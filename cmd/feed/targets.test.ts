@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { Source } from '../../tools/feed/target.ts';
+import type { FeedSource } from '../../tools/feed/target.ts';
 import { prepareTarget } from './targets.ts';
 
 const prepare = async (address: string, gather = '5m') => prepareTarget(address, { gather });
@@ -28,7 +28,7 @@ test.each([
 
 test('a folder on a missing volume is not created', async () => {
   const address = join(tmpdir(), randomUUID(), 'lake');
-  const source = { clusterId: 'ours', feedName: 'evenkeel', after: 0n } as Source;
+  const source = { clusterId: 'ours', feedName: 'evenkeel', after: 0n } as FeedSource;
   await expect((await prepare(address))(source)).rejects.toMatchObject({ code: 'unknown_target' });
 });
 

@@ -10,7 +10,7 @@ export interface TargetFlags {
   readonly gather?: string;
 }
 
-interface Kind {
+interface TargetKind {
   /** The address syntax, as shown in the help. */
   readonly form: string;
   /** What the feed writes to such a target, as shown in the help. */
@@ -31,7 +31,7 @@ interface Kind {
  */
 const GATHER_MS_MAX = 86_400_000;
 
-const KINDS: readonly Kind[] = [
+const KINDS: readonly TargetKind[] = [
   {
     form: 'postgres://USER@HOST:PORT/DATABASE',
     what: 'tables in the schema that --name gives',

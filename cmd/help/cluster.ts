@@ -1,7 +1,7 @@
 import type { HelpText } from './help.ts';
 
 /** Help for the commands that set up, run and change a cluster. */
-export const CLUSTER: Readonly<Record<string, HelpText>> = {
+export const CLUSTER_HELP: Readonly<Record<string, HelpText>> = {
   demo: [
     'watch a cluster survive the loss of a zone',
     "Start three zones on this machine and book a year of a bank's transactions. Meanwhile kill one zone and start it again, then compare every balance. Nothing is left behind, unless --keep is given.",

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
-import { BOOKS } from './books.ts';
-import { CLUSTER } from './cluster.ts';
-import { RECORDS } from './records.ts';
-import { TRIALS } from './trials.ts';
+import { CLUSTER_HELP } from './cluster.ts';
+import { TESTING_HELP } from './drill-and-bench.ts';
+import { LEDGER_HELP } from './ledger-and-bank.ts';
+import { DATA_HELP } from './security-and-data.ts';
 
 /**
  * A command's help: one-line summary, description, and examples without the leading `evenkeel`.
@@ -12,10 +12,10 @@ export type HelpText = readonly [summary: string, description: string, ...exampl
 
 /** The help of every command, keyed by the words after `evenkeel`, such as `account create`. */
 export const HELP_TEXTS: Readonly<Record<string, HelpText>> = {
-  ...BOOKS,
-  ...CLUSTER,
-  ...RECORDS,
-  ...TRIALS,
+  ...LEDGER_HELP,
+  ...CLUSTER_HELP,
+  ...DATA_HELP,
+  ...TESTING_HELP,
 };
 
 /** Line width at which an example in the help is wrapped, before its next option. */

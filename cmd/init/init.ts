@@ -13,9 +13,9 @@ import {
 import { configsOf, isIssued, type LayoutFlags, SECRET_FILE } from '../../tools/init/configs.ts';
 import type { JoinFlags } from '../../tools/init/join.ts';
 import { writeJoiner } from '../../tools/init/join.ts';
-import { modelIn } from '../../tools/init/model.ts';
 import { survivalText } from '../../tools/init/survival.ts';
-import { CONFIG_DIR, DATA_DIR, UNIT_FILE, unitFor } from '../../tools/init/systemd-unit.ts';
+import { CONFIG_DIR, DATA_DIR, systemdUnitFor, UNIT_FILE } from '../../tools/init/systemd-unit.ts';
+import { templateIn } from '../../tools/init/template.ts';
 import { tokenFilesOf } from '../../tools/init/tokens.ts';
 import { certsFolderOf } from '../../tools/local/certificates.ts';
 import { CLUSTER_FILE } from '../../tools/local/cluster-folder.ts';
@@ -23,15 +23,15 @@ import { MisuseError } from '../../tools/terminal/exit.ts';
 import { addValue } from '../../tools/terminal/parse.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
 import { DEFAULT_UNITS, givenUnits, ONE_UNIT_ADVICE, SPARE_UNITS_HELP } from '../options/units.ts';
-import { askForLayout, DEFAULT_ADMINISTRATOR } from './questions.ts';
-import { addFounder, withServices } from './service-flags.ts';
+import { askForLayout, DEFAULT_ADMINISTRATOR } from './prompts.ts';
+import { addAdminOrToken, withServices } from './service-flags.ts';
 
 interface Flags extends LayoutFlags {
   readonly json?: true;
 }
 
-type Asked = 'server' | 'administrator';
-type GivenFlags = Omit<Flags, Asked> & Partial<Pick<Flags, Asked>>;
+type Prompted = 'server' | 'administrator';
+type GivenFlags = Omit<Flags, Prompted> & Partial<Pick<Flags, Prompted>>;
 
 /**
  * Adds `init`, which writes a new cluster's configuration and certificates, without contacting any
@@ -57,7 +57,7 @@ export function register(program: Command): void {
     .option(
       '--administrator <name>',
       `an administrator, who gets a certificate, or token:NAME; repeatable (default: ${DEFAULT_ADMINISTRATOR})`,
-      addFounder,
+      addAdminOrToken,
     )
     .addOption(
       new Option(
@@ -84,11 +84,11 @@ export function register(program: Command): void {
       if (given.id !== undefined) throw new MisuseError('--id goes with --join');
       checkEmpty(folder);
       const units = givenUnits(command);
-      init(folder, await completed({ ...given, units: units ?? given.units }, units !== undefined));
+      init(folder, await prompted({ ...given, units: units ?? given.units }, units !== undefined));
     });
 }
 
-async function completed(given: GivenFlags, hasUnits: boolean): Promise<Flags> {
+async function prompted(given: GivenFlags, hasUnits: boolean): Promise<Flags> {
   const { server, administrator = [DEFAULT_ADMINISTRATOR] } = given;
   if (server !== undefined) return { ...given, server, administrator };
   if (!process.stdin.isTTY) {
@@ -114,7 +114,7 @@ function init(folder: string, flags: Flags): void {
   const clusterId = newClusterId();
   const configs = configsOf(clusterId, flags);
   const servers = serversIn(folder, configs);
-  const unit = unitFor(flags.configDir, flags.dataDir);
+  const unit = systemdUnitFor(flags.configDir, flags.dataDir);
   // Check again: the prompts may have taken long, and an overwritten secret cannot be recovered.
   checkEmpty(folder);
   writeClusterFiles(folder, configs, flags, `${randomBytes(32).toString('hex')}\n`);
@@ -161,7 +161,7 @@ function checkEmpty(root: string): void {
  */
 async function initJoiner(root: string, flags: JoinFlags & { json?: true }): Promise<void> {
   const localCerts = existsSync(join(root, CLUSTER_FILE)) ? certsFolderOf(root) : null;
-  const model = modelIn(root, localCerts);
+  const model = templateIn(root, localCerts);
   const { row, folder, newZones, canBalance } = await writeJoiner(root, model, flags);
   const commands = [
     ...newZones.map(

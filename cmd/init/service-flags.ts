@@ -32,7 +32,7 @@ export function withServices(command: Command): Command {
  * Parses a repeated `--administrator` of `init` or `restore`, and returns `names` with it appended.
  * It is either `token:NAME`, or a name for which a certificate will be issued.
  */
-export function addFounder(text: string, names: readonly string[] = []): string[] {
+export function addAdminOrToken(text: string, names: readonly string[] = []): string[] {
   return text.startsWith('token:') ? [...new Set([...names, text])] : addAdministrator(text, names);
 }
 

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { type NamedAccount, resolveNames } from '../../bank/names/claims.ts';
-import { parseName, plainName } from '../../bank/names/name.ts';
+import { normalName, parseName } from '../../bank/names/name.ts';
 import type { CallOptions, EvenkeelClient } from '../../client/index.ts';
 import { ifReadable } from '../../tools/statements/readable.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
@@ -38,7 +38,7 @@ export function parseAccount(field: string, typed: string, max = 2n ** 128n - 1n
   const [, prefix = '', text = ''] = /^(id:|name:)?(.*)$/is.exec(typed)!;
   const kind = prefix.toLowerCase();
   if (kind === 'id:') return { field, id: parseId(field, text, max), name: null };
-  const name = plainName(text);
+  const name = normalName(text);
   const isId = /^\d+$/.test(text) && BigInt(text) <= max;
   if (kind === 'name:' || (name !== null && !isId))
     return { field, id: null, name: parseName(field, text) };
@@ -74,12 +74,12 @@ export async function accountIdOf(
     : ifReadable(client, only, what, (timeoutMs) => resolve({ timeoutMs })));
   const found = named?.filter(({ accountId }) => !isMeant(accountId)) ?? [];
   if (found.length === 0) return id;
-  const own = only ?? (await client.lookupAccounts([id]))[0]?.ledger;
-  const rival = found.find((one) => one.ledger === (own ?? one.ledger));
+  const home = only ?? (await client.lookupAccounts([id]))[0]?.ledger;
+  const clash = found.find((one) => one.ledger === (home ?? one.ledger));
   const text = ({ accountId, ledger: number }: NamedAccount) =>
     `${field}: ${name} is read as an id, but is also the name of account ${formatId(accountId)} in ledger ${number}`;
   const hint = `write name:${name} for that account, or id:${name} for the id`;
-  if (rival !== undefined) throw new FailedError(text(rival), { code: 'account_ambiguous', hint });
+  if (clash !== undefined) throw new FailedError(text(clash), { code: 'account_ambiguous', hint });
   // Only warn, because a name claimed in another ledger must not break commands in this one.
   console.error(`warning: ${text(found[0]!)}; ${hint}`);
   return id;

@@ -8,7 +8,7 @@ import { ifReadable } from '../../tools/statements/readable.ts';
 import { printing, printLine, printTable } from '../../tools/terminal/output.ts';
 import { formatId, parseLedger } from '../../tools/terminal/parse.ts';
 import { timeText, toJson } from '../../tools/terminal/show.ts';
-import { done, holds } from '../cluster/bank-calls.ts';
+import { hasRole, unwrap } from '../cluster/bank-calls.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { asList } from '../options/list.ts';
 import {
@@ -82,10 +82,10 @@ async function sendClaim(client: EvenkeelClient, claim: Claim): ReturnType<typeo
     client.whoami(),
   ]);
   const ledger = claim.ledger ?? account?.ledger;
-  const has = (role: Role) => holds(caller, role, ledger!);
+  const has = (role: Role) => hasRole(caller, role, ledger!);
   if (ledger === undefined || !(has('lender') || (has('reader') && has('writer'))))
     return claimName(client, claim);
-  const { name, status } = await done(client.bank.claimName({ ledger, accountId, name: typed }));
+  const { name, status } = await unwrap(client.bank.claimName({ ledger, accountId, name: typed }));
   return { name, ledger, accountId, isNew: status === 'created' };
 }
 

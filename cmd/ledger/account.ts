@@ -8,7 +8,7 @@ import {
   type Ledger,
   spreadAccountId,
 } from '../../client/index.ts';
-import { lookUpTogether } from '../../tools/statements/consistent-accounts.ts';
+import { lookUpConsistent } from '../../tools/statements/consistent-accounts.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { formatId, parseId, parseLedger, parseWhole } from '../../tools/terminal/parse.ts';
 import { amountText, balanceLines, toJson } from '../../tools/terminal/show.ts';
@@ -134,7 +134,7 @@ async function show(
     wanted[i] = await accountIdOf(client, arg, flags.ledger);
   });
   const ledgers = await client.ledgers();
-  const accounts = await lookUpTogether(client, wanted);
+  const accounts = await lookUpConsistent(client, wanted);
   const named = await namesByAccount(client, accounts);
   for (const account of accounts) {
     const names = named.get(account.id);

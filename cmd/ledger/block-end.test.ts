@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { endOf, isEndOf, minutesWarning, parseEnd } from './block-end.ts';
+import { endOf, endsNear, minutesWarning, parseEnd } from './block-end.ts';
 
 const NOW_MS = Date.parse('2027-01-30T12:00:00.250Z');
 const NOW_NS = BigInt(NOW_MS) * 1_000_000n;
@@ -7,9 +7,9 @@ const NOW_NS = BigInt(NOW_MS) * 1_000_000n;
 it('a block until a day lasts through that day, and a retry knows its own block', () => {
   const { timeout, untilNs } = parseEnd({ until: '2027-01-31' }, NOW_MS);
   expect(timeout).toBe(36 * 3_600);
-  expect(isEndOf({ timestamp: NOW_NS, timeout }, untilNs!)).toBe(true);
-  expect(isEndOf({ timestamp: NOW_NS, timeout: timeout + 3_600 }, untilNs!)).toBe(false);
-  expect(isEndOf({ timestamp: untilNs!, timeout: 0 }, untilNs!)).toBe(false);
+  expect(endsNear({ timestamp: NOW_NS, timeout }, untilNs!)).toBe(true);
+  expect(endsNear({ timestamp: NOW_NS, timeout: timeout + 3_600 }, untilNs!)).toBe(false);
+  expect(endsNear({ timestamp: untilNs!, timeout: 0 }, untilNs!)).toBe(false);
 });
 
 it('takes a duration in days, or no end', () => {

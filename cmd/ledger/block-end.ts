@@ -17,7 +17,7 @@ const UNIT_SECONDS: Readonly<Record<string, number>> = {
  * Tolerance between `--until` and the actual expiry of an account block (freeze). They differ by
  * the request's latency and by clock skew, because the block is sent with a relative timeout.
  */
-const LATE_NS_MAX = 300n * NS_PER_SECOND;
+const TOLERANCE_NS = 300n * NS_PER_SECOND;
 
 export interface EndFlags {
   readonly until?: string;
@@ -85,9 +85,9 @@ export function endOf({
  * Whether an existing account block (freeze) expires within 5 minutes of `untilNs`, so that an
  * earlier attempt with the same `--until` may have created it.
  */
-export function isEndOf(block: Pick<Transfer, 'timestamp' | 'timeout'>, untilNs: bigint): boolean {
+export function endsNear(block: Pick<Transfer, 'timestamp' | 'timeout'>, untilNs: bigint): boolean {
   const end = endOf(block);
-  return end !== null && end > untilNs - LATE_NS_MAX && end < untilNs + LATE_NS_MAX;
+  return end !== null && end > untilNs - TOLERANCE_NS && end < untilNs + TOLERANCE_NS;
 }
 
 function checked(option: string, seconds: number): number {

@@ -27,10 +27,10 @@ import {
   parseAccount,
   withNameLedger,
 } from './account-arg.ts';
-import { type EndFlags, endOf, isEndOf, minutesWarning, parseEnd } from './block-end.ts';
+import { type EndFlags, endOf, endsNear, minutesWarning, parseEnd } from './block-end.ts';
 import { blockedText, isBlocked } from './block-text.ts';
 import { noAccount, refusalOf } from './refusal.ts';
-import { submit } from './transfer.ts';
+import { sendTransfer } from './transfer.ts';
 
 interface LiftFlags extends ConnectionFlags {
   readonly id?: string;
@@ -90,21 +90,21 @@ async function add(text: string, flags: AddFlags): Promise<void> {
   const blockId = flags.id === undefined ? id() : parseId('--id', flags.id);
   const arg = parseAccount('account', text);
   await withClient(flags, async (client) => {
-    const accountId = await meantBy(client, arg, flags);
+    const accountId = await resolveId(client, arg, flags);
     const { ledger } = await accountOf(client, accountId);
     const ledgers = ofAmount ? await client.ledgers() : [];
     const amount = ofAmount ? parseAmount(flags.amount!, parseLedger(ledgers, `${ledger}`)) : 0n;
     if (ofAmount && amount === 0n) throw new MisuseError('--amount must be above 0');
-    await needBlockAccount(client, ledger, accountId);
-    const asked = { id: blockId, accountId, ledger, reason, reference, timeout };
-    let order = sides === 'amount' ? blockAmount({ ...asked, amount }) : block({ ...asked, sides });
-    let result = await submit(client, order, false);
+    await ensureBlockAccount(client, ledger, accountId);
+    const base = { id: blockId, accountId, ledger, reason, reference, timeout };
+    let order = sides === 'amount' ? blockAmount({ ...base, amount }) : block({ ...base, sides });
+    let result = await sendTransfer(client, order, false);
     if (result.status === 'exists_with_different_timeout' && untilNs !== null) {
       // A retry computes a shorter timeout for the same `--until`, so resend the original one.
       const [first] = await client.lookupTransfers([blockId]);
-      if (first !== undefined && isEndOf(first, untilNs)) {
+      if (first !== undefined && endsNear(first, untilNs)) {
         order = { ...order, timeout: first.timeout };
-        result = await submit(client, order, false);
+        result = await sendTransfer(client, order, false);
       }
     }
     const end = result.ok ? endOf({ timestamp: result.timestamp, timeout: order.timeout! }) : null;
@@ -128,7 +128,7 @@ async function lift(text: string, flags: LiftFlags): Promise<void> {
       throw new FailedError(`there is no block ${formatId(blockId)}`, details);
     }
     const order = liftOf(found!, { id: liftId, note: { text: flags.reason } });
-    const result = await submit(client, order, false);
+    const result = await sendTransfer(client, order, false);
     report(order, result, `block ${formatId(blockId)}: lifted`, { blockId }, flags);
     if (flags.json) return;
     const account = await accountOf(client, order.debitAccountId);
@@ -140,7 +140,7 @@ async function lift(text: string, flags: LiftFlags): Promise<void> {
 async function list(text: string, flags: ConnectionFlags & NameFlags): Promise<void> {
   const arg = parseAccount('account', text);
   await withClient(flags, async (client) => {
-    const accountId = await meantBy(client, arg, flags);
+    const accountId = await resolveId(client, arg, flags);
     const account = await accountOf(client, accountId);
     const ledgers = await client.ledgers();
     const rows = [['block', 'stops', 'since', 'until', 'reference', 'reason']];
@@ -177,16 +177,16 @@ function stoppedText(
  * Resolves an account argument to its id. The role `compliance` cannot read name claims, so for a
  * caller with that role the servers resolve the name.
  */
-async function meantBy(
+async function resolveId(
   client: EvenkeelClient,
   arg: AccountArg,
   { ledger }: NameFlags,
 ): Promise<bigint> {
   const { inForce, grants } = await client.whoami();
-  const own = grants.filter(({ role }) => role === 'compliance').map((grant) => grant.ledger);
-  if (!inForce || own.length === 0) return accountIdOf(client, arg, ledger);
+  const mine = grants.filter(({ role }) => role === 'compliance').map((grant) => grant.ledger);
+  if (!inForce || mine.length === 0) return accountIdOf(client, arg, ledger);
   return accountIdOf(client, arg, ledger, undefined, async (name, only) => {
-    const all = own.includes(0) ? (await client.ledgers()).map(({ number }) => number) : own;
+    const all = mine.includes(0) ? (await client.ledgers()).map(({ number }) => number) : mine;
     const found = [];
     for (const number of only === undefined ? all : [only]) {
       const accountId = await client.resolveName(number, name);
@@ -215,7 +215,7 @@ async function accountOf(client: EvenkeelClient, accountId: bigint): Promise<Acc
  * (sharded) account, whose creation needs all units to be up, so this first checks for it in the
  * unit of `accountId` alone.
  */
-async function needBlockAccount(
+async function ensureBlockAccount(
   client: EvenkeelClient,
   ledger: number,
   accountId: bigint,

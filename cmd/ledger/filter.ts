@@ -62,6 +62,6 @@ export async function* upTo<Row>(limit: number, rows: AsyncIterable<Row>): Async
   }
 }
 
-export function beyond(limit: number, more = 1): number {
+export function overLimit(limit: number, more = 1): number {
   return Math.min(limit + more, Number.MAX_SAFE_INTEGER);
 }

@@ -5,7 +5,7 @@ import { ledgerProblem } from '../../server/core/registry/ledger-definition.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseLedger, parseWhole } from '../../tools/terminal/parse.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
-import { report } from '../cluster/change.ts';
+import { printOut } from '../cluster/change.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { asList } from '../options/list.ts';
 
@@ -97,7 +97,7 @@ async function reserve(client: EvenkeelClient, text: string, flags: ReserveFlags
   const isReserved = flags.undo !== true;
   const { changed } = await client.reserveLedger({ ledger, undo: !isReserved });
   const state = `${isReserved ? 'reserved for the bank' : 'not reserved'}${changed ? '' : ', as before'}`;
-  report(
+  printOut(
     flags,
     { ledger, isReserved, changed, ok: true },
     `ledger ${ledger} ${currency}: ${state}`,

@@ -8,7 +8,7 @@ import type {
   TransferQuery,
 } from '../../client/index.ts';
 import { ArchivedError } from '../../client/index.ts';
-import { together } from '../../tools/statements/consistent-accounts.ts';
+import { rereadConsistent } from '../../tools/statements/consistent-accounts.ts';
 import { withNotes } from '../../tools/statements/noted-rows.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { noteLine } from '../../tools/terminal/note.ts';
@@ -19,7 +19,7 @@ import { parseTimestamp } from '../../tools/terminal/time.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { asList } from '../options/list.ts';
 import { noteOf } from '../options/note.ts';
-import { beyond, type FilterFlags, filterOf, upTo, withFilter } from './filter.ts';
+import { type FilterFlags, filterOf, overLimit, upTo, withFilter } from './filter.ts';
 import { archivedNote } from './refusal.ts';
 import { kindText } from './transfer-text.ts';
 
@@ -83,7 +83,7 @@ async function printTransfers(
   }
   // Every transfer that matches a reference has a note, so fetch the notes in the same query.
   const notes = query.reference !== undefined;
-  const rows = upTo(limit, client.queryTransfers({ ...query, limit: beyond(limit), notes }));
+  const rows = upTo(limit, client.queryTransfers({ ...query, limit: overLimit(limit), notes }));
   const transfers = notes
     ? rows
     : withNotes(rows, (range, options) => client.queryTransfers({ ...query, ...range }, options));
@@ -165,10 +165,10 @@ async function printAccounts(
     ...filterOf(flags, ledgers),
     ...(await unitFilterOf(client, flags)),
   };
-  const queried = upTo(limit, client.queryAccounts({ ...query, limit: beyond(limit) }));
+  const queried = upTo(limit, client.queryAccounts({ ...query, limit: overLimit(limit) }));
   // With `--unit`, keep the rows as they are: they show that unit's part of each spread account,
   // and may be as of a past time.
-  const accounts = flags.unit === undefined ? together(client, queried) : queried;
+  const accounts = flags.unit === undefined ? rereadConsistent(client, queried) : queried;
   if (flags.json) {
     for await (const account of accounts) await printLine(toJson(account), signal);
     return;

@@ -1,6 +1,6 @@
 import { type Command, Option } from 'commander';
 import { parseDay } from '../../bank/index.ts';
-import { wordsOf } from '../../bank/statements/line.ts';
+import { labelOf } from '../../bank/statements/line.ts';
 import { withoutLimit } from '../../bank/statements/overdraft-limit.ts';
 import { periodOfTimes } from '../../bank/statements/periods.ts';
 import { otherOf, seenBy } from '../../bank/statements/rows.ts';
@@ -22,7 +22,11 @@ import {
 } from '../../tools/statements/calendar.ts';
 import { printCamt053 } from '../../tools/statements/camt053.ts';
 import { withNotes } from '../../tools/statements/noted-rows.ts';
-import { datesOf, printStatement, type Statement } from '../../tools/statements/statement.ts';
+import {
+  type AccountStatement,
+  datesOf,
+  printStatement,
+} from '../../tools/statements/statement.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { noteLine } from '../../tools/terminal/note.ts';
 import { printing, printLine, printTable } from '../../tools/terminal/output.ts';
@@ -32,7 +36,7 @@ import { timesOf } from '../../tools/terminal/time.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { asList } from '../options/list.ts';
 import { accountIdOf, type NameFlags, parseAccount, withNameLedger } from './account-arg.ts';
-import { beyond, parseLimit, withTimes } from './filter.ts';
+import { overLimit, parseLimit, withTimes } from './filter.ts';
 import { archivedNote, noAccount } from './refusal.ts';
 import { kindText } from './transfer-text.ts';
 
@@ -106,10 +110,10 @@ async function print(
   if (account?.id !== accountId) throw noAccount([accountId]);
   // Check the ledger, because a writer in another ledger could have taken the limit account's id.
   const lender = lent?.ledger === account.ledger ? lent : undefined;
-  const isOwn = ({ number }: Ledger) => number === account.ledger;
+  const isOurs = ({ number }: Ledger) => number === account.ledger;
   // Try the server's local topology first: it needs no registry leader, but may miss a new ledger.
   const ledger =
-    (await client.topology()).ledgers.find(isOwn) ?? (await client.ledgers()).find(isOwn);
+    (await client.topology()).ledgers.find(isOurs) ?? (await client.ledgers()).find(isOurs);
   if (ledger === undefined) throw new FailedError(`there is no ledger ${account.ledger}`);
   const needsDays = (flags.day ?? flags.month ?? flags.camt053) !== undefined;
   const calendar = await calendarOf(client, account, ledger, needsDays);
@@ -118,12 +122,12 @@ async function print(
   const isLine = (row: AccountTransfer) =>
     !isForCustomer ||
     (seenBy(accountId, row).change !== 0n && otherOf(account, row) !== lender?.id);
-  const spare = isForCustomer ? SKIPPED_MAX + 1 : 1;
+  const extra = isForCustomer ? SKIPPED_MAX + 1 : 1;
   const found =
     limit === null
       ? { rows: period.rows(query), isCut: false, archived: null }
       : await latest(
-          period.rows({ ...query, reversed: true, limit: beyond(limit, spare) }),
+          period.rows({ ...query, reversed: true, limit: overLimit(limit, extra) }),
           limit,
           isLine,
         );
@@ -151,24 +155,24 @@ async function print(
   if (flags.json) {
     for await (const row of rows) {
       const dates = calendar && (await datesOf(calendar, account, row));
-      const description = wordsOf(row) ?? undefined;
+      const description = labelOf(row) ?? undefined;
       await printLine(toJson({ ...row, ...seenBy(accountId, row), ...dates, description }), signal);
     }
   } else if (flags.details) {
     const header = ['booked', 'transfer', 'kind', 'other account', 'change', 'balance', 'pending'];
-    await printTable([...header, 'note'], lines(accountId, ledger.number, [ledger], rows), signal);
+    await printTable([...header, 'note'], rowsOf(accountId, ledger.number, [ledger], rows), signal);
   } else {
     const only =
       [query.side, query.code && `code ${query.code}`].filter(Boolean).join(', ') || null;
-    const { isCut } = found;
-    let statement: Statement = {
+    const { isCut: isTruncated } = found;
+    let statement: AccountStatement = {
       account,
       ledger,
       calendar,
       period: kept(account, period),
       rows,
       only,
-      isCut,
+      isTruncated,
     };
     if (lender !== undefined) {
       const lending = kept(lender, await periodOf(client, lender, calendar, flags, true));
@@ -234,7 +238,7 @@ async function latest(
  * Yields the table rows of `statement --details`. The column `change` shows the posted amount, and
  * `pending` what is reserved after the transfer.
  */
-export async function* lines(
+export async function* rowsOf(
   accountId: bigint,
   ledger: number,
   ledgers: readonly Ledger[],

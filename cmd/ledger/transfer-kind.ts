@@ -67,7 +67,7 @@ function resolutionOf(options: KindFlags): TransferKind {
     throw new MisuseError('--post and --void exclude each other');
   }
   if (options.accounts !== undefined) delete others.ledger;
-  const excluded = OTHERS.find(([option]) => others[option] !== undefined);
+  const excluded = NEW_TRANSFER_OPTIONS.find(([option]) => others[option] !== undefined);
   if (excluded !== undefined)
     throw new MisuseError(`${name} and ${excluded[1]} exclude each other`);
   return {
@@ -77,7 +77,7 @@ function resolutionOf(options: KindFlags): TransferKind {
   };
 }
 
-const OTHERS = [
+const NEW_TRANSFER_OPTIONS = [
   ['pending', '--pending'],
   ['timeout', '--timeout'],
   ['balancingDebit', '--balancing-debit'],

@@ -37,7 +37,7 @@ interface Flags extends ConnectionFlags, KindFlags, NoteFlags, UserDataFlags {
 }
 
 /** Transfer flags with which the booked amount may differ from the requested amount. */
-const LEDGER_DECIDES =
+const VARIABLE_AMOUNT =
   TransferFlag.balancingDebit |
   TransferFlag.balancingCredit |
   TransferFlag.postPendingTransfer |
@@ -164,7 +164,7 @@ async function book(
     timestamp,
   };
   const names = sides.map(({ id, name }) => (id === null ? name : undefined));
-  await report(client, transfer, ledger, options, names);
+  await finish(client, transfer, ledger, options, names);
 }
 
 async function resolve(
@@ -181,13 +181,13 @@ async function resolve(
       : post(pending, { id: transferId, amount });
   // Have the server check `--ledger`, because a wrong one would scale the amount wrongly.
   const claimed = options.ledger === undefined ? {} : { ledger: ledger.number };
-  await report(client, { ...transfer, ...extras, ...claimed }, ledger, options, [], omitsAccounts);
+  await finish(client, { ...transfer, ...extras, ...claimed }, ledger, options, [], omitsAccounts);
 }
 
 /**
  * Sends one transfer. If its outcome is unknown, throws an error that gives the id to retry with.
  */
-export async function submit(
+export async function sendTransfer(
   client: EvenkeelClient,
   transfer: NewTransfer,
   balances: boolean,
@@ -211,8 +211,8 @@ export async function bookedAmount(
   client: Pick<EvenkeelClient, 'lookupTransfers'> | null,
   { id: transferId, flags = 0, amount }: NewTransfer,
 ): Promise<bigint | undefined> {
-  if ((flags & LEDGER_DECIDES) === 0) return amount;
-  return (await client?.lookupTransfers([transferId]).catch(unanswered))?.[0]?.amount;
+  if ((flags & VARIABLE_AMOUNT) === 0) return amount;
+  return (await client?.lookupTransfers([transferId]).catch(ignoreFailure))?.[0]?.amount;
 }
 
 /**
@@ -223,10 +223,10 @@ async function balancesNow(
   client: Pick<EvenkeelClient, 'lookupAccounts'>,
   accountId: bigint,
 ): Promise<Balances | undefined> {
-  return (await client.lookupAccounts([accountId]).catch(unanswered))?.[0];
+  return (await client.lookupAccounts([accountId]).catch(ignoreFailure))?.[0];
 }
 
-function unanswered(error: unknown): undefined {
+function ignoreFailure(error: unknown): undefined {
   if (!(error instanceof ClientError)) throw error;
 }
 
@@ -235,7 +235,7 @@ function unanswered(error: unknown): undefined {
  * account is labelled with the name that the user typed, or else its id. Throws if the transfer is
  * refused.
  */
-async function report(
+async function finish(
   client: EvenkeelClient,
   transfer: NewTransfer,
   ledger: Ledger,
@@ -245,7 +245,7 @@ async function report(
 ): Promise<void> {
   const readable = await readableIn(client, ledger.number);
   const sent = omitsAccounts ? { ...transfer, debitAccountId: 0n, creditAccountId: 0n } : transfer;
-  const result = await submit(client, sent, readable === 'all');
+  const result = await sendTransfer(client, sent, readable === 'all');
   const { status, timestamp, debitAccount, creditAccount } = result;
   const transferId = formatId(transfer.id);
   const amount = result.ok

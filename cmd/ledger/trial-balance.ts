@@ -41,7 +41,7 @@ async function print(client: EvenkeelClient, flags: Flags): Promise<void> {
   const only = flags.ledger === undefined ? null : parseLedger(ledgers, flags.ledger);
   const whole = await client
     .trialBalance(epoch, only === null ? {} : { ledger: only.number })
-    .catch(tellEpoch);
+    .catch(explainEpoch);
   const wanted = whole.ledgers.filter(({ ledger }) => only === null || ledger === only.number);
   const balance = { ...whole, ledgers: wanted, ok: whole.wrong.length === 0 };
   const charts = await chartsOf(client, ledgers, wanted);
@@ -61,7 +61,7 @@ async function print(client: EvenkeelClient, flags: Flags): Promise<void> {
 }
 
 /** Rethrows an error, as wrong usage of `--at` if the epoch does not exist or is no longer kept. */
-function tellEpoch(error: unknown): never {
+function explainEpoch(error: unknown): never {
   const isMisuse =
     error instanceof ClientError &&
     (error.code === 'invalid_argument' || error.code === 'not_found');
@@ -81,7 +81,7 @@ export function balanceText(
 ): string {
   const [first, later]: [string[], string[]] = [[], []];
   for (const { ledger, settled, codes, pairs } of balance.ledgers) {
-    const amount: Amount = (minor) => amountText({ ledgers }, ledger, minor);
+    const amount: FormatAmount = (minor) => amountText({ ledgers }, ledger, minor);
     const currency = ledgers.find(({ number }) => number === ledger)?.currency ?? 'unknown';
     const name = `ledger ${ledger} (${currency})`;
     first.push(
@@ -103,7 +103,7 @@ export function balanceText(
   return [`trial balance of epoch ${balance.epoch}`, ...first, ...later].join('\n\n');
 }
 
-type Amount = (minor: bigint) => string;
+type FormatAmount = (minor: bigint) => string;
 
 const COLUMNS = ['debitsPosted', 'creditsPosted', 'debitsPending', 'creditsPending'] as const;
 
@@ -124,7 +124,7 @@ function verdictOf(codes: readonly CodeBalance[]): string {
 
 function codesText(
   codes: readonly CodeBalance[],
-  amount: Amount,
+  amount: FormatAmount,
   chart: Chart | undefined,
 ): string {
   const header = [
@@ -154,7 +154,7 @@ function codesText(
  * Formats the clearing balances between each pair of units, as the sender and the receiver have
  * booked them. They differ while transfers are in flight, because the receiver posts first.
  */
-function pairsText(pairs: readonly ClearingPair[], amount: Amount): string {
+function pairsText(pairs: readonly ClearingPair[], amount: FormatAmount): string {
   const header = [
     'from',
     'to',

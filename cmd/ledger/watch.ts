@@ -49,9 +49,9 @@ async function watch(client: EvenkeelClient, flags: Flags, closed: AbortSignal):
   const count =
     flags.count === undefined ? Infinity : parseWhole('--count', flags.count, 2 ** 53 - 1, 1);
   const after = afterOf(flags.from);
-  const { units: known } = await client.topology();
-  const unit = flags.unit === undefined ? null : parseWhole('--unit', flags.unit, known.length, 1);
-  const units = unit === null ? known.map(({ id }) => id) : [unit];
+  const { units: all } = await client.topology();
+  const unit = flags.unit === undefined ? null : parseWhole('--unit', flags.unit, all.length, 1);
+  const units = unit === null ? all.map(({ id }) => id) : [unit];
   const printer = new Printer(flags.json === true, await client.ledgers(), count);
   await interruptible(async (interrupt) => {
     const ends = AbortSignal.any([interrupt, closed, printer.done]);

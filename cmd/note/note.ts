@@ -6,7 +6,7 @@ import { addValue, formatId, parseId } from '../../tools/terminal/parse.ts';
 import { toJson } from '../../tools/terminal/show.ts';
 import { identityOption, recipientOptions } from '../backup/key-flags.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
-import type { Erased, EraseFlags } from './with-backup.ts';
+import type { EraseFlags, ErasureOutcome } from './with-backup.ts';
 
 const TEXTS: Readonly<Record<EraseNoteResult['status'], string>> = {
   erased: 'note erased',
@@ -47,7 +47,7 @@ export function register(program: Command): void {
 
 async function erase(client: EvenkeelClient, ids: readonly bigint[], flags: Flags): Promise<void> {
   const { backup, json } = flags;
-  const results: Erased[] =
+  const results: ErasureOutcome[] =
     backup === undefined
       ? await client.eraseNotes(ids)
       : await (await import('./with-backup.ts')).eraseWithBackup(client, ids, backup, flags);

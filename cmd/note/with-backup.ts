@@ -2,11 +2,11 @@ import type { EraseNoteResult, EvenkeelClient } from '../../client/index.ts';
 import { RuleVersion } from '../../ledger/layout.ts';
 import { ALL_LEDGERS } from '../../server/core/access/grant.ts';
 import { ERASED_IDS_MAX } from '../../server/core/limits.ts';
-import { idsIn, withCopies } from '../../tools/backup/erase/copies.ts';
+import { Backup } from '../../tools/backup/backup.ts';
 import { eraseInBackup } from '../../tools/backup/erase/erase.ts';
-import type { Scope } from '../../tools/backup/erase/files.ts';
+import type { EraseScope } from '../../tools/backup/erase/files.ts';
+import { idsInBackup, withNoteCopies } from '../../tools/backup/erase/note-copies.ts';
 import { baseSince, unfinishedRun } from '../../tools/backup/erase/runs.ts';
-import { Place } from '../../tools/backup/place.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { onBackup } from '../backup/backup-flags.ts';
 import {
@@ -20,7 +20,7 @@ export interface EraseFlags extends IdentityFlags, RecipientFlags {
   readonly formerCluster?: readonly string[];
 }
 
-export interface Erased extends EraseNoteResult {
+export interface ErasureOutcome extends EraseNoteResult {
   /** Whether this run erased the transfer's note from the backup. Undefined without `--backup`. */
   readonly erasedInBackup?: boolean;
 }
@@ -34,28 +34,28 @@ export async function eraseWithBackup(
   ids: readonly bigint[],
   backup: string,
   flags: EraseFlags,
-): Promise<Erased[]> {
+): Promise<ErasureOutcome[]> {
   const [identities, recipients] = [await identitiesIn(flags), await recipientsIn(flags)];
   const [{ clusterId, clusterVersion = 0 }, { inForce, grants }] = [
     await client.topology(),
     await client.whoami(),
   ];
-  if (clusterVersion < RuleVersion.backupMarks) {
+  if (clusterVersion < RuleVersion.backupProgress) {
     const text =
       "--backup: release 0.4.0 can't read a backup with erased notes; upgrade all servers first";
     throw new FailedError(text, { code: 'release_too_old' });
   }
   const ledgers = grants.filter(({ role }) => role === 'compliance').map(({ ledger }) => ledger);
   return onBackup(backup, `searching ${backup}`, async ({ store, progress }) => {
-    const scope: Scope = {
-      place: await Place.open(store, null, identities),
+    const scope: EraseScope = {
+      backup: await Backup.open(store, null, identities),
       clusterIds: [clusterId, ...(flags.formerCluster ?? [])],
       isAllowed: (ledger) => !inForce || ledgers.includes(ALL_LEDGERS) || ledgers.includes(ledger),
       onFolder: (done, total) =>
         progress.update(`searching ${backup}: ${done} of ${total} folders`),
     };
-    await scope.place.assertAllRead(recipients?.keys ?? []);
-    const all = await withCopies(scope, ids);
+    await scope.backup.assertRecipients(recipients?.keys ?? []);
+    const all = await withNoteCopies(scope, ids);
     const results: EraseNoteResult[] = [];
     try {
       while (all.length > 0)
@@ -66,14 +66,14 @@ export async function eraseWithBackup(
       throw error;
     }
     // Reopen the backup, because a backup job may have stored the notes during the search.
-    const now = { ...scope, place: await Place.open(store, null, identities) };
-    const unfinished = await unfinishedRun(now.place);
+    const now = { ...scope, backup: await Backup.open(store, null, identities) };
+    const unfinished = await unfinishedRun(now.backup);
     const unknown = results.filter(({ status }) => status === 'not_found').map(({ id }) => id);
     // After a restore or a disaster promotion, some transfers may exist only in the backup.
-    const left = await idsIn(now, unknown);
-    const known = results.map(({ id }) => id).filter((id) => !unknown.includes(id));
-    const erased = await eraseInBackup(now, store, recipients, [...known, ...left], unknown);
-    const running = unfinished ?? baseSince(now.place, await Place.open(store, null, identities));
+    const left = await idsInBackup(now, unknown);
+    const found = results.map(({ id }) => id).filter((id) => !unknown.includes(id));
+    const erased = await eraseInBackup(now, store, recipients, [...found, ...left], unknown);
+    const running = unfinished ?? baseSince(now.backup, await Backup.open(store, null, identities));
     if (running !== undefined) {
       const text = `${running} is unfinished, and its run may yet store the texts; repeat this command after a run has ended, or delete that folder if its run is dead`;
       throw new FailedError(text, { code: 'unavailable' });

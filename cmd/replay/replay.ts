@@ -8,11 +8,11 @@ import { runBook } from '../../tools/migrate/replay/run-book.ts';
 import { colouredVerdicts } from '../../tools/terminal/colour.ts';
 import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
+import { addressesOf } from '../cluster/addresses.ts';
 import { type ConnectionFlags, withConnection } from '../cluster/connect.ts';
 import { credentialsOf } from '../cluster/credentials.ts';
 import { withOutage } from '../cluster/outage.ts';
-import { reaching } from '../cluster/reach.ts';
-import { addressesOf } from '../cluster/servers.ts';
+import { withProbe } from '../cluster/probe.ts';
 
 /** Default `--wait`. A long batch run tolerates a longer outage than an interactive command. */
 const WAIT_SECONDS = 60;
@@ -21,7 +21,7 @@ const WAIT_SECONDS = 60;
  * How long `replay` waits after Ctrl-C for responses in flight, so that it can count every booked
  * row.
  */
-const LAST_ANSWERS_MS = 5_000;
+const DRAIN_MS = 5_000;
 
 const HELP = `
 Each transaction_id is booked only once, so files may overlap. If a row
@@ -81,9 +81,9 @@ async function replay(file: string, flags: Flags): Promise<void> {
   try {
     const run = await interruptible((signal) => {
       signal.addEventListener('abort', () => {
-        closing = setTimeout(close, LAST_ANSWERS_MS);
+        closing = setTimeout(close, DRAIN_MS);
       });
-      return reaching(addresses, flags.wait, () => runBook({ clients, rows, rate, signal }));
+      return withProbe(addresses, flags.wait, () => runBook({ clients, rows, rate, signal }));
     });
     console.log(flags.json ? reportJson(run) : colouredVerdicts(reportText(run)));
     if (!run.ok) process.exitCode = EXIT_FAILED;

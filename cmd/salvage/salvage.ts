@@ -1,22 +1,22 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { setImmediate as turn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
 import type { EvenkeelClient, Role } from '../../client/index.ts';
 import { readJsonFile } from '../../server/system/text/text-file.ts';
 import { writeBundle } from '../../tools/audit-reports/bundle/write-bundle.ts';
-import type { Report } from '../../tools/promote/report.ts';
+import type { PromotionReport } from '../../tools/promote/report.ts';
 import type { StoppedFolder } from '../../tools/promote/stopped-folder.ts';
 import { LostBundle } from '../../tools/salvage/lost-bundle.ts';
 import { loadOldCluster, type Pause } from '../../tools/salvage/old-cluster.ts';
 import {
+  boundsOf,
   diskOf,
-  keptBy,
   readUnchangedReport,
   withOldFolders,
 } from '../../tools/salvage/old-folders.ts';
 import { salvage } from '../../tools/salvage/salvage.ts';
-import { lineFields, lineText, Tally } from '../../tools/salvage/text.ts';
+import { lineFields, lineText, SalvageTally } from '../../tools/salvage/text.ts';
 import { EXIT_FAILED, FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { printing, printLine } from '../../tools/terminal/output.ts';
@@ -94,7 +94,7 @@ async function run(paths: readonly string[], flags: Flags): Promise<void> {
 
 async function list(
   folders: readonly StoppedFolder[],
-  report: Report,
+  report: PromotionReport,
   client: EvenkeelClient,
   { book, json }: Flags,
   progress: Progress,
@@ -107,13 +107,13 @@ async function list(
   );
   const pause: Pause = (doing) => {
     progress.update(doing);
-    return turn();
+    return nextIteration();
   };
   progress.step(`reading ${folders.map(({ path }) => path).join(', ')}`);
-  const old = await loadOldCluster(folders.map(diskOf), keptBy(report), pause);
+  const old = await loadOldCluster(folders.map(diskOf), boundsOf(report), pause);
   const { warnings, ledgers } = old;
   for (const warning of warnings) progress.note(`warning: ${warning}`);
-  const tally = new Tally();
+  const tally = new SalvageTally();
   // Preset failure, because a closed pipe ends the run before everything is booked.
   if (books || warnings.length > 0) process.exitCode = EXIT_FAILED;
   await printing(async (closed) => {
@@ -130,7 +130,7 @@ async function list(
   });
 }
 
-async function assertSuccessor(client: EvenkeelClient, report: Report): Promise<void> {
+async function assertSuccessor(client: EvenkeelClient, report: PromotionReport): Promise<void> {
   const { clusterId } = await client.topology();
   if (clusterId === report.clusterId) return;
   const which =
@@ -151,13 +151,13 @@ async function assertRoles(
 ): Promise<{ readonly complies: boolean; readonly overdraws: boolean }> {
   const { name, inForce, grants } = await client.whoami();
   const whole = grants.filter(({ ledger, codes }) => ledger === 0 && codes.length === 0);
-  const lacks = (role: Role) => inForce && !whole.some((grant) => grant.role === role);
-  const lacking = roles.find(lacks);
-  if (lacking === undefined)
-    return { complies: !lacks('compliance'), overdraws: !lacks('overdrawer') };
-  throw new FailedError(`${name} needs the role ${lacking} for all ledgers and codes`, {
+  const isMissing = (role: Role) => inForce && !whole.some((grant) => grant.role === role);
+  const missing = roles.find(isMissing);
+  if (missing === undefined)
+    return { complies: !isMissing('compliance'), overdraws: !isMissing('overdrawer') };
+  throw new FailedError(`${name} needs the role ${missing} for all ledgers and codes`, {
     code: 'permission_denied',
-    hint: `an administrator gives it with 'evenkeel access grant ${name} ${lacking}'`,
+    hint: `an administrator gives it with 'evenkeel access grant ${name} ${missing}'`,
   });
 }
 
@@ -167,8 +167,8 @@ async function assertRoles(
  */
 function formerSecretOf(reportFile: string): string {
   const { files } = readJsonFile(reportFile) as { files?: { report?: unknown } };
-  const places = [reportFile, files?.report].filter((file) => typeof file === 'string');
-  const found = places.map((file) => join(dirname(file), FORMER_SECRET)).find(existsSync);
+  const paths = [reportFile, files?.report].filter((file) => typeof file === 'string');
+  const found = paths.map((file) => join(dirname(file), FORMER_SECRET)).find(existsSync);
   if (found !== undefined) return found;
   throw new MisuseError(
     `there is no ${FORMER_SECRET} beside the report: name the former cluster's audit secret with --secret`,
@@ -177,7 +177,7 @@ function formerSecretOf(reportFile: string): string {
 
 async function exportLost(
   folders: readonly StoppedFolder[],
-  report: Report,
+  report: PromotionReport,
   folder: string,
   flags: Flags,
   progress: Progress,
@@ -190,16 +190,16 @@ async function exportLost(
     secretFile,
     flags.since.map((file) => readCheckpoint(file)),
   );
-  async function* pieces(signal: AbortSignal) {
-    for (const piece of lost.pieces()) {
-      yield piece;
+  async function* chunks(signal: AbortSignal) {
+    for (const chunk of lost.chunks()) {
+      yield chunk;
       signal.throwIfAborted();
     }
   }
   try {
     progress.step(`exporting to ${folder}`);
     const { files, bytes } = await interruptible((signal) =>
-      writeBundle(folder, pieces(signal), (path, bytes) =>
+      writeBundle(folder, chunks(signal), (path, bytes) =>
         progress.update(`${bytes} bytes, ${path}`),
       ),
     );

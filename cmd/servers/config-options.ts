@@ -2,7 +2,7 @@ import { type Command, Option } from 'commander';
 import { configFields, unwrapped } from '../../server/system/config/config.ts';
 
 /** Heading in `--help` for the options that override the configuration file. */
-export const SETTINGS = 'Settings:';
+export const SETTINGS_HEADING = 'Settings:';
 
 export interface ConfigFlags {
   readonly config: string;
@@ -20,7 +20,7 @@ export function withConfig(command: Command): Command {
     const { type } = unwrapped(schema);
     const value = type === 'boolean' ? '' : type === 'array' ? ' <json>' : ' <value>';
     const text = `${withoutMarkdown(schema.description ?? '')} (${env})`;
-    command.addOption(new Option(`${flag}${value}`, text).helpGroup(SETTINGS));
+    command.addOption(new Option(`${flag}${value}`, text).helpGroup(SETTINGS_HEADING));
   }
   return command;
 }

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import { examine } from '../../tools/doctor/examine.ts';
-import type { Finding } from '../../tools/doctor/finding.ts';
+import { runDoctor } from '../../tools/doctor/examine.ts';
+import type { DoctorFinding } from '../../tools/doctor/finding.ts';
 import { coloured } from '../../tools/terminal/colour.ts';
 import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
 import { toJson } from '../../tools/terminal/show.ts';
@@ -19,14 +19,14 @@ interface Flags extends ConfigFlags {
 export function register(program: Command): void {
   const command = program.command('doctor').option('--json', 'print JSON');
   withConfig(command).action(async ({ config, json, ...settings }: Flags) => {
-    const findings = await examine(config, settings);
+    const findings = await runDoctor(config, settings);
     const ok = findings.every(({ status }) => status !== 'fail');
     console.log(json ? toJson({ ok, findings }) : reportOf(findings));
     if (!ok) process.exitCode = EXIT_FAILED;
   });
 }
 
-function reportOf(findings: readonly Finding[]): string {
+function reportOf(findings: readonly DoctorFinding[]): string {
   const width = Math.max(...findings.map(({ check }) => check.length));
   const lines = findings.map(({ check, status, message, hint }) => {
     const text = hint === undefined ? message : `${message} -> ${hint}`;

@@ -27,18 +27,18 @@ const MALLOC = ['hugetlb=1', `mmap_threshold=${32 << 20}`, `trim_threshold=${128
  * Matches Node's heap size flags. If one is set, by the operator or by an earlier re-execution, the
  * process's settings are left alone.
  */
-const SIZES_HEAP = /--(initial|min|max)[-_](old[-_]space|semi[-_]space|heap)[-_]size/;
+const HEAP_SIZE_FLAG = /--(initial|min|max)[-_](old[-_]space|semi[-_]space|heap)[-_]size/;
 
-type Start = Pick<NodeJS.Process, 'execArgv' | 'env' | 'version' | 'arch'>;
-type Settings = Pick<Start, 'execArgv' | 'env'>;
+type ProcessInfo = Pick<NodeJS.Process, 'execArgv' | 'env' | 'version' | 'arch'>;
+type Settings = Pick<ProcessInfo, 'execArgv' | 'env'>;
 
 /**
  * Returns the Node flags and environment with which a server should re-execute itself. Returns null
  * if the heap is already sized, or if `--inspect` or `--permission` is set.
  */
-export function nodeSettings({ execArgv, env, version, arch }: Start): Settings | null {
+export function nodeSettings({ execArgv, env, version, arch }: ProcessInfo): Settings | null {
   const given = [...execArgv, env.NODE_OPTIONS].join(' ');
-  if (SIZES_HEAP.test(given) || /--inspect|--permission/.test(given)) return null;
+  if (HEAP_SIZE_FLAG.test(given) || /--inspect|--permission/.test(given)) return null;
   const tunables = MALLOC.map((setting) => `glibc.malloc.${setting}`).join(':');
   const isNode26 = version.startsWith('v26.');
   return {

@@ -1,8 +1,12 @@
 import { type Command, Option } from 'commander';
 import { createLogger } from '../../server/system/text/logger.ts';
-import { type Outcome, type PromoteOptions, promote } from '../../tools/promote/promote.ts';
+import {
+  type PromoteOptions,
+  type PromotionOutcome,
+  promote,
+} from '../../tools/promote/promote.ts';
 import { outcomeText, REASON_CHARS_MAX } from '../../tools/promote/text.ts';
-import { WhenAlone } from '../../tools/promote/when-alone.ts';
+import { AutoPromoter } from '../../tools/promote/when-alone.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseDuration } from '../../tools/terminal/parse.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
@@ -77,7 +81,7 @@ async function watch(flags: Flags, time: string): Promise<void> {
   }
   const ending = new AbortController();
   for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, () => ending.abort());
-  await new WhenAlone({
+  await new AutoPromoter({
     configFile: flags.config,
     aloneMs,
     log: createLogger('promote'),
@@ -86,7 +90,7 @@ async function watch(flags: Flags, time: string): Promise<void> {
   }).run();
 }
 
-function print(outcome: Outcome, flags: Flags): void {
+function print(outcome: PromotionOutcome, flags: Flags): void {
   const { report, ...rest } = outcome;
   const resendFromTime = timeText(BigInt(report.resendFrom));
   const facts = { ok: true, ...rest, ...report, resendFromTime };

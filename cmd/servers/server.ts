@@ -26,17 +26,17 @@ export function register(program: Command): void {
 
 async function run({ config: file, supervised, ...settings }: Flags): Promise<void> {
   // A supervising parent displays what this server is waiting for.
-  const tell = (waitsFor: string) => {
+  const notify = (waitsFor: string) => {
     if (supervised === true) process.stdout.write(`${JSON.stringify({ waitsFor })}\n`);
   };
-  tell('opens its log and books');
+  notify('opens its log and books');
   const config = loadConfig(file, settings);
   const write = createLogger(`${config.zone}-${config.server}`);
   let isOpening = true;
   const log: LogLine = (level, text, fields) => {
     write(level, text, fields);
     // Pass warnings on to the parent, for example that another program has locked the books.
-    if (isOpening && level === 'warn') tell(text);
+    if (isOpening && level === 'warn') notify(text);
   };
   // Silence grpc-js, whose log lines are not JSON and quote callers' input. Its failures are also
   // thrown or reported.
@@ -74,7 +74,7 @@ async function run({ config: file, supervised, ...settings }: Flags): Promise<vo
     process.stdin.on('end', () => void stop('the parent has gone'));
     process.stdin.on('error', () => void stop('the parent has gone'));
   }
-  await server.ready(tell);
+  await server.ready(notify);
   process.stdout.write(`${JSON.stringify({ ready: true, address: server.address })}\n`);
 }
 

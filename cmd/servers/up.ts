@@ -5,7 +5,7 @@ import { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { TemporaryFolder } from '../../live/cluster/temporary-folder.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import type { LogLine } from '../../server/core/log-line.ts';
-import { writeWhole } from '../../server/system/files/whole-file.ts';
+import { writeAtomic } from '../../server/system/files/atomic-file.ts';
 import { tlsFilesIn } from '../../server/system/tls/names.ts';
 import { parseUnits, type UnitFlags } from '../../tools/init/unit-flags.ts';
 import { certsFolderOf } from '../../tools/local/certificates.ts';
@@ -23,7 +23,7 @@ const DEFAULT_PORT = 7_401;
  * Highest `--port`. It leaves space above for the peer, control, HTTP, console and metrics ports.
  */
 const FIRST_PORT_MAX = 65_500;
-const PARENT_LOOK_MS = 250;
+const PARENT_POLL_MS = 250;
 
 interface Flags extends UnitFlags {
   readonly port: string;
@@ -37,7 +37,7 @@ interface Flags extends UnitFlags {
 }
 
 /** What `up` prints once the cluster is serving. */
-interface Running {
+interface RunningCluster {
   readonly servers: readonly {
     readonly id: number;
     readonly zone: string;
@@ -106,7 +106,7 @@ async function up(given: Flags, command: Command): Promise<void> {
   process.on('SIGTERM', () => ended.resolve());
   if (!flags.temporary) return run(flags, firstPort, ended.promise);
   const { ppid } = process;
-  setInterval(() => process.ppid !== ppid && ended.resolve(), PARENT_LOOK_MS).unref();
+  setInterval(() => process.ppid !== ppid && ended.resolve(), PARENT_POLL_MS).unref();
   // If the parent ended before `ppid` was read, the closed pipe is the only sign.
   process.stdout.on('error', () => ended.resolve());
   const folder = new TemporaryFolder();
@@ -146,7 +146,7 @@ async function run(
     command: SERVER_COMMAND,
     log,
     onWait: (text) => progress.update(text),
-  }).catch(tellOfSecondCluster);
+  }).catch(explainConflict);
   for (const server of cluster.servers) server.on('started', (pid) => temporary?.usedBy(pid));
   cluster.on('restarted', ({ id }) => console.error(`server ${id} was started again`));
   try {
@@ -154,7 +154,10 @@ async function run(
     if (!(await Promise.race([started, ended.then(() => false)]))) return;
     const certs = certsFolderOf(flags.data);
     const administrators = (flags.administrator ?? []).map((name) => {
-      writeWhole(certs, `${name}.json`, { servers: cluster.addresses, tls: tlsFilesIn('.', name) });
+      writeAtomic(certs, `${name}.json`, {
+        servers: cluster.addresses,
+        tls: tlsFilesIn('.', name),
+      });
       return { name: `cert:${name}`, clientFile: join(certs, `${name}.json`) };
     });
     const servers = cluster.servers.map(({ id, zone, address, plan }) => ({
@@ -166,7 +169,7 @@ async function run(
       metrics: `http://${plan.config.metricsListen}/metrics`,
     }));
     const { config, controlPort } = cluster.servers[0]!.plan;
-    writeWhole(flags.data, LOCAL_CLIENT_FILE, {
+    writeAtomic(flags.data, LOCAL_CLIENT_FILE, {
       servers: cluster.addresses,
       clusterId: config.clusterId,
     });
@@ -182,7 +185,7 @@ async function run(
   }
 }
 
-function textOf(running: Running, firstPort: number, isTemporary = false): string {
+function textOf(running: RunningCluster, firstPort: number, isTemporary = false): string {
   const { servers, data, administrators, control } = running;
   const rows = servers.map(({ id, zone, address }) => [`${id}`, zone, address]);
   const also = (use: 'console' | 'http') => `(also ${servers[1]![use]} and ${servers[2]![use]})`;
@@ -211,7 +214,7 @@ function textOf(running: Running, firstPort: number, isTemporary = false): strin
   ].join('\n');
 }
 
-function tellOfSecondCluster(error: unknown): never {
+function explainConflict(error: unknown): never {
   const isTaken =
     error instanceof EvenkeelError && ['port_in_use', 'data_folder_locked'].includes(error.code);
   if (!isTaken) throw error;

@@ -4,7 +4,11 @@ import type { Command } from 'commander';
 import { booksFile } from '../../server/books/file/connection.ts';
 import { type ReusedIds, reusedIds } from '../../server/books/verify/reused-ids.ts';
 import { verifyAll } from '../../server/books/verify/threads.ts';
-import { type Difference, type Verified, verifyBooks } from '../../server/books/verify/verify.ts';
+import {
+  type Difference,
+  type VerifyResult,
+  verifyBooks,
+} from '../../server/books/verify/verify.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import { coloured } from '../../tools/terminal/colour.ts';
 import { EXIT_FAILED, MisuseError } from '../../tools/terminal/exit.ts';
@@ -41,7 +45,7 @@ export function register(program: Command): void {
 function run(file: string, { json }: Flags): Promise<void> | undefined {
   if (statSync(file, { throwIfNoEntry: false })?.isFile() !== true) return runAll(file, json);
   const progress = new Progress();
-  const verified = verifying(file, progress, json);
+  const verified = verifyFile(file, progress, json);
   if (verified === null) return;
   const ok = verified.difference === null;
   if (ok) progress.done();
@@ -80,12 +84,12 @@ async function runAll(path: string, json: boolean): Promise<void> {
     if (result instanceof EvenkeelError) console.error(result.message);
     else for (const line of linesOf(result)) console.log(line);
   }
-  const sound = results.filter(
-    (one): one is Verified => 'difference' in one && one.difference === null,
+  const intact = results.filter(
+    (one): one is VerifyResult => 'difference' in one && one.difference === null,
   );
   const reused = await withProgress((progress) => {
     progress.step(STEPS.ids);
-    return reusedIds(sound, (count) => progress.update(`${STEPS.ids}: ${count} rows`));
+    return reusedIds(intact, (count) => progress.update(`${STEPS.ids}: ${count} rows`));
   });
   if (json) console.log(toJson({ ok, units, reusedIds: reused }));
   else warnOf(reused);
@@ -113,7 +117,9 @@ function booksIn(folder: string): string[] {
     .map((unit) => booksFile(folder, unit));
 }
 
-function jsonOf(verified: Verified): Verified & { sound: boolean; unitId: number; ok: boolean } {
+function jsonOf(
+  verified: VerifyResult,
+): VerifyResult & { sound: boolean; unitId: number; ok: boolean } {
   const ok = verified.difference === null;
   return { ...verified, sound: ok, unitId: verified.unit, ok };
 }
@@ -122,7 +128,7 @@ function jsonOf(verified: Verified): Verified & { sound: boolean; unitId: number
  * Verifies one unit's books with a progress display. If the file is unreadable, prints the reason,
  * sets the exit code and returns null.
  */
-function verifying(file: string, progress: Progress, json: boolean): Verified | null {
+function verifyFile(file: string, progress: Progress, json: boolean): VerifyResult | null {
   let last = '';
   try {
     return verifyBooks(file, (step, done, total) => {
@@ -143,7 +149,7 @@ function verifying(file: string, progress: Progress, json: boolean): Verified | 
   }
 }
 
-function linesOf(verified: Verified): string[] {
+function linesOf(verified: VerifyResult): string[] {
   const { unit, index, accounts, rows, difference } = verified;
   if (difference !== null) return differenceLines(verified.file, difference);
   const held = `${accounts} accounts, ${rows} transfer rows`;

@@ -5,7 +5,7 @@ import {
   EntryKind,
   type Membership,
   type ServerId,
-  type SnapshotMark,
+  type SnapshotMeta,
   type TraceEvent,
 } from '../types.ts';
 import { entryText, type SimNode } from './node.ts';
@@ -99,9 +99,9 @@ export class Checker {
     if (first === undefined) return;
     let before = node.accepted.term(first.index - 1);
     for (const entry of entries) {
-      const place = entry.index * TERM_MAX + entry.term;
-      const known = this.#written.get(place);
-      if (known === undefined) this.#written.set(place, { entry, before });
+      const key = entry.index * TERM_MAX + entry.term;
+      const known = this.#written.get(key);
+      if (known === undefined) this.#written.set(key, { entry, before });
       else if (!same(known.entry, entry) || known.before !== before) {
         throw new SafetyError(
           `server ${node.id} holds ${entryText(entry)} at ${entry.index} after term ${before}, ` +
@@ -156,14 +156,14 @@ export class Checker {
   }
 
   /** Checks that a snapshot's term and membership match the applied entries up to its index. */
-  checkMark(mark: SnapshotMark, configured: Membership): void {
-    const last = this.committed[mark.index - 1];
-    if (last?.term !== mark.term)
-      throw new SafetyError(`a snapshot of ${mark.index}@${mark.term}, applied was ${last?.term}`);
-    const entry = this.committed.slice(0, mark.index).findLast(isMembership);
+  checkSnapshot(meta: SnapshotMeta, configured: Membership): void {
+    const last = this.committed[meta.index - 1];
+    if (last?.term !== meta.term)
+      throw new SafetyError(`a snapshot of ${meta.index}@${meta.term}, applied was ${last?.term}`);
+    const entry = this.committed.slice(0, meta.index).findLast(isMembership);
     const expected = entry === undefined ? configured : decodeMembership(entry.payload);
-    if (JSON.stringify(mark.membership) !== JSON.stringify(expected))
-      throw new SafetyError(`a snapshot of ${mark.index} has members of another index`);
+    if (JSON.stringify(meta.membership) !== JSON.stringify(expected))
+      throw new SafetyError(`a snapshot of ${meta.index} has members of another index`);
   }
 
   /** Checks Log Matching between all pairs of current logs. */

@@ -16,7 +16,7 @@ function isChanging(nodes: readonly SimNode[]): boolean {
  * set, of servers that have or had newer entries.
  */
 export function mayLose(nodes: readonly SimNode[], node: SimNode): boolean {
-  if (isChanging(nodes) && (nodes.some(isIll) || !leavesSuccessor(nodes, node, false)))
+  if (isChanging(nodes) && (nodes.some(isRecovering) || !leavesSuccessor(nodes, node, false)))
     return false;
   return nodes.every(({ raft }) =>
     voterSetsOf(raft.status().membership).every((voters) => {
@@ -44,7 +44,7 @@ function leavesSuccessor(nodes: readonly SimNode[], node: SimNode, votes: boolea
     const { log } = successor.disk;
     // The vote of a server may depend on what it is about to write.
     const writes = successor.pending.length > 0 || (successor.alive && successor.raft.hasOutput());
-    if (isIll(successor) || successor === node || writes) return false;
+    if (isRecovering(successor) || successor === node || writes) return false;
     const follows = (id: number) => {
       const one = nodes[id - 1] as SimNode;
       if (one === node && !votes) return false;
@@ -60,6 +60,6 @@ function leavesSuccessor(nodes: readonly SimNode[], node: SimNode, votes: boolea
   });
 }
 
-export const isIll = ({ recovering }: SimNode): boolean => recovering;
+export const isRecovering = ({ recovering }: SimNode): boolean => recovering;
 
 const endOf = (log: ArrayLog) => ({ term: log.term(log.lastIndex()), index: log.lastIndex() });

@@ -9,9 +9,9 @@ import {
   type LogStore,
   type Membership,
   type Message,
-  type Output,
+  type RaftOutput,
   type ServerId,
-  type SnapshotMark,
+  type SnapshotMeta,
   type TraceEvent,
 } from '../types.ts';
 
@@ -95,7 +95,7 @@ export class ArrayLog implements LogStore {
   }
 
   /** Returns the snapshot of the last compaction, the only one that can be sent. */
-  snapshot(): SnapshotMark | null {
+  snapshot(): SnapshotMeta | null {
     if (this.base === 0 || this.start === null) return null;
     return { index: this.base, term: this.baseTerm, membership: this.start };
   }
@@ -113,11 +113,11 @@ export class ArrayLog implements LogStore {
     this.baseTerm = term;
   }
 
-  install(mark: SnapshotMark): void {
+  install(meta: SnapshotMeta): void {
     this.entriesHeld = [];
-    this.base = mark.index;
-    this.baseTerm = mark.term;
-    this.start = mark.membership;
+    this.base = meta.index;
+    this.baseTerm = meta.term;
+    this.start = meta.membership;
   }
 }
 
@@ -161,7 +161,7 @@ export class SimNode {
   raft: Raft;
   alive = true;
   /** The outputs that are not on the disk yet, oldest first. */
-  pending: Output[] = [];
+  pending: RaftOutput[] = [];
   /** The messages that were sent since the last `take`. */
   sent: Message[] = [];
   applied: Entry[] = [];
@@ -177,22 +177,22 @@ export class SimNode {
   skipDurability = false;
   onEvent: (event: TraceEvent) => void = () => {};
   onApply: (entry: Entry) => void = () => {};
-  onOutput: (output: Output) => void = () => {};
+  onOutput: (output: RaftOutput) => void = () => {};
   /** Called before entries are written, while `accepted` still has their predecessors. */
   onWrite: (entries: readonly Entry[]) => void = () => {};
-  onSynced: (output: Output) => void = () => {};
+  onSynced: (output: RaftOutput) => void = () => {};
   /** Returns the entries that a snapshot represents, as if the replica had applied them. */
-  stateOf: (mark: SnapshotMark) => readonly Entry[] = (mark) =>
-    entriesOf(new Array<number>(mark.index).fill(mark.term));
+  stateOf: (meta: SnapshotMeta) => readonly Entry[] = (meta) =>
+    entriesOf(new Array<number>(meta.index).fill(meta.term));
   /** Whether the disk has lost entries, so that the next start must recover. */
   recovering = false;
-  isInDoubt = false;
+  isUnconfirmed = false;
   /** The log's end before it lost entries, or null if unknown. */
   held: LogPosition | null = null;
   showEarly: boolean;
 
   constructor(config: RaftConfig, options: NodeOptions = {}) {
-    this.config = { ...config, trace: (event) => this.#note(event) };
+    this.config = { ...config, trace: (event) => this.#record(event) };
     this.disk = { hard: options.hard ?? NEW_HARD, log: new ArrayLog(options.entries) };
     this.hardWritten = this.disk.hard;
     this.accepted = new ArrayLog(options.entries);
@@ -218,11 +218,11 @@ export class SimNode {
     // The state machine holds only what was committed, though that commit index may not be synced.
     const { hard } = this.disk;
     const commit = Math.max(hard.commit, this.booksIndex);
-    const lost = this.recovering ? { held: this.held, isInDoubt: this.isInDoubt } : null;
+    const lost = this.recovering ? { held: this.held, isUnconfirmed: this.isUnconfirmed } : null;
     return new Raft(this.config, store, { ...hard, commit }, this.booksIndex, lost);
   }
 
-  #note(event: TraceEvent): void {
+  #record(event: TraceEvent): void {
     this.events.push(event);
     this.onEvent(event);
   }
@@ -256,7 +256,7 @@ export class SimNode {
   /** Completes the oldest `count` pending writes, and sends their messages. */
   sync(count = this.pending.length): void {
     for (let done = 0; done < count && this.pending.length > 0 && this.alive; done++) {
-      const output = this.pending.shift() as Output;
+      const output = this.pending.shift() as RaftOutput;
       this.#write(output);
       this.onSynced(output);
       if (output.durable !== null) this.raft.durable(output.durable.term, output.durable.index);
@@ -267,7 +267,7 @@ export class SimNode {
     }
   }
 
-  #write(output: Output): void {
+  #write(output: RaftOutput): void {
     if (output.entries.length > 0 && !output.mustSync) throw new Error('entries without a sync');
     if (output.snapshot !== null) this.#cached.install(output.snapshot);
     this.#cached.write(output.entries);
@@ -327,7 +327,7 @@ export class SimNode {
    * Makes a crashed replica lose its entries after `index`, except for those in its state machine.
    * Term and vote survive. With `knows` it still knows how far its log went.
    */
-  rot(index: number, knows = false): void {
+  loseEntries(index: number, knows = false): void {
     const { log } = this.disk;
     this.held = knows ? { term: log.term(log.lastIndex()), index: log.lastIndex() } : null;
     const kept = Math.max(index, log.base, this.booksIndex);

@@ -5,7 +5,7 @@ import {
   EntryKind,
   type Message,
   type RaftConfig,
-  type Role,
+  type RaftRole,
   type ServerId,
 } from '../types.ts';
 import { testConfig } from './config.ts';
@@ -62,10 +62,10 @@ export function settledLeader(options: SoloOptions = {}): SimNode {
   return node;
 }
 
-export const ROLES: readonly Role[] = ['follower', 'preCandidate', 'candidate', 'leader'];
+export const ROLES: readonly RaftRole[] = ['follower', 'preCandidate', 'candidate', 'leader'];
 
 /** Returns a replica in this role, in term 2, that started with an empty log. */
-export function inRole(role: Role): SimNode {
+export function inRole(role: RaftRole): SimNode {
   if (role === 'leader') return lead(solo({ term: 1 }));
   const node = solo({ term: role === 'candidate' ? 1 : 2 });
   if (role !== 'follower') node.raft.campaign();

@@ -36,7 +36,7 @@
  *
  *     logs | status | members | peers K | disk K | network | beats on|off
  */
-import type { Message, Refusal, ServerId } from '../types.ts';
+import type { Message, RaftRefusal, ServerId } from '../types.ts';
 import type { ClusterOptions } from './cluster.ts';
 import { entriesOf } from './node.ts';
 import type { Run } from './transcript.ts';
@@ -76,8 +76,8 @@ function matching(run: Run, [type, ...rest]: readonly string[]): (message: Messa
     (from === undefined || message.from === Number(from));
 }
 
-function tellRefusal(run: Run, outcome: Refusal | object | undefined): void {
-  if (outcome !== undefined && 'refused' in outcome) run.say(refusalText(outcome as Refusal));
+function printRefusal(run: Run, outcome: RaftRefusal | object | undefined): void {
+  if (outcome !== undefined && 'refused' in outcome) run.say(refusalText(outcome as RaftRefusal));
 }
 
 /** An impostor that is no server of the cluster claims to have a very long log. */
@@ -107,12 +107,12 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
       if (raft.role === 'preCandidate') raft.step(forged('preVoteReply', head, endOfLog(run, id)));
     }
   }),
-  propose: at(({ id }, run, [text = '']) => tellRefusal(run, run.cluster.propose(id, text))),
-  read: at(({ raft }, run, [context]) => tellRefusal(run, raft.requestRead(Number(context)))),
-  transfer: at(({ raft }, run, [to]) => tellRefusal(run, raft.transferLeadership(Number(to)))),
+  propose: at(({ id }, run, [text = '']) => printRefusal(run, run.cluster.propose(id, text))),
+  read: at(({ raft }, run, [context]) => printRefusal(run, raft.requestRead(Number(context)))),
+  transfer: at(({ raft }, run, [to]) => printRefusal(run, raft.transferLeadership(Number(to)))),
   change: at(({ raft }, run, [voters, learners]) => {
     const target = { voters: list(voters), learners: list(learners) };
-    tellRefusal(run, raft.changeMembership(target));
+    printRefusal(run, raft.changeMembership(target));
   }),
   forget: at(({ raft }, _, [leader]) => raft.forgetLeader(Number(leader))),
   unreachable: at(({ raft }, _, [peer]) => raft.reportUnreachable(Number(peer))),
@@ -135,7 +135,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     for (const message of run.cluster.takeNetwork(named(run, ids))) run.cluster.deliver(message);
   },
   drop: (run, ids) => {
-    for (const message of run.cluster.takeNetwork(named(run, ids))) run.tell(message, 'lost');
+    for (const message of run.cluster.takeNetwork(named(run, ids))) run.print(message, 'lost');
   },
   double: ({ cluster }) => void cluster.network.push(...cluster.network),
   reverse: ({ cluster }) => void cluster.network.reverse(),
@@ -159,11 +159,11 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
   release: ({ cluster }) => cluster.release(),
   crash: ({ cluster }, [id, survivors]) => cluster.crash(Number(id), Number(survivors ?? 0)),
   restart: ({ cluster }, [id]) => cluster.restart(Number(id)),
-  rot: at((node, _, [index, known]) => node.rot(Number(index), known === 'known')),
+  rot: at((node, _, [index, known]) => node.loseEntries(Number(index), known === 'known')),
   impostor: (run, [from, to, type = '', term]) => {
     const head = { from: Number(from), to: Number(to), term: Number(term) };
     const message = forged(type, head, endOfLog(run, head.from));
-    run.tell(message, 'delivered');
+    run.print(message, 'delivered');
     run.cluster.node(message.to).raft.step(message);
   },
 
@@ -202,7 +202,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     for (const message of run.cluster.network) run.say(messageText(message));
   },
   beats: (run, [answer]) => {
-    run.tellsBeats = answer === 'on';
+    run.printsBeats = answer === 'on';
   },
 };
 

@@ -6,7 +6,7 @@ import {
   EntryKind,
   type Membership,
   type Message,
-  type Refusal,
+  type RaftRefusal,
   type TraceEvent,
 } from '../types.ts';
 import { decode } from './node.ts';
@@ -95,7 +95,7 @@ export function eventText(event: TraceEvent): string {
   }
 }
 
-export function refusalText(refusal: Refusal): string {
+export function refusalText(refusal: RaftRefusal): string {
   switch (refusal.refused) {
     case 'not_leader':
       return `refused: not_leader, leader ${refusal.leader}`;

@@ -3,7 +3,7 @@
  * that happened. An entry is written index@term, a message from->to, and what a replica writes,
  * syncs and applies under its name. `transcript-commands.ts` lists the commands.
  */
-import type { Message, Output } from '../types.ts';
+import type { Message, RaftOutput } from '../types.ts';
 import { Cluster, type ClusterOptions } from './cluster.ts';
 import type { SimNode } from './node.ts';
 import { COMMANDS } from './transcript-commands.ts';
@@ -22,7 +22,7 @@ export class Run {
    * Whether routine heartbeats are printed. They are hidden by default, because they would drown
    * the rest.
    */
-  tellsBeats = false;
+  printsBeats = false;
   #lines: string[] = [];
 
   block(text: string): string {
@@ -48,21 +48,21 @@ export class Run {
   }
 
   quietly(act: () => void): void {
-    const told = this.#lines;
+    const saved = this.#lines;
     this.#lines = [];
     act();
-    this.#lines = told;
+    this.#lines = saved;
   }
 
   start(options: ClusterOptions): void {
     this.cluster = new Cluster(options);
     this.cluster.onMessage = (message, fate) => {
-      if (this.tellsBeats || !isBeat(message, fate)) this.tell(message, fate);
+      if (this.printsBeats || !isBeat(message, fate)) this.print(message, fate);
     };
     for (const node of this.cluster.nodes) this.#listen(node);
   }
 
-  tell(message: Message, fate: 'delivered' | 'held' | 'lost'): void {
+  print(message: Message, fate: 'delivered' | 'held' | 'lost'): void {
     this.say(`${messageText(message)}${fate === 'delivered' ? '' : ` ${fate}`}`);
   }
 
@@ -79,7 +79,7 @@ export class Run {
     };
   }
 
-  #output(id: number, output: Output): void {
+  #output(id: number, output: RaftOutput): void {
     const { mustSync, committed } = output;
     if (written(output) !== '')
       this.say(`${id}: ${mustSync ? 'syncs' : 'writes'} ${written(output)}`);
@@ -89,7 +89,7 @@ export class Run {
   }
 }
 
-function written({ snapshot, entries, hardState }: Output): string {
+function written({ snapshot, entries, hardState }: RaftOutput): string {
   const parts: string[] = [];
   if (snapshot !== null) parts.push(`snapshot ${snapshot.index}@${snapshot.term}`);
   if (entries.length > 0) parts.push(entriesText(entries));

@@ -5,7 +5,7 @@ import { Cluster } from './cluster.ts';
 import { seeded } from './config.ts';
 import { drawTarget } from './draw-target.ts';
 import { type ExplorerReport, noCounts } from './explorer-counts.ts';
-import { isIll, mayLose, mayLoseMost } from './losses.ts';
+import { isRecovering, mayLose, mayLoseMost } from './losses.ts';
 import { encode, type SimNode } from './node.ts';
 import { checkRecovered } from './recovered.ts';
 
@@ -82,7 +82,7 @@ export class Walk {
     const stateOf = node.stateOf;
     node.stateOf = (mark) => {
       this.#counts.snapshots++;
-      checker.checkMark(mark, this.#configured);
+      checker.checkSnapshot(mark, this.#configured);
       return stateOf(mark);
     };
     const check = node.onEvent;
@@ -163,13 +163,13 @@ export class Walk {
     const dice = this.#below(1000);
     if (dice < 330)
       for (let i = this.#below(3 * this.cluster.nodes.length); i >= 0; i--) this.#deliver();
-    else if (dice < 680) for (const node of this.cluster.nodes) this.#turn(node);
+    else if (dice < 680) for (const node of this.cluster.nodes) this.#process(node);
     else if (dice < 860) this.#tick();
     else if (dice < 915) this.#propose(this.#anyOrLeader());
     else if (dice < 945) this.#read(this.#anyOrLeader());
     else if (dice < 962) this.#compact(this.#node());
     else if (dice < 985) this.#change(this.#leader());
-    else this.#trouble();
+    else this.#injectFault();
   }
 
   #deliver(): void {
@@ -205,7 +205,7 @@ export class Walk {
   }
 
   /** Makes a server process its output and complete some writes. Sometimes it crashes instead. */
-  #turn(node: SimNode): void {
+  #process(node: SimNode): void {
     if (!node.alive || this.#chance(4)) return;
     node.pump();
     this.cluster.checker.onCommitMoved(node);
@@ -282,12 +282,12 @@ export class Walk {
     const ill = voters.filter((id) => this.cluster.node(id).recovering).length;
     // Servers that can't vote must stay a minority, or nobody will ever lead again. While members
     // change, even two could be too many.
-    if (2 * ill >= voters.length || this.cluster.nodes.filter(isIll).length > 1) return;
+    if (2 * ill >= voters.length || this.cluster.nodes.filter(isRecovering).length > 1) return;
     leader.raft.changeMembership(target);
-    if (this.#chance(4)) this.#plan(20, () => this.#usurp(leader));
+    if (this.#chance(4)) this.#plan(20, () => this.#isolateLeader(leader));
   }
 
-  #trouble(): void {
+  #injectFault(): void {
     const node = this.#node();
     const { cluster } = this;
     switch (this.#below(19)) {
@@ -322,7 +322,7 @@ export class Walk {
       case 9:
       case 10:
       case 11:
-        this.#coup();
+        this.#forceElection();
         return;
       case 12:
         if (this.#chance(2)) this.#lose(node, this.#chance(2));
@@ -341,7 +341,7 @@ export class Walk {
       case 16:
       case 17:
       case 18:
-        this.#usurp(this.#leader());
+        this.#isolateLeader(this.#leader());
         return;
       default:
         this.#report(node);
@@ -385,10 +385,10 @@ export class Walk {
     node.booksIndex -= this.#below(node.booksIndex - base + 1);
     this.#crash(node);
     this.#counts.losses++;
-    node.rot(Math.max(0, node.disk.log.lastIndex() - this.#below(8)), knows);
+    node.loseEntries(Math.max(0, node.disk.log.lastIndex() - this.#below(8)), knows);
     this.cluster.restart(node.id);
     // The others need this server's vote before it has recovered.
-    if (this.#chance(2)) this.#usurp(this.#leader());
+    if (this.#chance(2)) this.#isolateLeader(this.#leader());
   }
 
   /**
@@ -410,7 +410,7 @@ export class Walk {
     this.#plan(60, () => {
       for (const id of holding) this.#lose(this.cluster.node(id), !this.#chance(4));
       this.cluster.heal();
-      this.#usurp(leader);
+      this.#isolateLeader(leader);
     });
   }
 
@@ -428,7 +428,7 @@ export class Walk {
    * Sends TimeoutNow to one or two servers, whoever leads, because an election at any time must be
    * safe. Often the leader also crashes.
    */
-  #coup(): void {
+  #forceElection(): void {
     const { cluster } = this;
     const leader = cluster.leader();
     for (let i = this.#below(2); i >= 0; i--) {
@@ -454,7 +454,7 @@ export class Walk {
    * Partitions a leader with a minority, while the others elect another. Logs then diverge, reads
    * could be stale, and membership changes of two leaders compete.
    */
-  #usurp(leader: SimNode | undefined): void {
+  #isolateLeader(leader: SimNode | undefined): void {
     if (leader?.alive !== true || leader.raft.role !== 'leader') return;
     const { nodes } = this.cluster;
     const voters = votersOf(leader.status().membership).filter((id) => id !== leader.id);

@@ -1,12 +1,12 @@
 // One unit's handling of a new account in a linked chain that spans units.
 
 import { hasFlag } from '../fields.ts';
-import type { OpenPlace } from '../handle.ts';
+import type { OpenSlot } from '../handle.ts';
 import { invariant } from '../invariant.ts';
 import { AccountFlag, AccountWord, OpenRowWord } from '../layout.ts';
 import { isSpreadId } from '../spread.ts';
 import { HotWord } from '../state/account-store.ts';
-import { noteAccount } from '../state/events.ts';
+import { recordAccount } from '../state/events.ts';
 import type { LedgerState } from '../state/state.ts';
 import { AccountStatus, CREATED } from '../status.ts';
 import { createOwned, statusBeforeId } from './create-accounts.ts';
@@ -47,24 +47,24 @@ export function tryAccount(
  * Locks the id of the new account in the open crossing at `slot`, so that no other request can
  * create it until its multi-unit chain is decided.
  */
-export function claimAccount(state: LedgerState, place: OpenPlace): void {
+export function claimAccount(state: LedgerState, slot: OpenSlot): void {
   const { pool } = state.channels;
-  const record = pool.offsetOf(place) + OpenRowWord.record;
-  if (isForUnit(state, pool.pageOf(place), record)) state.comingAccounts.add(place);
+  const record = pool.offsetOf(slot) + OpenRowWord.record;
+  if (isForUnit(state, pool.pageOf(slot), record)) state.claimedAccounts.add(slot);
 }
 
 /**
  * Applies a multi-unit chain's decision to the new account in the open crossing at `slot`: unlocks
  * its id, and creates it if `decided` is CREATED.
  */
-export function settleAccount(state: LedgerState, place: OpenPlace, decided: number): void {
-  const { accounts, channels, comingAccounts, outcome, time } = state;
-  const words = channels.pool.pageOf(place);
-  const record = channels.pool.offsetOf(place) + OpenRowWord.record;
+export function settleAccount(state: LedgerState, slot: OpenSlot, decided: number): void {
+  const { accounts, channels, claimedAccounts, outcome, time } = state;
+  const words = channels.pool.pageOf(slot);
+  const record = channels.pool.offsetOf(slot) + OpenRowWord.record;
   if (!isForUnit(state, words, record)) return;
-  comingAccounts.remove(place);
+  claimedAccounts.remove(slot);
   if (decided !== CREATED) return;
   const handle = accounts.create(words, record, time.lo, time.hi);
-  noteAccount(state, handle);
+  recordAccount(state, handle);
   outcome.takeTimestamp(accounts.pageOf(handle), accounts.offsetOf(handle) + HotWord.timestamp);
 }

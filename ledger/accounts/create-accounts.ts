@@ -22,7 +22,7 @@ import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { AccountFlag, AccountWord } from '../layout.ts';
 import { isSpreadId } from '../spread.ts';
 import { HotWord } from '../state/account-store.ts';
-import { noteAccount } from '../state/events.ts';
+import { recordAccount } from '../state/events.ts';
 import type { LedgerState } from '../state/state.ts';
 import { AccountStatus, CREATED, InternalStatus } from '../status.ts';
 import { OK } from '../transfers/amount-rules.ts';
@@ -65,9 +65,9 @@ export function createOwned(
   at: number,
   event: number,
 ): number {
-  const known = state.accounts.find(words, at + W.id);
-  if (known !== NO_ACCOUNT) return statusOfKnown(state, known, words, at);
-  if (state.comingAccounts.has(words, at + W.id)) return InternalStatus.in_flight;
+  const existing = state.accounts.find(words, at + W.id);
+  if (existing !== NO_ACCOUNT) return statusOfExisting(state, existing, words, at);
+  if (state.claimedAccounts.has(words, at + W.id)) return InternalStatus.in_flight;
   const status = statusOfFields(words, at);
   if (status !== OK) return status;
   if (state.isMemoryFull) return S.memory_full;
@@ -78,7 +78,7 @@ export function createOwned(
     outcome.takeTimestamp(words, at + W.timestamp);
   }
   const { timestampLo, timestampHi } = outcome;
-  noteAccount(state, state.accounts.create(words, at, timestampLo, timestampHi));
+  recordAccount(state, state.accounts.create(words, at, timestampLo, timestampHi));
   return CREATED;
 }
 
@@ -105,7 +105,7 @@ export function statusBeforeId(state: LedgerState, words: Uint32Array, at: numbe
   return OK;
 }
 
-function statusOfKnown(
+function statusOfExisting(
   state: LedgerState,
   handle: AccountHandle,
   words: Uint32Array,

@@ -1,4 +1,4 @@
-import { STATE_WORDS, StateWord } from '../audit-layout.ts';
+import { SEALED_ACCOUNT_WORDS, SealedAccountWord } from '../audit-layout.ts';
 import { IdIndex, NONE } from '../ids/index.ts';
 import { AccountWord, type RECORD_WORDS } from '../layout.ts';
 import { isHighHalfMax } from '../u128.ts';
@@ -13,8 +13,9 @@ const UNIT_SHIFT = 16;
  * Copies one account state. It has the length of a transfer record, so it reuses that unrolled
  * copy, which is 3 times as fast as a loop.
  */
-export const copyState: typeof STATE_WORDS extends typeof RECORD_WORDS ? typeof copyRecord : never =
-  copyRecord;
+export const copyState: typeof SEALED_ACCOUNT_WORDS extends typeof RECORD_WORDS
+  ? typeof copyRecord
+  : never = copyRecord;
 
 /**
  * The audit log's in-memory state (balances, posting count, hash chain head) of every account of a
@@ -64,15 +65,16 @@ export class AccountStates {
       const account = hashes[i]!;
       if (account < 0) continue;
       const page = pages[account >>> PAGE_SHIFT]!;
-      const at = (account & PAGE_MASK) * STATE_WORDS;
+      const at = (account & PAGE_MASK) * SEALED_ACCOUNT_WORDS;
       // Pages are not aligned, so a state spans 3 cache lines.
-      touched ^= page[at]! ^ page[at + STATE_WORDS / 2]! ^ page[at + STATE_WORDS - 1]!;
+      touched ^=
+        page[at]! ^ page[at + SEALED_ACCOUNT_WORDS / 2]! ^ page[at + SEALED_ACCOUNT_WORDS - 1]!;
     }
     this.touched = touched;
   }
 
   get bytes(): number {
-    const pageBytes = PAGE_STATES * STATE_WORDS * 4;
+    const pageBytes = PAGE_STATES * SEALED_ACCOUNT_WORDS * 4;
     return this.#index.bytes + this.#pages.length * pageBytes + this.#changed.byteLength;
   }
 
@@ -92,7 +94,7 @@ export class AccountStates {
   }
 
   offsetOf(account: number): number {
-    return (account & PAGE_MASK) * STATE_WORDS;
+    return (account & PAGE_MASK) * SEALED_ACCOUNT_WORDS;
   }
 
   markChanged(account: number): void {
@@ -122,11 +124,11 @@ export class AccountStates {
    * Copies the states of the accounts with the given numbers to the start of `buffer`, and returns
    * the filled range.
    */
-  copyOf(accounts: Uint32Array, room: Uint32Array): Uint32Array {
-    const states = room.subarray(0, accounts.length * STATE_WORDS);
+  copyOf(accounts: Uint32Array, buffer: Uint32Array): Uint32Array {
+    const states = buffer.subarray(0, accounts.length * SEALED_ACCOUNT_WORDS);
     for (let i = 0; i < accounts.length; i += 1) {
       const account = accounts[i]!;
-      copyState(this.pageOf(account), this.offsetOf(account), states, i * STATE_WORDS);
+      copyState(this.pageOf(account), this.offsetOf(account), states, i * SEALED_ACCOUNT_WORDS);
     }
     return states;
   }
@@ -139,24 +141,24 @@ export class AccountStates {
     const account = this.#append(record, at + AccountWord.id);
     const page = this.pageOf(account);
     const to = this.offsetOf(account);
-    copyWords(record, at + AccountWord.id, page, to + StateWord.id, 4);
+    copyWords(record, at + AccountWord.id, page, to + SealedAccountWord.id, 4);
     const isClearing = isHighHalfMax(record, at + AccountWord.id);
     const unit = isClearing ? record[at + AccountWord.id]! >>> UNIT_SHIFT : 0;
     const code = record[at + AccountWord.codeAndFlags]! & 0xffff;
-    page[to + StateWord.ledger] = record[at + AccountWord.ledger]!;
-    page[to + StateWord.codeAndUnit] = (unit << UNIT_SHIFT) | code;
+    page[to + SealedAccountWord.ledger] = record[at + AccountWord.ledger]!;
+    page[to + SealedAccountWord.codeAndUnit] = (unit << UNIT_SHIFT) | code;
     return account;
   }
 
   load(states: Uint32Array, at: number): void {
-    const account = this.#append(states, at + StateWord.id);
+    const account = this.#append(states, at + SealedAccountWord.id);
     copyState(states, at, this.pageOf(account), this.offsetOf(account));
   }
 
   #append(id: Uint32Array, at: number): number {
     const account = this.#count;
     if (account >>> PAGE_SHIFT === this.#pages.length) {
-      this.#pages.push(new Uint32Array(PAGE_STATES * STATE_WORDS));
+      this.#pages.push(new Uint32Array(PAGE_STATES * SEALED_ACCOUNT_WORDS));
     }
     if (account >>> 5 === this.#changed.length) {
       const grown = new Int32Array(this.#changed.length * 2);
@@ -171,7 +173,7 @@ export class AccountStates {
 
   hasId(account: number, id: Uint32Array, at: number): boolean {
     const page = this.#pages[account >>> PAGE_SHIFT]!;
-    const to = (account & PAGE_MASK) * STATE_WORDS;
+    const to = (account & PAGE_MASK) * SEALED_ACCOUNT_WORDS;
     return (
       page[to] === id[at] &&
       page[to + 1] === id[at + 1] &&

@@ -29,7 +29,7 @@ import { bytesOf } from './sum-node.ts';
  * The kinds of chunk in an audit log's base (what is kept of archived records). The numbers are
  * stored. Chunks stored under epoch 0 are shared with all later bases.
  */
-export const PartKind = {
+export const BasePartKind = {
   /**
    * The states of PART_STATES accounts, from account `number * PART_STATES`. Stored under the
    * archive horizon's epoch.
@@ -72,7 +72,7 @@ export interface BasePart {
 }
 
 /** Returns the words of a stored chunk of the audit log's base, or null if it is missing. */
-export type ReadPart = (kind: number, epoch: number, number: number) => Uint32Array | null;
+export type ReadBasePart = (kind: number, epoch: number, number: number) => Uint32Array | null;
 
 export interface BaseSeal extends Pick<SealState, 'epoch' | 'leaf' | 'accountCount' | 'record'> {
   readonly cursor: AuditCursor;
@@ -91,13 +91,13 @@ export interface BaseSeal extends Pick<SealState, 'epoch' | 'leaf' | 'accountCou
 export interface StoredBase {
   readonly epoch: number;
   readonly sealEpoch: number;
-  readonly read: ReadPart;
+  readonly read: ReadBasePart;
 }
 
 const SealPartWord = { leaf: 0, row: 2, event: 4, generation: 6, record: 7 };
 const BODY = AuditRecordWord.body;
 const RECORDS_AT_ONCE = 4_096;
-const CONTENT_PIECE_WORDS = 8_192;
+const CONTENT_CHUNK_WORDS = 8_192;
 
 export function readBaseSeal(words: Uint32Array): BaseSeal {
   const record = words.slice(SealPartWord.record);
@@ -118,50 +118,50 @@ export function readBaseSeal(words: Uint32Array): BaseSeal {
  * Returns the state from which an audit log resumes at the archive horizon. Throws `audit_damaged`
  * if a chunk of the base is missing.
  */
-export function imageOf({ epoch, sealEpoch, read }: StoredBase): AuditImage & BaseSeal {
-  const seal = readBaseSeal(need(read, PartKind.seal, 0, sealEpoch));
+export function baseImageOf({ epoch, sealEpoch, read }: StoredBase): AuditImage & BaseSeal {
+  const seal = readBaseSeal(need(read, BasePartKind.seal, 0, sealEpoch));
   const states = function* (): Generator<Uint32Array> {
     for (let number = 0; number * PART_STATES < seal.accountCount; number += 1) {
-      yield need(read, PartKind.states, epoch, number);
+      yield need(read, BasePartKind.states, epoch, number);
     }
   };
   return { ...seal, states: states() };
 }
 
-export function contentOf({ epoch, read }: StoredBase, { record }: BaseSeal): Uint32Array {
-  const length = Math.ceil(record[BODY + SealBodyWord.contentBytes]! / 4 / CONTENT_PIECE_WORDS);
-  return joinRows(Array.from({ length }, (_, i) => need(read, PartKind.content, epoch, i)));
+export function baseContentOf({ epoch, read }: StoredBase, { record }: BaseSeal): Uint32Array {
+  const length = Math.ceil(record[BODY + SealBodyWord.contentBytes]! / 4 / CONTENT_CHUNK_WORDS);
+  return joinRows(Array.from({ length }, (_, i) => need(read, BasePartKind.content, epoch, i)));
 }
 
 /**
  * Yields all chunks of a stored base. Tiles may contain hashes beyond its seal. Throws
  * `audit_damaged` if a chunk is missing.
  */
-export function* partsOf(base: StoredBase): Generator<BasePart> {
+export function* basePartsOf(base: StoredBase): Generator<BasePart> {
   const part = (kind: number, epoch: number, number: number): BasePart => {
     return { kind, epoch, number, words: need(base.read, kind, epoch, number) };
   };
-  const seal = imageOf(base);
-  const slots = part(PartKind.slots, 0, 0);
+  const seal = baseImageOf(base);
+  const slots = part(BasePartKind.slots, 0, 0);
   yield slots;
   const slotsTile = Math.floor(readSafeU64(slots.words, 0) / TILE_HASHES);
-  yield part(PartKind.tile, 0, slotsTile);
+  yield part(BasePartKind.tile, 0, slotsTile);
   for (let epoch = seal.epoch, last = slotsTile; epoch > 0; ) {
-    const older = part(PartKind.seal, 0, epoch);
+    const older = part(BasePartKind.seal, 0, epoch);
     const { leaf, record } = readBaseSeal(older.words);
     const tile = Math.floor(leaf / TILE_HASHES);
     yield older;
-    if (tile !== last && tile !== slotsTile) yield part(PartKind.tile, 0, tile);
+    if (tile !== last && tile !== slotsTile) yield part(BasePartKind.tile, 0, tile);
     [epoch, last] = [record[BODY + SealBodyWord.after]!, tile];
   }
   for (let level = 1; TILE_HASHES ** level <= seal.leaf + 1; level += 1) {
     const hashes = Math.floor((seal.leaf + 1) / TILE_HASHES ** level);
-    for (let i = 0; i * TILE_HASHES < hashes; i += 1) yield part(PartKind.tile + level, 0, i);
+    for (let i = 0; i * TILE_HASHES < hashes; i += 1) yield part(BasePartKind.tile + level, 0, i);
   }
-  yield* contentParts(base.epoch, contentOf(base, seal));
+  yield* contentParts(base.epoch, baseContentOf(base, seal));
   let number = 0;
   for (const words of seal.states) {
-    yield { kind: PartKind.states, epoch: base.epoch, number: number++, words };
+    yield { kind: BasePartKind.states, epoch: base.epoch, number: number++, words };
   }
 }
 
@@ -173,13 +173,13 @@ export function* partsOf(base: StoredBase): Generator<BasePart> {
  */
 export function* makeBase(
   { saltKey, hasher, source }: { saltKey: Uint8Array; hasher: Hasher; source: AuditSource },
-  former: StoredBase | null,
+  previous: StoredBase | null,
   horizon: Horizon,
 ): Generator<BasePart[], BaseSeal & { readonly content: Uint32Array }> {
-  const image = former && imageOf(former);
-  const tiles = new BaseTiles(former?.read ?? (() => null));
+  const image = previous && baseImageOf(previous);
+  const tiles = new BaseTiles(previous?.read ?? (() => null));
   const log = new AuditLog({ saltKey, hashes: tiles, hasher }, image);
-  let seal = image && { ...image, content: contentOf(former, image) };
+  let seal = image && { ...image, content: baseContentOf(previous, image) };
   let generation = image?.generation ?? 0;
   if (seal !== null) tiles.keepLeaf(seal.leaf);
   while ((seal?.epoch ?? 0) < horizon.epoch) {
@@ -195,7 +195,7 @@ export function* makeBase(
       const record = records.subarray(at, at + AUDIT_RECORD_WORDS);
       const words = joinRows([new Uint32Array(2), record, contents[0]!]);
       writeSafeU64(words, 0, leaf);
-      parts.push({ kind: PartKind.slots, epoch: 0, number: 0, words });
+      parts.push({ kind: BasePartKind.slots, epoch: 0, number: 0, words });
     }
     const sealed = log.append(batch);
     if (sealed !== null) {
@@ -212,15 +212,15 @@ export function* makeBase(
   for (const part of contentParts(epoch, seal!.content)) yield [part];
   for (let number = 0; number * PART_STATES < log.accountCount; number += 1) {
     const words = log.statesFrom(number * PART_STATES, PART_STATES);
-    yield [{ kind: PartKind.states, epoch, number, words }];
+    yield [{ kind: BasePartKind.states, epoch, number, words }];
   }
   return seal!;
 }
 
 function* contentParts(epoch: number, content: Uint32Array): Generator<BasePart> {
-  for (let at = 0, number = 0; at < content.length; at += CONTENT_PIECE_WORDS, number += 1) {
-    const words = content.subarray(at, at + CONTENT_PIECE_WORDS);
-    yield { kind: PartKind.content, epoch, number, words };
+  for (let at = 0, number = 0; at < content.length; at += CONTENT_CHUNK_WORDS, number += 1) {
+    const words = content.subarray(at, at + CONTENT_CHUNK_WORDS);
+    yield { kind: BasePartKind.content, epoch, number, words };
   }
 }
 
@@ -230,10 +230,10 @@ function sealPart({ epoch, leaf, cursor, generation, record }: BaseSeal): BasePa
   writeU64(words, SealPartWord.row, cursor.row);
   writeSafeU64(words, SealPartWord.event, cursor.event);
   words[SealPartWord.generation] = generation;
-  return { kind: PartKind.seal, epoch: 0, number: epoch, words };
+  return { kind: BasePartKind.seal, epoch: 0, number: epoch, words };
 }
 
-function need(read: ReadPart, kind: number, epoch: number, number: number): Uint32Array {
+function need(read: ReadBasePart, kind: number, epoch: number, number: number): Uint32Array {
   const words = read(kind, epoch, number);
   if (words !== null) return words;
   throw new AuditError('audit_damaged', `part ${kind}/${epoch}/${number} of the base is missing`);
@@ -254,12 +254,12 @@ interface Tile {
  * finished tiles that the base must store.
  */
 class BaseTiles implements HashStore {
-  readonly #read: ReadPart;
+  readonly #read: ReadBasePart;
   readonly #levels: Tile[] = [];
   readonly #keptLeaves = new Set<number>();
   readonly #full: BasePart[] = [];
 
-  constructor(read: ReadPart) {
+  constructor(read: ReadBasePart) {
     this.#read = read;
   }
 
@@ -294,7 +294,7 @@ class BaseTiles implements HashStore {
     const words = new Uint32Array((TILE_HASHES * HASH_BYTES) / 4);
     // The log only grows, so only the first tile accessed on a level can come from the previous
     // base.
-    const stored = last === undefined ? this.#read(PartKind.tile + level, 0, number) : null;
+    const stored = last === undefined ? this.#read(BasePartKind.tile + level, 0, number) : null;
     words.set(stored ?? []);
     this.#levels[level] = { number, words, hashes: (stored?.byteLength ?? 0) / HASH_BYTES };
     return this.#levels[level];
@@ -303,6 +303,6 @@ class BaseTiles implements HashStore {
   #partsOf(level: number, { number, words, hashes }: Tile): BasePart[] {
     if (level === 0 && !this.#keptLeaves.has(number)) return [];
     const used = words.subarray(0, (hashes * HASH_BYTES) / 4);
-    return [{ kind: PartKind.tile + level, epoch: 0, number, words: used }];
+    return [{ kind: BasePartKind.tile + level, epoch: 0, number, words: used }];
   }
 }

@@ -27,7 +27,7 @@ export interface NodeRow {
    * Selects `count` leaves of one block, starting at leaf `first`, for the buffer's nodes from
    * `index` on.
    */
-  pickLeaves(first: number, count: number, place: number): void;
+  pickLeaves(first: number, count: number, index: number): void;
   /** Computes the nodes of all `count` selected leaves into the buffer. */
   writeLeaves(count: number): void;
   /**
@@ -67,7 +67,7 @@ export class ChangingTree {
       const nodes = this.#levels[level]!;
       nodes.grow(Math.ceil(below / BLOCK));
       for (let from = 0; from < blocks.length; from += ROW_BLOCKS)
-        this.#renew(level, below, blocks.slice(from, from + ROW_BLOCKS));
+        this.#rehash(level, below, blocks.slice(from, from + ROW_BLOCKS));
       if (nodes.count === 1) return;
       below = nodes.count;
       blocks = blocksOf(blocks);
@@ -96,20 +96,20 @@ export class ChangingTree {
    * Recomputes the nodes of `level` for the given blocks of the level below, which has `below`
    * nodes. Only the last block can be short, so no pair spans two blocks.
    */
-  #renew(level: number, below: number, blocks: readonly number[]): void {
+  #rehash(level: number, below: number, blocks: readonly number[]): void {
     const { words, start, nodeWords } = this.#row;
     const [lower, nodes] = [level === 0 ? null : this.#levels[level - 1]!, this.#levels[level]!];
-    let place = 0;
+    let index = 0;
     for (const block of blocks) {
       const first = block * BLOCK;
       const count = Math.min(BLOCK, below - first);
-      const to = start + place * nodeWords;
-      if (lower === null) this.#row.pickLeaves(first, count, place);
+      const to = start + index * nodeWords;
+      if (lower === null) this.#row.pickLeaves(first, count, index);
       else copyWords(lower.pageOf(first), lower.offsetOf(first), words, to, count * nodeWords);
-      place += count;
+      index += count;
     }
-    if (lower === null) this.#row.writeLeaves(place);
-    this.#joinBlocks(place);
+    if (lower === null) this.#row.writeLeaves(index);
+    this.#joinBlocks(index);
     for (const [i, block] of blocks.entries())
       copyWords(
         words,

@@ -8,7 +8,13 @@ import {
   TransferRowWord,
   TransferWord,
 } from '../layout.ts';
-import { clearsCredit, clearsDebit, hadHold, isTransfer, resolvesPending } from '../row-kind.ts';
+import {
+  clearsCredit,
+  clearsDebit,
+  hadReservation,
+  isTransfer,
+  resolvesPending,
+} from '../row-kind.ts';
 import { Effect, effectOf } from './effect.ts';
 
 const kindWords = Object.values(RowKind).flatMap((leg) => [leg, leg | RowKindFlag.chained]);
@@ -21,7 +27,7 @@ const flags = [0, pending, postPendingTransfer, voidPendingTransfer].flatMap((fl
 function effect(kind: number, kindWord: number, flag: number): number {
   const record = new Uint32Array(AUDIT_RECORD_WORDS);
   record[AuditRecordWord.head] = 1 | (kind << 8);
-  record[AuditRecordWord.leg] = kindWord;
+  record[AuditRecordWord.rowKind] = kindWord;
   record[AuditRecordWord.body + TransferWord.codeAndFlags] = flag << 16;
   return effectOf(record);
 }
@@ -42,7 +48,7 @@ test('clearing accounts and holds are those of the ledger machine', () => {
       const bits =
         effect(RECORD_KIND.transfer, kindWord, flag) & (addsPending | takesPending | addsPosted);
       const adds = (flag & pending) === 0 ? addsPosted : addsPending;
-      expect(bits).toBe(adds | (hadHold(row) ? takesPending : 0));
+      expect(bits).toBe(adds | (hadReservation(row) ? takesPending : 0));
     }
   }
 });

@@ -27,7 +27,7 @@ const CODE_AND_FLAGS = AuditRecordWord.body + TransferWord.codeAndFlags;
 export function effectOf(records: Uint32Array, at = 0): number {
   const kind = (records[at + AuditRecordWord.head]! >>> 8) & 0xff;
   if (kind !== RECORD_KIND.transfer && kind !== RECORD_KIND.remainder) return 0;
-  const kindWord = records[at + AuditRecordWord.leg]!;
+  const kindWord = records[at + AuditRecordWord.rowKind]!;
   const leg = kindWord & 0xff;
   const flags = records[at + CODE_AND_FLAGS]! >>> 16;
   const startsAtCredit = (flags & F.balancingCredit) !== 0;

@@ -3,7 +3,6 @@ import { SHA256_BYTES, sha256Procedure } from './sha256-code.ts';
 import { roundsProcedure } from './sha256-rounds-code.ts';
 import {
   advance,
-  type Code,
   call,
   get,
   i32,
@@ -13,6 +12,7 @@ import {
   repeat,
   VECTOR_BYTES,
   v128,
+  type WasmCode,
 } from './wasm-code.ts';
 
 // Generates the hasher's WebAssembly module. Two-part messages are concatenated in WebAssembly, one
@@ -99,11 +99,11 @@ function link(lanes: Lanes, used: number): Procedure {
   return { parameters: 3, i32Locals: 0, v128Locals: 0, body: repeat(step, get(left)) };
 }
 
-function messages(offset: number): Code {
+function messages(offset: number): WasmCode {
   return i32.const(MESSAGES + offset);
 }
 
-function copy(from: Code, to: Code, bytes: number): Code {
+function copy(from: WasmCode, to: WasmCode, bytes: number): WasmCode {
   return range(0, bytes / VECTOR_BYTES).flatMap((i) =>
     v128.store(to, i * VECTOR_BYTES, v128.load(from, i * VECTOR_BYTES)),
   );

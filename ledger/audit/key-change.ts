@@ -12,12 +12,12 @@ function keyChangeText({ name, publicKey }: SignerKey, generation: number): stri
  * Builds the body (KEYS_WORDS) of the key rotation record: the generation, the public key of
  * `next`, and a signature by `previous`. Both keys have their log's name.
  */
-export function keyChange(generation: number, next: SignerKey, former: SignerKey): Uint32Array {
+export function keyChange(generation: number, next: SignerKey, previous: SignerKey): Uint32Array {
   const words = new Uint32Array(KEYS_WORDS);
   const text = Buffer.from(keyChangeText(next, generation));
   words[0] = generation;
   const bytes = new Uint8Array(words.buffer, 4);
   bytes.set(next.publicKey);
-  bytes.set(sign(null, text, former.privateKey), next.publicKey.length);
+  bytes.set(sign(null, text, previous.privateKey), next.publicKey.length);
   return words;
 }

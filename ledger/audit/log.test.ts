@@ -180,7 +180,7 @@ test('any of the accounts and groups of a list of all states are proven under th
         batch.accountCount,
         [...picked],
         shown(rows, picked),
-        sealed.besideAccounts(picked),
+        sealed.proveAccounts(picked),
       ),
     ).toEqual(accounts);
     expect(
@@ -188,7 +188,7 @@ test('any of the accounts and groups of a list of all states are proven under th
         groups.length,
         [...totalled],
         shown(groups, totalled),
-        sealed.besideGroups(totalled),
+        sealed.proveGroups(totalled),
       ),
     ).toEqual(totals);
   }

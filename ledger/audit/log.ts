@@ -7,8 +7,8 @@ import {
   AuditRecordWord,
   HASH_BYTES,
   RECORD_KIND,
+  SEALED_ACCOUNT_WORDS,
   SealBodyWord,
-  STATE_WORDS,
 } from '../audit-layout.ts';
 import { invariant } from '../invariant.ts';
 import { TOTAL_ROW_WORDS, TotalRowWord } from '../layout.ts';
@@ -24,7 +24,7 @@ import { LeafHashes } from './leaf-hashes.ts';
 import { Postings } from './postings.ts';
 import { saltsFrom } from './salts.ts';
 import type { AuditImage, SealState, StateChunk } from './seal-state.ts';
-import type { Group } from './sealed-states.ts';
+import type { AccountGroup } from './sealed-states.ts';
 import type { AuditBatch, AuditCursor } from './source.ts';
 import { StateTrees, totalsRoot } from './state-trees.ts';
 import { bytesOf, SumNodeWord } from './sum-node.ts';
@@ -122,7 +122,7 @@ export class AuditLog {
   statesFrom(first: number, count: number): Uint32Array {
     const length = Math.min(count, this.#states.count - first);
     const numbers = Uint32Array.from({ length }, (_, i) => first + i);
-    return this.#states.copyOf(numbers, new Uint32Array(length * STATE_WORDS));
+    return this.#states.copyOf(numbers, new Uint32Array(length * SEALED_ACCOUNT_WORDS));
   }
 
   root(): Uint8Array {
@@ -190,7 +190,8 @@ export class AuditLog {
 
   #load(image: AuditImage): void {
     for (const states of image.states) {
-      for (let at = 0; at < states.length; at += STATE_WORDS) this.#states.load(states, at);
+      for (let at = 0; at < states.length; at += SEALED_ACCOUNT_WORDS)
+        this.#states.load(states, at);
     }
     const record = image.record.slice();
     this.#trees.update(this.#states.takeChanged());
@@ -243,14 +244,17 @@ export class AuditLog {
    * Throws `audit_differs` unless the totals that the ledger's state machine put into the seal
    * equal those replayed from the records.
    */
-  #check(record: Uint32Array, content: Uint32Array, groups: readonly Group[]): void {
-    const own = new Uint32Array(groups.length * TOTAL_ROW_WORDS);
+  #check(record: Uint32Array, content: Uint32Array, groups: readonly AccountGroup[]): void {
+    const replayed = new Uint32Array(groups.length * TOTAL_ROW_WORDS);
     for (const [i, { ledger, codeAndUnit, node }] of groups.entries()) {
-      own.set([ledger, codeAndUnit], i * TOTAL_ROW_WORDS);
-      own.set(node.subarray(SumNodeWord.accounts), i * TOTAL_ROW_WORDS + TotalRowWord.accounts);
+      replayed.set([ledger, codeAndUnit], i * TOTAL_ROW_WORDS);
+      replayed.set(
+        node.subarray(SumNodeWord.accounts),
+        i * TOTAL_ROW_WORDS + TotalRowWord.accounts,
+      );
     }
     const agrees =
-      Buffer.compare(bytesOf(own), bytesOf(readSeal(content).totals)) === 0 &&
+      Buffer.compare(bytesOf(replayed), bytesOf(readSeal(content).totals)) === 0 &&
       record[BODY + SealBodyWord.accountCount] === this.#states.count &&
       record[BODY + SealBodyWord.contentBytes] === content.byteLength;
     const hash = bytesOf(record).subarray((BODY + SealBodyWord.contentHash) * 4);
@@ -264,7 +268,7 @@ export class AuditLog {
     throw new AuditError('audit_differs', text);
   }
 
-  #writeRoots(record: Uint32Array, groups: readonly Group[]): void {
+  #writeRoots(record: Uint32Array, groups: readonly AccountGroup[]): void {
     const bytes = bytesOf(record);
     bytes.set(this.#trees.accountsRoot(), (BODY + SealBodyWord.accountsRoot) * 4);
     bytes.set(totalsRoot(groups), (BODY + SealBodyWord.totalsRoot) * 4);
@@ -272,11 +276,11 @@ export class AuditLog {
 
   *#chunks(changed: Uint32Array): Iterable<StateChunk> {
     const size = this.size;
-    const room = new Uint32Array(Math.min(changed.length, CHUNK_STATES) * STATE_WORDS);
+    const buffer = new Uint32Array(Math.min(changed.length, CHUNK_STATES) * SEALED_ACCOUNT_WORDS);
     for (let from = 0; from < changed.length; from += CHUNK_STATES) {
       invariant(this.size === size, 'states of a seal are read after later records');
       const accounts = changed.subarray(from, from + CHUNK_STATES);
-      yield { accounts, states: this.#states.copyOf(accounts, room) };
+      yield { accounts, states: this.#states.copyOf(accounts, buffer) };
     }
   }
 }

@@ -55,13 +55,13 @@ export function mergeRecords(
   after: AuditCursor,
   { rows, requested, events }: BookedAfter,
   limit: number,
-  room?: Uint32Array,
+  buffer?: Uint32Array,
 ): AuditBatch {
   const most = (rows.length + events.length) / AUDIT_RECORD_WORDS;
   const words = Math.min(limit, most) * AUDIT_RECORD_WORDS;
-  const records = room?.subarray(0, words) ?? new Uint32Array(words);
+  const records = buffer?.subarray(0, words) ?? new Uint32Array(words);
   const contents: Uint32Array[] = [];
-  let [row, event, ask, to] = [0, 0, 0, 0];
+  let [row, event, req, to] = [0, 0, 0, 0];
   let isSealed = false;
   while (!isSealed && to < records.length && (row < rows.length || event < events.length)) {
     const end = endOfRun(
@@ -72,13 +72,13 @@ export function mergeRecords(
       event,
     );
     if (end > row) {
-      ask = writeTransfers(rows.subarray(row, end), requested, ask, records.subarray(to));
+      req = writeTransfers(rows.subarray(row, end), requested, req, records.subarray(to));
       to += end - row;
       row = end;
     } else {
       writeEvent(events, event, records, to, contents);
       isSealed = events[event + EventRowWord.kind] === RECORD_KIND.seal;
-      event += events[event + EventRowWord.parts]! * EVENT_ROW_WORDS;
+      event += events[event + EventRowWord.chunks]! * EVENT_ROW_WORDS;
       to += AUDIT_RECORD_WORDS;
     }
   }
@@ -115,9 +115,9 @@ function isBefore(rows: Uint32Array, row: number, events: Uint32Array, event: nu
   return rows[r + 1]! < events[e + 1]! || (rows[r + 1] === events[e + 1] && rows[r]! <= events[e]!);
 }
 
-function isOfRow(requested: Uint32Array, ask: number, rows: Uint32Array, row: number): boolean {
+function isOfRow(requested: Uint32Array, req: number, rows: Uint32Array, row: number): boolean {
   const at = row + TransferRowWord.rowTimestamp;
-  return requested[ask] === rows[at] && requested[ask + 1] === rows[at + 1];
+  return requested[req] === rows[at] && requested[req + 1] === rows[at + 1];
 }
 
 /**
@@ -128,22 +128,22 @@ function isOfRow(requested: Uint32Array, ask: number, rows: Uint32Array, row: nu
 function writeTransfers(
   rows: Uint32Array,
   requested: Uint32Array,
-  firstAsk: number,
+  firstReq: number,
   records: Uint32Array,
 ): number {
   records.set(rows.subarray(0, -W.body), W.body);
-  let ask = firstAsk;
+  let req = firstReq;
   for (let at = 0; at < rows.length; at += ROW_WORDS) {
     records[at] = HEAD_OF_TRANSFER;
-    records[at + W.leg] = rows[at + TransferRowWord.kind]!;
+    records[at + W.rowKind] = rows[at + TransferRowWord.kind]!;
     records[at + W.time] = rows[at + TransferRowWord.rowTimestamp]!;
     records[at + W.time + 1] = rows[at + TransferRowWord.rowTimestamp + 1]!;
-    if (ask < requested.length && isOfRow(requested, ask, rows, at)) {
-      copy(requested, ask + RequestedRowWord.amount, records, at + W.requested);
-      ask += REQUESTED_ROW_WORDS;
+    if (req < requested.length && isOfRow(requested, req, rows, at)) {
+      copy(requested, req + RequestedRowWord.amount, records, at + W.requested);
+      req += REQUESTED_ROW_WORDS;
     } else copy(ZERO, 0, records, at + W.requested);
   }
-  return ask;
+  return req;
 }
 
 function writeEvent(
@@ -155,7 +155,7 @@ function writeEvent(
 ): void {
   const kind = events[event + EventRowWord.kind]!;
   records[to] = (kind << 8) | AUDIT_VERSION;
-  records[to + W.leg] = events[event + EventRowWord.leg]!;
+  records[to + W.rowKind] = events[event + EventRowWord.rowKind]!;
   records[to + W.time] = events[event + EventRowWord.rowTimestamp]!;
   records[to + W.time + 1] = events[event + EventRowWord.rowTimestamp + 1]!;
   copyRecord(events, event + EventRowWord.body, records, to + W.body);

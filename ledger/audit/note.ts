@@ -5,7 +5,7 @@ import { AuditError } from './error.ts';
 import { isKeyName, KEY_TYPE, publicKeyObject, type SignerKey, type VerifierKey } from './key.ts';
 
 /** A text with its signatures, as in C2SP signed-note. */
-export interface Note {
+export interface SignedNote {
   /** The signed text, which ends with a line feed. Signatures cover its UTF-8 encoding. */
   readonly text: string;
   readonly signatures: readonly NoteSignature[];
@@ -19,7 +19,7 @@ export interface NoteSignature {
 }
 
 /** A key whose signature on a signed note has been verified. */
-export interface Signed {
+export interface NoteSigner {
   readonly key: VerifierKey;
   /** When a cosignature was made, in seconds since 1970. Null for other signatures. */
   readonly timeS: number | null;
@@ -38,7 +38,7 @@ export function signText(text: string, signer: SignerKey): NoteSignature {
   return { name: signer.name, keyId: signer.id, signature };
 }
 
-export function formatNote({ text, signatures }: Note): string {
+export function formatNote({ text, signatures }: SignedNote): string {
   return `${text}\n${signatures.map(signatureLine).join('')}`;
 }
 
@@ -50,7 +50,7 @@ export function signatureLine({ name, keyId, signature }: NoteSignature): string
 }
 
 /** Parses a C2SP signed note strictly, or throws `bad_note`. Does not verify the signatures. */
-export function parseNote(note: string): Note {
+export function parseNote(note: string): SignedNote {
   if (note.length > NOTE_CHARS_MAX) throw badNote('it is too long');
   if (!isText(note)) throw badNote('it holds control characters, or is not valid Unicode');
   const split = note.lastIndexOf('\n\n');
@@ -79,8 +79,11 @@ export function parseSignature(line: string): NoteSignature {
  * Returns those of `keys` that have signed the note, possibly none. Signatures of unknown keys are
  * ignored, but an invalid signature of a known key throws `bad_signature`.
  */
-export function signersOf({ text, signatures }: Note, keys: readonly VerifierKey[]): Signed[] {
-  const signers = new Map<VerifierKey, Signed>();
+export function signersOf(
+  { text, signatures }: SignedNote,
+  keys: readonly VerifierKey[],
+): NoteSigner[] {
+  const signers = new Map<VerifierKey, NoteSigner>();
   for (const { name, keyId, signature } of signatures) {
     const key = keys.find((one) => one.name === name && one.id === keyId);
     if (key === undefined || signers.has(key)) continue;

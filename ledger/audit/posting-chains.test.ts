@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { StateWord } from '../audit-layout.ts';
+import { SealedAccountWord } from '../audit-layout.ts';
 import { RECORD_WORDS } from '../layout.ts';
 import { Random } from '../testing/random.ts';
 import { AccountStates } from './account-states.ts';
@@ -25,7 +25,7 @@ describe.each([4, 8] as const)('in %i lanes', (lanes) => {
     const heads = Array.from({ length: ACCOUNTS }, (_, i): Uint8Array => {
       states.create(new Uint32Array(RECORD_WORDS).fill(i + 1), 0);
       // A head may begin with the number of another account's chain.
-      states.pageOf(i)[states.offsetOf(i) + StateWord.head] = i % 5;
+      states.pageOf(i)[states.offsetOf(i) + SealedAccountWord.head] = i % 5;
       return bytesOf(Uint32Array.of(i % 5, 0, 0, 0, 0, 0, 0, 0));
     });
     // Other users of the hasher leave anything in its memory.
@@ -44,7 +44,7 @@ describe.each([4, 8] as const)('in %i lanes', (lanes) => {
     }
     chains.finish();
     const wrong = heads.findIndex((head, account) => {
-      const at = states.offsetOf(account) + StateWord.head;
+      const at = states.offsetOf(account) + SealedAccountWord.head;
       return Buffer.compare(head, bytesOf(states.pageOf(account).subarray(at, at + 8))) !== 0;
     });
     expect(wrong).toBe(-1);

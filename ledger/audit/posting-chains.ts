@@ -1,4 +1,4 @@
-import { HASH_BYTES, StateWord } from '../audit-layout.ts';
+import { HASH_BYTES, SealedAccountWord } from '../audit-layout.ts';
 import { invariant } from '../invariant.ts';
 import type { AccountStates } from './account-states.ts';
 import { HASHER_BYTES, HASHER_START, type Hasher } from './hasher.ts';
@@ -79,7 +79,7 @@ export class PostingChains {
   add(account: number, leaf: number): void {
     const words = this.#words;
     const page = this.#states.pageOf(account);
-    const head = this.#states.offsetOf(account) + StateWord.head;
+    const head = this.#states.offsetOf(account) + SealedAccountWord.head;
     // While a head is in the hasher's memory, its first word in the account's state holds the
     // chain's number. A real hash may begin with such a number too, but that chain then belongs to
     // another account.
@@ -133,7 +133,7 @@ export class PostingChains {
   }
 
   #setHead(account: number, from: number): void {
-    const head = this.#states.offsetOf(account) + StateWord.head;
+    const head = this.#states.offsetOf(account) + SealedAccountWord.head;
     copyHash(this.#hasher.words, from, this.#states.pageOf(account), head);
   }
 }

@@ -1,4 +1,9 @@
-import { AUDIT_RECORD_WORDS, AuditRecordWord, RECORD_KIND, StateWord } from '../audit-layout.ts';
+import {
+  AUDIT_RECORD_WORDS,
+  AuditRecordWord,
+  RECORD_KIND,
+  SealedAccountWord,
+} from '../audit-layout.ts';
 import { writeClearingId } from '../clearing-id.ts';
 import { TransferWord } from '../layout.ts';
 import { add, subtract } from '../u128.ts';
@@ -104,20 +109,20 @@ export class Postings {
     const states = this.#states;
     const page = states.pageOf(account);
     const state = states.offsetOf(account);
-    const pending = state + StateWord.balances + column;
+    const pending = state + SealedAccountWord.balances + column;
     const amount = at + BODY + TransferWord.amount;
     if ((effect & Effect.takesPending) !== 0) subtract(page, pending, records, amount);
     if ((effect & Effect.addsPending) !== 0) add(page, pending, records, amount);
     if ((effect & Effect.addsPosted) !== 0) add(page, pending + POSTED, records, amount);
-    const postings = page[state + StateWord.postings]! + 1;
-    page[state + StateWord.postings] = postings;
-    if (postings > 0xffff_ffff) page[state + StateWord.postings + 1]! += 1;
+    const postings = page[state + SealedAccountWord.postings]! + 1;
+    page[state + SealedAccountWord.postings] = postings;
+    if (postings > 0xffff_ffff) page[state + SealedAccountWord.postings + 1]! += 1;
     this.#chains.add(account, leaf);
   }
 
   #clearingOf(records: Uint32Array, at: number): number {
     const ledger = records[at + BODY + TransferWord.ledger]!;
-    writeClearingId(records[at + AuditRecordWord.leg]!, ledger, this.#clearingId, 0);
+    writeClearingId(records[at + AuditRecordWord.rowKind]!, ledger, this.#clearingId, 0);
     this.#clearing = this.#accountOf(this.#clearingId, 0, this.#clearing);
     return this.#clearing;
   }

@@ -1,14 +1,14 @@
-import { STATE_WORDS, StateWord } from '../audit-layout.ts';
+import { SEALED_ACCOUNT_WORDS, SealedAccountWord } from '../audit-layout.ts';
 import { leafHash } from './hash.ts';
 import { MemoryHashes } from './memory-hashes.ts';
 import { bytesOf, joinSumNodes, SUM_NODE_WORDS, sumNodeOf } from './sum-node.ts';
-import { addLeaves, rootsBeside } from './tree.ts';
+import { addLeaves, multiproof } from './tree.ts';
 
 /**
  * The totals of one account group: all accounts of a ledger that have the same code, or the
  * clearing accounts for one other unit.
  */
-export interface Group {
+export interface AccountGroup {
   readonly ledger: number;
   /**
    * The account code in the low 16 bits. The high 16 have the other unit of a clearing account, or
@@ -28,15 +28,15 @@ export interface Group {
 export class SealedStates {
   readonly #accounts = new MemoryHashes();
   readonly #groupTrees = new Map<string, GroupTree>();
-  #groups: readonly Group[] | null = null;
+  #groups: readonly AccountGroup[] | null = null;
   #groupHashes = new MemoryHashes();
   #count = 0;
 
-  /** `parts` has the states of all accounts (STATE_WORDS each), ordered by account number. */
+  /** `parts` has the states of all accounts (SEALED_ACCOUNT_WORDS each), ordered by account number. */
   constructor(parts: Iterable<Uint32Array>) {
     for (const states of parts) {
-      for (let at = 0; at < states.length; at += STATE_WORDS) {
-        this.#add(states.subarray(at, at + STATE_WORDS));
+      for (let at = 0; at < states.length; at += SEALED_ACCOUNT_WORDS) {
+        this.#add(states.subarray(at, at + SEALED_ACCOUNT_WORDS));
       }
     }
     const groups = [...this.#groupTrees.values()].map((tree) => tree.group());
@@ -50,26 +50,26 @@ export class SealedStates {
    * The totals of each account group, sorted by ledger, other unit (of a clearing account) and
    * code.
    */
-  get groups(): readonly Group[] {
+  get groups(): readonly AccountGroup[] {
     return this.#groups!;
   }
 
   /** Returns the Merkle multiproof for the states of the accounts with these numbers. */
-  besideAccounts(accounts: Uint32Array): Uint8Array[] {
-    return [...rootsBeside(this.#accounts, accounts, this.#count)];
+  proveAccounts(accounts: Uint32Array): Uint8Array[] {
+    return [...multiproof(this.#accounts, accounts, this.#count)];
   }
 
   /** Returns the Merkle multiproof for the totals of the account groups at these indices. */
-  besideGroups(indices: Uint32Array): Uint8Array[] {
-    return [...rootsBeside(this.#groupHashes, indices, this.groups.length)];
+  proveGroups(indices: Uint32Array): Uint8Array[] {
+    return [...multiproof(this.#groupHashes, indices, this.groups.length)];
   }
 
   #add(state: Uint32Array): void {
     const hash = leafHash(bytesOf(state));
     addLeaves(this.#accounts, this.#count, hash);
     this.#count += 1;
-    const ledger = state[StateWord.ledger]!;
-    const codeAndUnit = state[StateWord.codeAndUnit]!;
+    const ledger = state[SealedAccountWord.ledger]!;
+    const codeAndUnit = state[SealedAccountWord.codeAndUnit]!;
     const key = `${ledger}/${codeAndUnit}`;
     const tree = this.#groupTrees.get(key) ?? new GroupTree(ledger, codeAndUnit);
     this.#groupTrees.set(key, tree);
@@ -78,7 +78,7 @@ export class SealedStates {
 }
 
 /** Encodes an account group's totals as a leaf entry of the Merkle tree over all groups. */
-export function groupEntry({ ledger, codeAndUnit, node }: Group): Uint8Array {
+export function groupEntry({ ledger, codeAndUnit, node }: AccountGroup): Uint8Array {
   const entry = new Uint32Array(2 + SUM_NODE_WORDS);
   entry[0] = ledger;
   entry[1] = codeAndUnit;
@@ -110,7 +110,7 @@ class GroupTree {
     this.#complete.push(last);
   }
 
-  group(): Group {
+  group(): AccountGroup {
     const nodes = this.#complete.map(({ node }) => node);
     const node = nodes.reduceRight((right, left) => joinSumNodes(left, right));
     return { ledger: this.#ledger, codeAndUnit: this.#codeAndUnit, node };

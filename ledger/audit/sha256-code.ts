@@ -5,12 +5,11 @@ import {
   ROUNDS,
   ROUNDS_BYTES,
   SCHEDULE,
-  WORD_ROOM_BYTES,
+  WORD_SLOT_BYTES,
   writeConstants,
 } from './sha256-rounds-code.ts';
 import {
   advance,
-  type Code,
   call,
   get,
   i32,
@@ -21,6 +20,7 @@ import {
   VECTOR_BYTES,
   VECTOR_LANES,
   v128,
+  type WasmCode,
   when,
 } from './wasm-code.ts';
 
@@ -115,7 +115,7 @@ export function sha256Procedure(lanes: number, rounds: number, singleRounds: num
     ...advance(block, 1),
   ];
   const beginHashes = H.flatMap((h, i) =>
-    v128.store(get(offset), HASHES + i * WORD_ROOM_BYTES, number(h)),
+    v128.store(get(offset), HASHES + i * WORD_SLOT_BYTES, number(h)),
   );
   const allLanes = [
     ...forEachVector(lanes, beginHashes),
@@ -136,7 +136,7 @@ export function sha256Procedure(lanes: number, rounds: number, singleRounds: num
  * Generates a loop that runs `body` for each SIMD vector of 4 messages, skipping vectors after the
  * last message.
  */
-function forEachVector(lanes: number, body: Code): Code {
+function forEachVector(lanes: number, body: WasmCode): WasmCode {
   return [
     ...set(firstLane, i32.const(0)),
     ...repeat(
@@ -153,7 +153,7 @@ function forEachVector(lanes: number, body: Code): Code {
   ];
 }
 
-function findBlocks(): Code {
+function findBlocks(): WasmCode {
   const first = i32.add(
     i32.add(get(from), i32.mul(get(length), get(firstLane))),
     i32.sub(i32.mul(get(block), i32.const(BLOCK_BYTES)), i32.const(1)),
@@ -163,7 +163,7 @@ function findBlocks(): Code {
   );
 }
 
-function loadBlock(): Code {
+function loadBlock(): WasmCode {
   return [
     ...loadWords(BLOCK_WORDS, reverseBytes),
     ...when(i32.equal(get(block), i32.const(0)), addPrefix()),
@@ -179,7 +179,7 @@ function loadBlock(): Code {
  * Generates code that loads the precomputed schedule of a 65-byte message's final block. No block
  * follows, so the `next` pointers are reused for the table.
  */
-function loadTail(): Code {
+function loadTail(): WasmCode {
   const scheduleOf = (local: number) =>
     i32.add(i32.const(TAILS), i32.mul(i32.loadByte(get(local)), i32.const(ROUNDS * 4)));
   return [...next.flatMap((local) => set(local, scheduleOf(local))), ...loadWords(ROUNDS, get)];
@@ -189,7 +189,7 @@ function loadTail(): Code {
  * Generates code that fills the first `count` words of the message schedule from the addresses in
  * `next`.
  */
-function loadWords(count: number, convert: (local: number) => Code): Code {
+function loadWords(count: number, convert: (local: number) => WasmCode): WasmCode {
   return range(0, count / VECTOR_LANES).flatMap((part) => [
     ...w.flatMap((local, lane) => [
       ...set(local, v128.load(get(next[lane]!), part * VECTOR_BYTES)),
@@ -204,7 +204,7 @@ function loadWords(count: number, convert: (local: number) => Code): Code {
  * Generates code that replaces the block's first byte, which was loaded from before the data, by
  * the prefix.
  */
-function addPrefix(): Code {
+function addPrefix(): WasmCode {
   const rest = v128.and(word(0), number(0x00ff_ffff));
   return setWord(0, v128.or(rest, v128.splat(get(prefix))));
 }
@@ -213,7 +213,7 @@ function addPrefix(): Code {
  * Generates code that adds SHA-256's padding and length to a block whose last data byte is in word
  * `end`.
  */
-function pad(end: number): Code {
+function pad(end: number): WasmCode {
   const last = v128.and(word(end), number(0xff00_0000));
   const bits = i32.add(i32.mul(get(length), i32.const(8)), i32.const(8));
   return [
@@ -223,18 +223,18 @@ function pad(end: number): Code {
   ];
 }
 
-function word(i: number): Code {
-  return v128.load(get(offset), SCHEDULE + i * WORD_ROOM_BYTES);
+function word(i: number): WasmCode {
+  return v128.load(get(offset), SCHEDULE + i * WORD_SLOT_BYTES);
 }
 
-function setWord(i: number, value: Code): Code {
-  return v128.store(get(offset), SCHEDULE + i * WORD_ROOM_BYTES, value);
+function setWord(i: number, value: WasmCode): WasmCode {
+  return v128.store(get(offset), SCHEDULE + i * WORD_SLOT_BYTES, value);
 }
 
-function storeHashes(): Code {
+function storeHashes(): WasmCode {
   return range(0, HASH_WORDS / VECTOR_LANES).flatMap((half) => [
     ...w.flatMap((local, i) =>
-      set(local, v128.load(get(offset), HASHES + (half * VECTOR_LANES + i) * WORD_ROOM_BYTES)),
+      set(local, v128.load(get(offset), HASHES + (half * VECTOR_LANES + i) * WORD_SLOT_BYTES)),
     ),
     ...transpose(w),
     ...w.flatMap((local, lane) =>
@@ -244,7 +244,7 @@ function storeHashes(): Code {
 }
 
 /** Generates code that transposes a 4 x 4 matrix: word i of vector j becomes word j of vector i. */
-function transpose([a, b, c, d]: readonly number[]): Code {
+function transpose([a, b, c, d]: readonly number[]): WasmCode {
   const low = [0, 1, 2, 3, 16, 17, 18, 19, 4, 5, 6, 7, 20, 21, 22, 23];
   const high = low.map((byte) => byte + 8);
   const lowHalves = [...range(0, 8), ...range(16, 8)];
@@ -262,11 +262,11 @@ function transpose([a, b, c, d]: readonly number[]): Code {
 }
 
 /** Generates code that swaps the bytes of each word, because SHA-256's words are big-endian. */
-function reverseBytes(local: number): Code {
+function reverseBytes(local: number): WasmCode {
   const bytes = [3, 2, 1, 0, 7, 6, 5, 4, 11, 10, 9, 8, 15, 14, 13, 12];
   return v128.shuffle(get(local), get(local), bytes);
 }
 
-function number(value: number): Code {
+function number(value: number): WasmCode {
   return v128.splat(i32.const(value));
 }

@@ -1,6 +1,5 @@
 import {
   advance,
-  type Code,
   get,
   i32,
   type Procedure,
@@ -10,6 +9,7 @@ import {
   VECTOR_BYTES,
   VECTOR_LANES,
   v128,
+  type WasmCode,
   when,
 } from './wasm-code.ts';
 
@@ -35,17 +35,17 @@ export const ROUNDS = 64;
 export const BLOCK_WORDS = 16;
 export const HASH_WORDS = 8;
 /** Bytes reserved for one SHA-256 word of all 8 messages that are hashed in parallel. */
-export const WORD_ROOM_BYTES = 2 * VECTOR_BYTES;
+export const WORD_SLOT_BYTES = 2 * VECTOR_BYTES;
 
 // Memory layout: the round constants, the current block's message schedule, and the intermediate
 // hashes. The schedule is in memory because V8 has too few registers for it, and spills them badly.
 const CONSTANTS = 0;
-export const SCHEDULE = CONSTANTS + ROUNDS * WORD_ROOM_BYTES;
-export const HASHES = SCHEDULE + ROUNDS * WORD_ROOM_BYTES;
-export const ROUNDS_BYTES = HASHES + HASH_WORDS * WORD_ROOM_BYTES;
+export const SCHEDULE = CONSTANTS + ROUNDS * WORD_SLOT_BYTES;
+export const HASHES = SCHEDULE + ROUNDS * WORD_SLOT_BYTES;
+export const ROUNDS_BYTES = HASHES + HASH_WORDS * WORD_SLOT_BYTES;
 
 export function writeConstants(memory: Uint32Array): void {
-  const constants = K.flatMap((k) => new Array<number>(WORD_ROOM_BYTES / 4).fill(k));
+  const constants = K.flatMap((k) => new Array<number>(WORD_SLOT_BYTES / 4).fill(k));
   memory.set(constants, CONSTANTS / 4);
 }
 
@@ -115,7 +115,7 @@ export function roundsProcedure(lanes: number): Procedure {
   return { parameters: 1, i32Locals: 1 + locals - v128Locals, v128Locals, body };
 }
 
-function begin(vector: Vector): Code {
+function begin(vector: Vector): WasmCode {
   const { ops, variables, bXorC } = vector;
   return [
     ...variables.flatMap((local, i) => set(local, hash(vector, i))),
@@ -127,14 +127,14 @@ function begin(vector: Vector): Code {
  * Generates the loop over the rounds up to `end`. It is unrolled 8 times, after which each variable
  * is back in its own local.
  */
-function roundsUpTo(end: number, oneRound: (i: number) => Code): Code {
+function roundsUpTo(end: number, oneRound: (i: number) => WasmCode): WasmCode {
   return repeat(
-    [...range(0, 8).flatMap(oneRound), ...advance(position, 8 * WORD_ROOM_BYTES)],
-    i32.sub(get(position), i32.const(end * WORD_ROOM_BYTES)),
+    [...range(0, 8).flatMap(oneRound), ...advance(position, 8 * WORD_SLOT_BYTES)],
+    i32.sub(get(position), i32.const(end * WORD_SLOT_BYTES)),
   );
 }
 
-function round(vector: Vector, i: number): Code {
+function round(vector: Vector, i: number): WasmCode {
   const { ops, offset, variables, t1, aXorB, bXorC } = vector;
   // Instead of shifting all variables by one, each round reads them from one position further back.
   const [a, b, , d, e, f, g, h] = range(0, 8).map((v) => variables[(v - i + 16) % 8]!) as Eight;
@@ -145,7 +145,7 @@ function round(vector: Vector, i: number): Code {
     ops.rotateRight(get(e), 25),
   );
   const choice = ops.xor(get(g), ops.and(get(e), ops.xor(get(f), get(g))));
-  const constant = ops.load(get(position), CONSTANTS + i * WORD_ROOM_BYTES + offset);
+  const constant = ops.load(get(position), CONSTANTS + i * WORD_SLOT_BYTES + offset);
   const input = ops.add(word(vector, i), constant);
   const sum0 = xor(
     ops,
@@ -165,7 +165,7 @@ function round(vector: Vector, i: number): Code {
 }
 
 /** Generates code that computes word `t` of the message schedule from earlier words. */
-function scheduled(vector: Vector, t: number): Code {
+function scheduled(vector: Vector, t: number): WasmCode {
   const { ops, x, y } = vector;
   const sigma0 = xor(
     ops,
@@ -190,22 +190,22 @@ function scheduled(vector: Vector, t: number): Code {
  * Generates code that loads word `i` of the message schedule, counted from the current rounds
  * (`position`).
  */
-function word({ ops, offset }: Vector, i: number): Code {
-  return ops.load(get(position), SCHEDULE + i * WORD_ROOM_BYTES + offset);
+function word({ ops, offset }: Vector, i: number): WasmCode {
+  return ops.load(get(position), SCHEDULE + i * WORD_SLOT_BYTES + offset);
 }
 
-function setWord({ ops, offset }: Vector, i: number, value: Code): Code {
-  return ops.store(get(position), SCHEDULE + i * WORD_ROOM_BYTES + offset, value);
+function setWord({ ops, offset }: Vector, i: number, value: WasmCode): WasmCode {
+  return ops.store(get(position), SCHEDULE + i * WORD_SLOT_BYTES + offset, value);
 }
 
-function hash(vector: Vector, i: number): Code {
+function hash(vector: Vector, i: number): WasmCode {
   return vector.ops.load(i32.const(0), hashAt(vector, i));
 }
 
 function hashAt({ offset }: Vector, i: number): number {
-  return HASHES + i * WORD_ROOM_BYTES + offset;
+  return HASHES + i * WORD_SLOT_BYTES + offset;
 }
 
-function xor(ops: Operations, a: Code, b: Code, c: Code): Code {
+function xor(ops: Operations, a: WasmCode, b: WasmCode, c: WasmCode): WasmCode {
   return ops.xor(ops.xor(a, b), c);
 }

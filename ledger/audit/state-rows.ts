@@ -1,4 +1,4 @@
-import { HASH_BYTES, STATE_WORDS } from '../audit-layout.ts';
+import { HASH_BYTES, SEALED_ACCOUNT_WORDS } from '../audit-layout.ts';
 import { copyWords } from '../words.ts';
 import { type AccountStates, copyState } from './account-states.ts';
 import { type NodeRow, ROW_NODES } from './changing-tree.ts';
@@ -14,7 +14,7 @@ const HASH_WORDS = HASH_BYTES / 4;
 // Word offsets in the hasher's memory: the current states, the hashes of states or of pairs, and
 // the buffer of nodes.
 const STATES = HASHER_START / 4;
-const HASHES = STATES + ROW_NODES * STATE_WORDS;
+const HASHES = STATES + ROW_NODES * SEALED_ACCOUNT_WORDS;
 const ROW = HASHES + ROW_NODES * HASH_WORDS;
 
 /** Computes batches of nodes for the Merkle tree over the states of all accounts. */
@@ -31,16 +31,16 @@ export class AccountRow implements NodeRow {
     this.#hasher = hasher;
   }
 
-  pickLeaves(first: number, count: number, place: number): void {
+  pickLeaves(first: number, count: number, index: number): void {
     const states = this.#states;
     for (let i = 0; i < count; i += 1) {
-      const to = STATES + (place + i) * STATE_WORDS;
+      const to = STATES + (index + i) * SEALED_ACCOUNT_WORDS;
       copyState(states.pageOf(first + i), states.offsetOf(first + i), this.words, to);
     }
   }
 
   writeLeaves(count: number): void {
-    this.#hasher.hash(LEAF, STATE_WORDS * 4, STATES * 4, ROW * 4, count);
+    this.#hasher.hash(LEAF, SEALED_ACCOUNT_WORDS * 4, STATES * 4, ROW * 4, count);
   }
 
   joinPairs(pairs: number): void {
@@ -68,25 +68,25 @@ export class SumRow implements NodeRow {
     this.#hasher = hasher;
   }
 
-  pickLeaves(first: number, count: number, place: number): void {
+  pickLeaves(first: number, count: number, index: number): void {
     const { words } = this;
     const states = this.#states;
     const members = this.#members.pageOf(first);
     const at = this.#members.offsetOf(first);
     for (let i = 0; i < count; i += 1) {
       const account = members[at + i]!;
-      const to = STATES + (place + i) * STATE_WORDS;
+      const to = STATES + (index + i) * SEALED_ACCOUNT_WORDS;
       copyState(states.pageOf(account), states.offsetOf(account), words, to);
     }
   }
 
   writeLeaves(count: number): void {
     const { words } = this;
-    this.#hasher.hash(LEAF, STATE_WORDS * 4, STATES * 4, HASHES * 4, count);
+    this.#hasher.hash(LEAF, SEALED_ACCOUNT_WORDS * 4, STATES * 4, HASHES * 4, count);
     for (let i = 0; i < count; i += 1) {
       const node = ROW + i * SUM_NODE_WORDS;
       copyWords(words, HASHES + i * HASH_WORDS, words, node, HASH_WORDS);
-      writeAccountSums(words, STATES + i * STATE_WORDS, words, node);
+      writeAccountSums(words, STATES + i * SEALED_ACCOUNT_WORDS, words, node);
     }
   }
 

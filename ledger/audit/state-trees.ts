@@ -1,4 +1,4 @@
-import { StateWord } from '../audit-layout.ts';
+import { SealedAccountWord } from '../audit-layout.ts';
 import { invariant } from '../invariant.ts';
 import type { AccountStates } from './account-states.ts';
 import { ChangingTree } from './changing-tree.ts';
@@ -7,7 +7,7 @@ import type { Hasher } from './hasher.ts';
 import { MemoryHashes } from './memory-hashes.ts';
 import { NodePages } from './node-pages.ts';
 import { SUBTREE_STATES } from './seal-state.ts';
-import { type Group, groupEntry } from './sealed-states.ts';
+import { type AccountGroup, groupEntry } from './sealed-states.ts';
 import { AccountRow, SumRow } from './state-rows.ts';
 import { bytesOf } from './sum-node.ts';
 import { addLeaves, rootAt } from './tree.ts';
@@ -49,13 +49,13 @@ export class StateTrees {
       const account = changed[i]!;
       const page = this.#states.pageOf(account);
       const at = this.#states.offsetOf(account);
-      const ledger = page[at + StateWord.ledger]!;
-      const codeAndUnit = page[at + StateWord.codeAndUnit]!;
+      const ledger = page[at + SealedAccountWord.ledger]!;
+      const codeAndUnit = page[at + SealedAccountWord.codeAndUnit]!;
       if (group === null || group.ledger !== ledger || group.codeAndUnit !== codeAndUnit) {
         group = this.#groupOf(ledger, codeAndUnit);
         touched.add(group);
       }
-      group.noteChange(account);
+      group.markChanged(account);
     }
     for (const tree of touched) tree.update();
   }
@@ -73,7 +73,7 @@ export class StateTrees {
    * Returns the totals of each account group, sorted by ledger, other unit (of a clearing account)
    * and code.
    */
-  groups(): Group[] {
+  groups(): AccountGroup[] {
     const groups = this.#allGroups().map((tree) => tree.group());
     return groups.sort((a, b) => a.ledger - b.ledger || a.codeAndUnit - b.codeAndUnit);
   }
@@ -83,8 +83,8 @@ export class StateTrees {
   }
 
   #groupOf(ledger: number, codeAndUnit: number): GroupTree {
-    const known = this.#groups.get(ledger)?.get(codeAndUnit);
-    if (known !== undefined) return known;
+    const existing = this.#groups.get(ledger)?.get(codeAndUnit);
+    if (existing !== undefined) return existing;
     const tree = new GroupTree(ledger, codeAndUnit, this.#states, this.#hasher);
     const ofLedger = this.#groups.get(ledger) ?? new Map<number, GroupTree>();
     this.#groups.set(ledger, ofLedger.set(codeAndUnit, tree));
@@ -93,7 +93,7 @@ export class StateTrees {
 }
 
 /** Returns the Merkle root over the totals of the account groups, in the given order. */
-export function totalsRoot(groups: readonly Group[]): Uint8Array {
+export function totalsRoot(groups: readonly AccountGroup[]): Uint8Array {
   const hashes = new MemoryHashes();
   for (const [i, group] of groups.entries()) addLeaves(hashes, i, leafHash(groupEntry(group)));
   return rootAt(hashes, groups.length);
@@ -126,14 +126,14 @@ class GroupTree {
    * Records that an account is new or has changed. Calls must come in ascending order of account
    * number.
    */
-  noteChange(account: number): void {
+  markChanged(account: number): void {
     const members = this.#members;
-    const place = this.#placeOf(account);
-    if (place === members.count) {
-      members.grow(place + 1);
-      members.pageOf(place)[members.offsetOf(place)] = account;
+    const index = this.#indexOf(account);
+    if (index === members.count) {
+      members.grow(index + 1);
+      members.pageOf(index)[members.offsetOf(index)] = account;
     }
-    this.#changed.push(place);
+    this.#changed.push(index);
   }
 
   update(): void {
@@ -141,12 +141,12 @@ class GroupTree {
     this.#changed = [];
   }
 
-  group(): Group {
+  group(): AccountGroup {
     return { ledger: this.ledger, codeAndUnit: this.codeAndUnit, node: this.#tree.root() };
   }
 
   /** Returns the index of the first member whose number is at least `account`. */
-  #placeOf(account: number): number {
+  #indexOf(account: number): number {
     const members = this.#members;
     let from = (this.#changed.at(-1) ?? -1) + 1;
     // Galloping search from the last change, because in a large seal the changes are close
@@ -164,7 +164,7 @@ class GroupTree {
     return from;
   }
 
-  #memberAt(place: number): number {
-    return this.#members.pageOf(place)[this.#members.offsetOf(place)]!;
+  #memberAt(index: number): number {
+    return this.#members.pageOf(index)[this.#members.offsetOf(index)]!;
   }
 }

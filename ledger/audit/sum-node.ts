@@ -1,4 +1,4 @@
-import { StateWord } from '../audit-layout.ts';
+import { SealedAccountWord } from '../audit-layout.ts';
 import { invariant } from '../invariant.ts';
 import { BALANCES_WORDS } from '../layout.ts';
 import { copy } from '../u128.ts';
@@ -44,7 +44,7 @@ export function writeAccountSums(
   nodes[node + SumNodeWord.accounts] = 1;
   nodes[node + SumNodeWord.accounts + 1] = 0;
   for (let column = 0; column < COLUMNS; column += 1) {
-    const from = state + StateWord.balances + column * COLUMN_WORDS;
+    const from = state + SealedAccountWord.balances + column * COLUMN_WORDS;
     const to = node + SumNodeWord.sums + column * SUM_WORDS;
     copy(states, from, nodes, to);
     nodes[to + COLUMN_WORDS] = 0;

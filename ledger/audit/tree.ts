@@ -112,7 +112,7 @@ export function frontierAt(store: HashStore, size: number): Uint8Array[] {
  * Yields a Merkle multiproof for the leaves at the ascending indexes `numbers`: the roots of the
  * largest subtrees that contain none of them, from left to right.
  */
-export function* rootsBeside(
+export function* multiproof(
   store: HashStore,
   numbers: ArrayLike<number>,
   size: number,

@@ -16,7 +16,7 @@ import { joinRows } from '../state/seals.ts';
  * Consecutive audit records of one unit in a backup, with the extra data needed to rebuild the
  * unit's books from them.
  */
-export interface Block {
+export interface BackupBlock {
   readonly records: Uint32Array;
   /** The variable-length contents of the `seal` and `slots` records, in order. */
   readonly contents: readonly Uint32Array[];
@@ -27,7 +27,7 @@ export interface Block {
   readonly zeroVoids: Uint32Array;
 }
 
-export interface BlockWithNotes extends Block {
+export interface BlockWithNotes extends BackupBlock {
   /** The packed transfer note for each `note` record, in order. */
   readonly notes: readonly Uint32Array[];
 }
@@ -37,18 +37,18 @@ const VOID = TransferFlag.voidPendingTransfer << 16;
 
 /** Returns the word offsets in `records` of all transfers that void a pending transfer. */
 export function voidsIn(records: Uint32Array): number[] {
-  const places: number[] = [];
+  const offsets: number[] = [];
   for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS) {
     const isVoid = (records[at + body + TransferWord.codeAndFlags]! & VOID) !== 0;
-    if (isVoid && kindAt(records, at) === RECORD_KIND.transfer) places.push(at);
+    if (isVoid && kindAt(records, at) === RECORD_KIND.transfer) offsets.push(at);
   }
-  return places;
+  return offsets;
 }
 
 /**
  * Encodes a backup block: the number of records, then the records, the contents and `zeroVoids`.
  */
-export function encodeBlock({ records, contents, zeroVoids }: Block): Uint32Array {
+export function encodeBlock({ records, contents, zeroVoids }: BackupBlock): Uint32Array {
   const count = Uint32Array.of(records.length / AUDIT_RECORD_WORDS);
   return joinRows([count, records, ...contents, zeroVoids]);
 }
@@ -57,7 +57,7 @@ export function encodeBlock({ records, contents, zeroVoids }: Block): Uint32Arra
  * Decodes a backup block. Returns null if it is truncated, or if a content does not match the hash
  * in its record.
  */
-export function decodeBlock(words: Uint32Array): Block | null {
+export function decodeBlock(words: Uint32Array): BackupBlock | null {
   let end = 1 + (words[0] ?? 0) * AUDIT_RECORD_WORDS;
   if (end > words.length) return null;
   const records = words.subarray(1, end);

@@ -1,4 +1,4 @@
-import { kindOf } from '../crossing-kind.ts';
+import { crossingKindOf } from '../crossing-kind.ts';
 import {
   CHANNEL_ROW_WORDS,
   ChannelRowWord,
@@ -30,7 +30,7 @@ export function crossingsForBooks(units: readonly CrossingRows[]): CrossingRows[
     for (let at = 0; at < opened.length; at += OPEN_ROW_WORDS) {
       const channel = `${i + 1}/${opened[at + OpenRowWord.farUnit]}`;
       const sequence = readSafeU64(opened, at + OpenRowWord.sequence);
-      kinds.set(`${channel}/${sequence}`, kindOf(opened, at));
+      kinds.set(`${channel}/${sequence}`, crossingKindOf(opened, at));
       finished.set(channel, Math.min(finished.get(channel)!, sequence - 1));
     }
   }

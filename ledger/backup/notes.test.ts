@@ -3,7 +3,7 @@ import { AUDIT_RECORD_WORDS, AuditRecordWord, RECORD_KIND } from '../audit-layou
 import { ErasureReason, isErased, NOTE_BODY_WORDS, NoteWord } from '../note.ts';
 import { joinRows } from '../state/seals.ts';
 import { packNote } from '../testing/notes.ts';
-import { contentsOf, Erasures, erasuresOf, notesOf } from './notes.ts';
+import { BackupErasures, erasuresOf, noteContentsOf, notesOf } from './notes.ts';
 
 const noteOf = (id: number, text: string) => packNote(text).with(NoteWord.id, id);
 
@@ -25,7 +25,7 @@ const records = joinRows([
   noted(booked),
   noted(other),
 ]);
-const contents = contentsOf(records, () => [booked, booked, other]);
+const contents = noteContentsOf(records, () => [booked, booked, other]);
 
 it("returns each record's own content, or none", () => {
   expect(notesOf(records, contents)!.map((note) => isErased(note, 0) || note)).toEqual([
@@ -43,12 +43,12 @@ it('refuses a content that is changed, short, or of no record', () => {
 
 it('erases earlier notes only, and beyond the cut only those that a user has erased', () => {
   const covered = (size: number, reason: number) => {
-    const erasures = new Erasures(size);
+    const erasures = new BackupErasures(size);
     erasures.add(erasuresOf(erasure(1, reason), [], 10));
     return [9, 11].map((leaf) => erasures.cover(booked, leaf));
   };
   expect(covered(20, ErasureReason.notBooked)).toEqual([true, false]);
-  expect(covered(10, ErasureReason.asked)).toEqual([true, false]);
+  expect(covered(10, ErasureReason.requested)).toEqual([true, false]);
   expect(covered(10, ErasureReason.notBooked)).toEqual([false, false]);
   expect(erasuresOf(records, notesOf(records, contents)!, 0)).toHaveLength(0);
 });

@@ -37,20 +37,20 @@ const LISTED_WORDS = ERASURE_WORDS + 2;
  * Returns the packed transfer notes of the `note` records, in order, omitting erased ones. `find`
  * is `Books.notesAt`.
  */
-export function contentsOf(
+export function noteContentsOf(
   records: Uint32Array,
   find: (keys: Uint32Array) => (Uint32Array | null)[],
 ): Uint32Array {
-  const places: number[] = [];
+  const offsets: number[] = [];
   for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS) {
-    if (kindAt(records, at) === RECORD_KIND.note) places.push(at);
+    if (kindAt(records, at) === RECORD_KIND.note) offsets.push(at);
   }
   const keys = joinRows(
-    places.map((at) => records.subarray(at + body, at + body + NoteWord.ledger)),
+    offsets.map((at) => records.subarray(at + body, at + body + NoteWord.ledger)),
   );
-  const whole = (places.length === 0 ? [] : find(keys)).flatMap((note, i) => {
+  const whole = (offsets.length === 0 ? [] : find(keys)).flatMap((note, i) => {
     invariant(note !== null, 'the books lack a note that the audit log has');
-    return !isErased(note, 0) && isOf(records, places[i]!, note, 0) ? [note] : [];
+    return !isErased(note, 0) && isOf(records, offsets[i]!, note, 0) ? [note] : [];
   });
   return joinRows(whole);
 }
@@ -70,8 +70,10 @@ export function notesOf(records: Uint32Array, contents: Uint32Array): Uint32Arra
     }
     const end = noteEnd(contents, next);
     if (end > contents.length) return null;
-    const isSound = isErased(contents, next) ? isStruck(contents, next) : fitsHash(contents, next);
-    if (!isSound) return null;
+    const isIntact = isErased(contents, next)
+      ? isErasedInBackup(contents, next)
+      : fitsHash(contents, next);
+    if (!isIntact) return null;
     notes.push(contents.subarray(next, end));
     next = end;
   }
@@ -79,7 +81,7 @@ export function notesOf(records: Uint32Array, contents: Uint32Array): Uint32Arra
 }
 
 /** Whether the transfer note's text was in the backup at first, and was later erased there. */
-export function isStruck(notes: Uint32Array, at: number): boolean {
+export function isErasedInBackup(notes: Uint32Array, at: number): boolean {
   return notes[at + NoteWord.form] === NoteForm.archived;
 }
 
@@ -129,7 +131,7 @@ export function erasuresOf(
       gone.add(noteKey(records, at + body));
     if (kind !== RECORD_KIND.erasure) continue;
     const isGone = gone.delete(noteKey(records, at + body));
-    if (isGone && !isAsked(records, at + body)) continue;
+    if (isGone && !isRequested(records, at + body)) continue;
     const row = records.slice(at + body, at + body + LISTED_WORDS);
     writeSafeU64(row, ERASURE_WORDS, first + at / AUDIT_RECORD_WORDS);
     listed.push(row);
@@ -141,7 +143,7 @@ export function erasuresOf(
  * Index of the erasures of one unit's transfer notes in a backup, so that a restore can omit the
  * erased texts.
  */
-export class Erasures {
+export class BackupErasures {
   /** Leaf index of each note's last erasure, by transfer id and timestamp. */
   readonly #leaves = new Map<string, number>();
   readonly #size: number;
@@ -158,7 +160,7 @@ export class Erasures {
       const leaf = readSafeU64(listed, at + ERASURE_WORDS);
       // Ignore the erasure for a transfer refused after the restore point: the restored cluster
       // decides that transfer again.
-      if (leaf < this.#size || isAsked(listed, at)) this.#leaves.set(noteKey(listed, at), leaf);
+      if (leaf < this.#size || isRequested(listed, at)) this.#leaves.set(noteKey(listed, at), leaf);
     }
   }
 
@@ -168,8 +170,8 @@ export class Erasures {
   }
 }
 
-function isAsked(words: Uint32Array, at: number): boolean {
-  return words[at + ERASURE_REASON_WORD] === ErasureReason.asked;
+function isRequested(words: Uint32Array, at: number): boolean {
+  return words[at + ERASURE_REASON_WORD] === ErasureReason.requested;
 }
 
 function isOf(records: Uint32Array, at: number, notes: Uint32Array, note: number): boolean {

@@ -15,8 +15,8 @@ import type { LedgerState } from '../state/state.ts';
 import {
   addToColumn,
   bookMovement,
-  notePending,
-  noteResolved,
+  recordPending,
+  recordResolved,
   setClosed,
   takeFromColumn,
 } from '../transfers/posting.ts';
@@ -52,7 +52,7 @@ export class Rebooking {
   book(records: Uint32Array, at: number): void {
     const state = this.#state;
     const body = at + BODY;
-    const kindWord = records[at + AuditRecordWord.leg]!;
+    const kindWord = records[at + AuditRecordWord.rowKind]!;
     const leg = kindWord & 0xff;
     const flags = records[body + TransferWord.codeAndFlags]! >>> 16;
     const sides = this.#sidesOf(records, at);
@@ -85,7 +85,7 @@ export class Rebooking {
     );
     if (pending !== null) {
       this.#setDeadline(pending);
-      noteResolved(state, pending, 0, ending!);
+      recordResolved(state, pending, 0, ending!);
     } else if (leg <= RowKind.creditSide && (flags & F.pending) !== 0)
       this.#keepPending(serial, leg);
   }
@@ -95,7 +95,7 @@ export class Rebooking {
     const effect = effectOf(records, at);
     if (effect & (Effect.clearsDebit | Effect.clearsCredit)) {
       const ledger = records[at + BODY + TransferWord.ledger]!;
-      writeClearingId(records[at + AuditRecordWord.leg]!, ledger, clearingRecord, 0);
+      writeClearingId(records[at + AuditRecordWord.rowKind]!, ledger, clearingRecord, 0);
     }
     const find = (clears: number, word: number) =>
       effect & clears ? accounts.find(clearingRecord, 0) : accounts.find(records, at + BODY + word);
@@ -142,7 +142,7 @@ export class Rebooking {
     this.#pending.set(keyOf(row, TransferWord.id), row);
     this.#setDeadline(row);
     // A cross-unit pending transfer times out only in its debit account's unit.
-    notePending(this.#state, row[TransferWord.timeout] !== 0 && leg !== RowKind.creditSide);
+    recordPending(this.#state, row[TransferWord.timeout] !== 0 && leg !== RowKind.creditSide);
   }
 
   #takePending(words: Uint32Array, id: number): Uint32Array {

@@ -31,16 +31,16 @@ import { invariant } from '../invariant.ts';
 import { AccountWord, FAILED_ID_ROW_WORDS, SealWord } from '../layout.ts';
 import { ERASURE_REASON_WORD, ERASURE_WORDS, ErasureReason, isErased, noteKey } from '../note.ts';
 import type { CrossingRows } from '../state/channels.ts';
-import { noteRecord } from '../state/events.ts';
+import { restoreEvent } from '../state/events.ts';
 import { eraseNote, restoreNote } from '../state/notes.ts';
 import { readSeal } from '../state/seals.ts';
 import { LedgerState } from '../state/state.ts';
-import { noteRequested } from '../transfers/posting.ts';
+import { recordRequested } from '../transfers/posting.ts';
 import { isZero } from '../u128.ts';
 import { copyWords, readSafeU64, readU64, WordBuffer } from '../words.ts';
 import { type BooksImage, EMPTY_DIGEST, type WriteBatch } from '../write-batch.ts';
 import type { BlockWithNotes } from './block.ts';
-import { type Erasures, erasedNote } from './notes.ts';
+import { type BackupErasures, erasedNote } from './notes.ts';
 import { Rebooking } from './rebook.ts';
 
 /** The Raft term that a restored unit's books record, and in which its log continues. */
@@ -73,8 +73,8 @@ export interface RebuildStart {
 export class Rebuild {
   readonly #state: LedgerState;
   readonly #rebooking: Rebooking;
-  readonly #burnt = new WordBuffer();
-  readonly #erasures: Erasures;
+  readonly #failedIds = new WordBuffer();
+  readonly #erasures: BackupErasures;
   /**
    * Erasure records still owed, by note key: the transfer note was restored without its text, and
    * no replayed record has erased it yet.
@@ -90,7 +90,7 @@ export class Rebuild {
   #lastSeal: Uint32Array | null = null;
 
   /** `hashSeed` seeds the in-memory hash tables, and affects no result. */
-  constructor(unit: number, hashSeed: number, erasures: Erasures, start?: RebuildStart) {
+  constructor(unit: number, hashSeed: number, erasures: BackupErasures, start?: RebuildStart) {
     this.#erasures = erasures;
     this.#state = new LedgerState({ unit, hashSeed, ...NO_IDS });
     this.#rebooking = new Rebooking(this.#state, start?.pending ?? []);
@@ -123,9 +123,10 @@ export class Rebuild {
       const isZeroVoid = zeroVoids[zeroVoid] === at;
       if (isZeroVoid) zeroVoid += 1;
       const requested = at + AuditRecordWord.requested;
-      if (isZeroVoid || !isZero(records, requested)) noteRequested(this.#state, records, requested);
+      if (isZeroVoid || !isZero(records, requested))
+        recordRequested(this.#state, records, requested);
     }
-    return this.#fold(this.#index + 1, 0n, NO_CROSSINGS);
+    return this.#takeBatch(this.#index + 1, 0n, NO_CROSSINGS);
   }
 
   /**
@@ -159,7 +160,7 @@ export class Rebuild {
 
   #lastWriteBatch(crossings: CrossingRows): WriteBatch {
     const index = Math.max(this.#index + 1, readSafeU64(this.#seal, SealWord.index));
-    return this.#fold(index, readSeal(this.#seal).timestamp, crossings);
+    return this.#takeBatch(index, readSeal(this.#seal).timestamp, crossings);
   }
 
   #addNote(stored: Uint32Array): void {
@@ -171,7 +172,7 @@ export class Rebuild {
 
   #oweErasure(note: Uint32Array): void {
     const erasure = note.slice(0, ERASURE_WORDS);
-    erasure[ERASURE_REASON_WORD] = ErasureReason.asked;
+    erasure[ERASURE_REASON_WORD] = ErasureReason.requested;
     this.#toErase.set(noteKey(note, 0), erasure);
   }
 
@@ -184,8 +185,8 @@ export class Rebuild {
         break;
       }
       case RECORD_KIND.burnt: {
-        const row = this.#burnt.addRow(FAILED_ID_ROW_WORDS);
-        copyWords(record, BODY, this.#burnt.words, row, FAILED_ID_ROW_WORDS);
+        const row = this.#failedIds.addRow(FAILED_ID_ROW_WORDS);
+        copyWords(record, BODY, this.#failedIds.words, row, FAILED_ID_ROW_WORDS);
         break;
       }
       case RECORD_KIND.slots:
@@ -205,7 +206,7 @@ export class Rebuild {
         eraseNote(state, record, BODY);
         return;
     }
-    noteRecord(state, kind, record, content);
+    restoreEvent(state, kind, record, content);
   }
 
   #addSeal(seal: Uint32Array): void {
@@ -216,7 +217,7 @@ export class Rebuild {
     this.#lastSeal = seal;
   }
 
-  #fold(index: number, lastTimestamp: bigint, crossings: CrossingRows): WriteBatch {
+  #takeBatch(index: number, lastTimestamp: bigint, crossings: CrossingRows): WriteBatch {
     const state = this.#state;
     const afterIndex = this.#index;
     this.#index = index;
@@ -237,10 +238,10 @@ export class Rebuild {
       pendings: state.pendings.take(),
       requested: takeAll(state.requested),
       history: state.history.take(),
-      failedIds: this.#burnt.take(),
+      failedIds: this.#failedIds.take(),
       ...crossings,
       closed: NO_ROWS,
-      seals: state.seals.takeFresh(),
+      seals: state.seals.takeDirty(),
       events: state.events.rows.take(),
       notes: state.notes.take(),
       keyGeneration: state.keyGeneration,

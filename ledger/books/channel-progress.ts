@@ -89,6 +89,6 @@ export class ChannelProgress {
 
   /** Whether an unfinished chain that spans units is about to create the account with this id. */
   isComing(id: Uint32Array, at: number): boolean {
-    return this.#state.comingAccounts.has(id, at);
+    return this.#state.claimedAccounts.has(id, at);
   }
 }

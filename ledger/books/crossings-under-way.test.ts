@@ -35,5 +35,7 @@ it('counts a linked transfer once, in the ledger known to a unit of its accounts
 });
 
 it('leaves out an attempt that only confirms a refusal', () => {
-  expect(underWay([member({ debit: 1n, credit: 2n, ledger: 5 }, OpenFlag.doomed)], [])).toEqual([]);
+  expect(underWay([member({ debit: 1n, credit: 2n, ledger: 5 }, OpenFlag.confirming)], [])).toEqual(
+    [],
+  );
 });

@@ -1,4 +1,4 @@
-import { isEarmarking, kindOf, openFlagsOf } from '../crossing-kind.ts';
+import { crossingKindOf, isEarmarking, openFlagsOf } from '../crossing-kind.ts';
 import { OpenFlag, OpenRowWord, TransferWord } from '../layout.ts';
 import { creditHome, debitHome } from '../spread.ts';
 import type { Seal } from '../state/seals.ts';
@@ -9,25 +9,28 @@ import { openRows, type UnitOf, u128At } from './settle-cut.ts';
  * A cross-unit transfer in flight, from its debit account's unit to its credit account's unit. It
  * is open in either or both.
  */
-export interface UnderWay {
+export interface TransferInFlight {
   readonly ledger: number;
   readonly fromUnit: number;
   readonly toUnit: number;
 }
 
 /** Yields each cross-unit transfer that is open in the seals (snapshots) of one epoch, once. */
-export function* crossingsUnderWay(seals: readonly Seal[], unitOf: UnitOf): Generator<UnderWay> {
+export function* crossingsUnderWay(
+  seals: readonly Seal[],
+  unitOf: UnitOf,
+): Generator<TransferInFlight> {
   const seen = new Set<string>();
   const record = OpenRowWord.record;
   for (const { unit, row } of openRows(seals)) {
     // A confirming attempt only checks a provisional refusal, and may name any ledger.
-    if ((openFlagsOf(row) & OpenFlag.doomed) !== 0) continue;
+    if ((openFlagsOf(row) & OpenFlag.confirming) !== 0) continue;
     const fromUnit = unitOf(row, debitHome(row, record));
     const toUnit = unitOf(row, creditHome(row, record));
     // Each waiting unit has all transfers of a chain open, but only a unit with one of a transfer's
     // accounts has checked its ledger.
     if (fromUnit === toUnit || (unit !== fromUnit && unit !== toUnit)) continue;
-    if (isEarmarking(kindOf(row))) {
+    if (isEarmarking(crossingKindOf(row))) {
       // Deduplicate by id and timestamp, which all units share. A client may have reused the id
       // alone in one of them.
       const id = u128At(row, record + TransferWord.id);

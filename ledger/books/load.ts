@@ -1,5 +1,5 @@
 import { claimAccount } from '../accounts/account-member.ts';
-import { kindOf } from '../crossing-kind.ts';
+import { crossingKindOf } from '../crossing-kind.ts';
 import { Digest } from '../digest.ts';
 import { Horizon } from '../horizon.ts';
 import { invariant } from '../invariant.ts';
@@ -11,7 +11,7 @@ import {
   TimeoutRowWord,
 } from '../layout.ts';
 import type { LedgerState } from '../state/state.ts';
-import { earmark } from '../transfers/earmark.ts';
+import { addEarmark } from '../transfers/earmark.ts';
 import { isZero } from '../u128.ts';
 import type { BooksImage } from '../write-batch.ts';
 
@@ -41,11 +41,11 @@ export function loadState(state: LedgerState, image: BooksImage): void {
   channels.load(image.channels, image.opened, image.decisions);
   for (let at = 0; at < image.opened.length; at += OPEN_ROW_WORDS) {
     const place = channels.loadOpen(image.opened, at);
-    if (kindOf(image.opened, at) === CrossingKind.account) claimAccount(state, place);
-    else earmark(state, place);
+    if (crossingKindOf(image.opened, at) === CrossingKind.account) claimAccount(state, place);
+    else addEarmark(state, place);
   }
   const hasIds = !isZero(image.maxTransferId, 0);
-  if (hasIds || image.transferCount > 0) ids.left.load(image.maxTransferId);
+  if (hasIds || image.transferCount > 0) ids.evicted.load(image.maxTransferId);
 }
 
 function loadTimeouts({ timeouts }: LedgerState, rows: Uint32Array): void {

@@ -1,6 +1,6 @@
-import { claimedWordOf, kindOf } from '../crossing-kind.ts';
-import { type Entry, kindOfItem, type SubBatch } from '../entry.ts';
-import { LookUpRole, type Missing } from '../ids/look-up.ts';
+import { claimedWordOf, crossingKindOf } from '../crossing-kind.ts';
+import { kindOfItem, type LedgerEntry, type SubBatch } from '../entry.ts';
+import { LookUpRole, type MissingKeys } from '../ids/look-up.ts';
 import {
   AccountWord,
   COMPLETE_ITEM_WORDS,
@@ -23,9 +23,9 @@ import { readSafeU64 } from '../words.ts';
  * Lists, in event order, the ids and rows that applying the entry may need and that are not in
  * memory. The caller reads them from the books first, so that apply does no I/O.
  */
-export function missingOf(state: LedgerState, entry: Entry, words: Uint32Array): Missing {
+export function missingOf(state: LedgerState, entry: LedgerEntry, words: Uint32Array): MissingKeys {
   const { ids } = state;
-  if (ids.left.some) {
+  if (ids.evicted.some) {
     let event = 0;
     for (const subBatch of entry.subBatches) {
       askFor(state, subBatch, words, event);
@@ -100,7 +100,7 @@ function askForMember(
   const page = channels.pool.pageOf(place);
   const row = channels.pool.offsetOf(place);
   const record = row + OpenRowWord.record;
-  const isChains = kindOf(page, row) === CrossingKind.chain;
+  const isChains = crossingKindOf(page, row) === CrossingKind.chain;
   if (!isChains || !resolves(page, record)) return;
   askId(state, event, LookUpRole.pending, page, record + TransferWord.pendingId);
 }

@@ -4,7 +4,7 @@
  * file computes per-account adjustments: they add what is missing of the transactions that have
  * taken effect within the cut, and remove what is visible of those that have not.
  */
-import { isEarmarking, kindOf } from '../crossing-kind.ts';
+import { crossingKindOf, isEarmarking } from '../crossing-kind.ts';
 import {
   CrossingKind,
   DECISION_ROW_WORDS,
@@ -24,7 +24,7 @@ import { readSafeU64, readU64 } from '../words.ts';
 export type UnitOf = (words: Uint32Array, at: number) => number;
 
 /** The 4 balances of an account, or their totals over several accounts, in minor units. */
-export interface Sums {
+export interface BalanceSums {
   debitsPending: bigint;
   debitsPosted: bigint;
   creditsPending: bigint;
@@ -35,7 +35,7 @@ export interface Sums {
  * An adjustment to one account's balances in an epoch snapshot, for one side of a cross-unit
  * transfer that was in flight. The amounts are to be added, and may be negative.
  */
-export interface Settlement extends Readonly<Sums> {
+export interface Settlement extends Readonly<BalanceSums> {
   /** The unit that has the account, or the affected part of a spread (sharded) account. */
   readonly unit: number;
   readonly accountId: bigint;
@@ -66,20 +66,20 @@ export function settleCut(seals: readonly Seal[], unitOf: UnitOf): Settlement[] 
   const decisionOf = decisionsIn(seals);
   const settlements: Settlement[] = [];
   for (const open of openRows(seals)) {
-    const kind = kindOf(open.row);
-    const told = decisionOf(open);
+    const kind = crossingKindOf(open.row);
+    const decided = decisionOf(open);
     if (kind === CrossingKind.transfer) {
       const record = recordOf(open.row, null);
       const side = startsAtCredit(record) ? 'credit' : 'debit';
-      settlements.push(settlementOf(record, side, ofHold(record, told !== null), unitOf));
+      settlements.push(settlementOf(record, side, ofHold(record, decided !== null), unitOf));
     } else if (isEarmarking(kind)) {
-      if (told === null) continue;
-      const record = recordOf(open.row, told);
+      if (decided === null) continue;
+      const record = recordOf(open.row, decided);
       for (const side of ['debit', 'credit'] as const) {
         if (unitOfSide(record, side, unitOf) !== open.unit) continue;
         settlements.push(settlementOf(record, side, ofBooking(open.row, record), unitOf));
       }
-    } else if (told === null) {
+    } else if (decided === null) {
       // The originating (home) unit has booked a post, void or expiry, which the far unit can't
       // refuse.
       const record = recordOf(open.row, null);
@@ -106,16 +106,19 @@ function decisionsIn(seals: readonly Seal[]): (open: OpenRow) => bigint | null {
   const booked = new Map<string, bigint>();
   for (const [i, { decisions }] of seals.entries()) {
     for (let at = 0; at < decisions.length; at += DECISION_ROW_WORDS) {
-      const asker = decisions[at + DecisionRowWord.homeUnit]!;
-      const key = keyOf(asker, i + 1, decisions, at + DecisionRowWord.sequence);
+      const requester = decisions[at + DecisionRowWord.homeUnit]!;
+      const key = keyOf(requester, i + 1, decisions, at + DecisionRowWord.sequence);
       booked.set(key, u128At(decisions, at + DecisionRowWord.amount));
     }
   }
   const passedOn = new Map<string, string>();
   for (const open of openRows(seals)) {
-    const asker = open.row[OpenRowWord.askedBy]!;
-    if (asker === 0) continue;
-    passedOn.set(keyOf(asker, open.unit, open.row, OpenRowWord.askedSequence), ownKeyOf(open));
+    const requester = open.row[OpenRowWord.requester]!;
+    if (requester === 0) continue;
+    passedOn.set(
+      keyOf(requester, open.unit, open.row, OpenRowWord.requesterSequence),
+      ownKeyOf(open),
+    );
   }
   return (open) => {
     let key = ownKeyOf(open);
@@ -128,15 +131,15 @@ function ownKeyOf({ unit, row }: OpenRow): string {
   return keyOf(unit, row[OpenRowWord.farUnit]!, row, OpenRowWord.sequence);
 }
 
-function keyOf(asker: number, asked: number, words: Uint32Array, sequenceAt: number): string {
-  return `${asker}/${asked}/${readSafeU64(words, sequenceAt)}`;
+function keyOf(requester: number, target: number, words: Uint32Array, sequenceAt: number): string {
+  return `${requester}/${target}/${readSafeU64(words, sequenceAt)}`;
 }
 
 /**
  * Returns a copy of an open row's transfer record, with the amount that is actually booked.
  * `decided` is the deciding unit's amount, or null.
  */
-function recordOf(row: Uint32Array, told: bigint | null): Uint32Array {
+function recordOf(row: Uint32Array, decided: bigint | null): Uint32Array {
   const record = row.slice(OpenRowWord.record, OpenRowWord.record + RECORD_WORDS);
   const flags = flagsOf(record);
   const takesAll =
@@ -144,8 +147,12 @@ function recordOf(row: Uint32Array, told: bigint | null): Uint32Array {
     ((flags & F.postPendingTransfer) !== 0 && u128At(record, TransferWord.amount) === ALL);
   if (takesAll) {
     record.set(row.subarray(OpenRowWord.released, OpenRowWord.released + 4), TransferWord.amount);
-  } else if (told !== null && kindOf(row) === CrossingKind.earmarked && balancesBoth(record)) {
-    record.set(u128Words(told), TransferWord.amount);
+  } else if (
+    decided !== null &&
+    crossingKindOf(row) === CrossingKind.earmarked &&
+    balancesBoth(record)
+  ) {
+    record.set(u128Words(decided), TransferWord.amount);
   }
   return record;
 }
@@ -169,7 +176,7 @@ function ofBooking(row: Uint32Array, record: Uint32Array): Change {
   const flags = flagsOf(record);
   const amount = u128At(record, TransferWord.amount);
   const pending = -u128At(row, OpenRowWord.released);
-  if (kindOf(row) === CrossingKind.expiry || (flags & F.voidPendingTransfer) !== 0) {
+  if (crossingKindOf(row) === CrossingKind.expiry || (flags & F.voidPendingTransfer) !== 0) {
     return { pending, posted: 0n };
   }
   if ((flags & F.postPendingTransfer) !== 0) return { pending, posted: amount };

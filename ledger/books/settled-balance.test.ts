@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { Settlement, Sums } from './settle-cut.ts';
+import type { BalanceSums, Settlement } from './settle-cut.ts';
 import { settledBalance } from './settled-balance.ts';
 
 const NONE = { debitsPending: 0n, debitsPosted: 0n, creditsPending: 0n, creditsPosted: 0n };
@@ -10,7 +10,7 @@ const CODES = [
   { ...NONE, code: 20, accounts: 1, creditsPosted: 5n },
 ];
 
-function settle(change: Partial<Sums>, code: number | undefined) {
+function settle(change: Partial<BalanceSums>, code: number | undefined) {
   const settlement = { ...NONE, ...change, unit: 1, accountId: 7n, ledger: 978 } as Settlement;
   const ledgers = [{ ledger: 978, codes: CODES, pairs: [] }];
   const sealed = { epoch: 1, cuts: [], ledgers, wrong: [], settlements: [settlement] };

@@ -1,4 +1,4 @@
-import type { Settlement, Sums } from './settle-cut.ts';
+import type { BalanceSums, Settlement } from './settle-cut.ts';
 import {
   CLEARING,
   type CodeBalance,
@@ -49,6 +49,6 @@ function* faultsOf(settled: readonly CodeBalance[]): Generator<string> {
   if (imbalance !== null) yield imbalance;
 }
 
-function add(sums: Sums, more: Readonly<Sums>): void {
+function add(sums: BalanceSums, more: Readonly<BalanceSums>): void {
   for (const column of COLUMNS) sums[column] += more[column];
 }

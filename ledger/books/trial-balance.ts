@@ -1,15 +1,15 @@
 import { TOTAL_ROW_WORDS, TotalRowWord } from '../layout.ts';
 import { readSeal, type Seal } from '../state/seals.ts';
 import { crossingsUnderWay } from './crossings-under-way.ts';
-import { type Settlement, type Sums, settleCut, type UnitOf, u128At } from './settle-cut.ts';
+import { type BalanceSums, type Settlement, settleCut, type UnitOf, u128At } from './settle-cut.ts';
 
-export type { Sums };
+export type { BalanceSums };
 
 /**
  * Totals of all accounts of a ledger that have one code. Clearing accounts are listed separately,
  * under code 0. In `accounts`, a spread (sharded) account counts once per unit.
  */
-export interface CodeBalance extends Sums {
+export interface CodeBalance extends BalanceSums {
   readonly code: number;
   accounts: number;
 }
@@ -105,7 +105,7 @@ export function trialBalance(
     pairOf(bookOf(books, ledger), fromUnit, toUnit).crossings += 1;
   }
   const settlements = settleCut(seals, unitOf);
-  for (const settlement of settlements) explain(books, settlement);
+  for (const settlement of settlements) addInFlight(books, settlement);
   const ledgers = [...books].sort(([a], [b]) => a - b);
   for (const [ledger, { pairs }] of ledgers) wrong.push(...uncleared(ledger, pairs));
   return {
@@ -126,7 +126,7 @@ export function trialBalance(
  * rows.
  */
 export function unbalanced(totals: Uint32Array): string[] {
-  const byLedger = new Map<number, Sums>();
+  const byLedger = new Map<number, BalanceSums>();
   for (let at = 0; at < totals.length; at += TOTAL_ROW_WORDS) {
     const ledger = totals[at + TotalRowWord.ledger]!;
     const sums = byLedger.get(ledger) ?? { ...NOTHING };
@@ -140,21 +140,21 @@ export function unbalanced(totals: Uint32Array): string[] {
 }
 
 /** Returns a description of the imbalance, or null if debits equal credits. */
-export function imbalanceOf(sums: Readonly<Sums>): string | null {
+export function imbalanceOf(sums: Readonly<BalanceSums>): string | null {
   const { debitsPending, creditsPending, debitsPosted, creditsPosted } = sums;
   if (debitsPending === creditsPending && debitsPosted === creditsPosted) return null;
   const posted = `debits ${debitsPosted}, credits ${creditsPosted}`;
   return `${posted}, pending ${debitsPending} and ${creditsPending}`;
 }
 
-const NOTHING: Sums = {
+const NOTHING: BalanceSums = {
   debitsPending: 0n,
   debitsPosted: 0n,
   creditsPending: 0n,
   creditsPosted: 0n,
 };
 
-function addSums(sums: Sums, totals: Uint32Array, at: number): void {
+function addSums(sums: BalanceSums, totals: Uint32Array, at: number): void {
   sums.debitsPending += u160At(totals, at + TotalRowWord.debitsPending);
   sums.debitsPosted += u160At(totals, at + TotalRowWord.debitsPosted);
   sums.creditsPending += u160At(totals, at + TotalRowWord.creditsPending);
@@ -207,7 +207,7 @@ function addTotals(books: Map<number, Book>, unit: number, { totals }: Seal): vo
  * Adds an adjustment to the expected difference between what its pair of units has sent and
  * received.
  */
-function explain(books: Map<number, Book>, settlement: Settlement): void {
+function addInFlight(books: Map<number, Book>, settlement: Settlement): void {
   const { unit, otherUnit, side } = settlement;
   if (unit === otherUnit) return;
   const [fromUnit, toUnit] = side === 'debit' ? [unit, otherUnit] : [otherUnit, unit];

@@ -4,7 +4,7 @@
  */
 
 import type { Horizon } from '../horizon.ts';
-import type { RoomFor } from '../ids/row-ring.ts';
+import type { AllocateWords } from '../ids/row-ring.ts';
 import { invariant } from '../invariant.ts';
 import {
   FAILED_ID_ROW_WORDS,
@@ -17,12 +17,12 @@ import type { LedgerState } from '../state/state.ts';
 import type { WriteBatch } from '../write-batch.ts';
 
 /** The end position and size of one write batch. */
-interface Mark {
+interface BatchEnd {
   readonly throughIndex: number;
   /** Serial number of the first transfer row after the batch. */
   readonly rows: number;
   /** Serial number of the first failed id after the batch. */
-  readonly burnt: number;
+  readonly failedIds: number;
   /** Serial number of the first requested amount after the batch. */
   readonly requested: number;
   /** Size of the write batch in bytes, which counts as dirty until the batch is written back. */
@@ -40,7 +40,7 @@ const POSITION_BYTES = 64;
 const NO_NOTES = new Uint32Array(0);
 
 /** The last Raft entry that the state machine has applied. */
-export interface Position {
+export interface AppliedPosition {
   readonly index: number;
   readonly term: number;
   readonly lastTimestamp: bigint;
@@ -53,11 +53,11 @@ export interface Position {
 export class WriteBack {
   readonly #state: LedgerState;
   /** The end of the last write batch that was taken. */
-  #taken: Mark;
+  #taken: BatchEnd;
   /** Write batches that were taken and are not yet written back, oldest first. */
-  #underWay: Mark[] = [];
+  #inFlight: BatchEnd[] = [];
   /** The end of the last write batch that the books have committed. */
-  #folded: Mark;
+  #written: BatchEnd;
   #slotsTaken: boolean;
   #horizonTaken: Horizon | null;
 
@@ -66,19 +66,19 @@ export class WriteBack {
     this.#taken = {
       throughIndex: index,
       rows: 0,
-      burnt: 0,
+      failedIds: 0,
       requested: 0,
       bytes: 0,
       notes: NO_NOTES,
     };
-    this.#folded = this.#taken;
+    this.#written = this.#taken;
     this.#slotsTaken = state.slots !== null;
     this.#horizonTaken = state.ids.horizon;
   }
 
   /** Serial number of the first transfer row that is not yet written back to the books. */
   get firstDirty(): number {
-    return this.#folded.rows;
+    return this.#written.rows;
   }
 
   /**
@@ -87,7 +87,7 @@ export class WriteBack {
    */
   dirtyBytes(index: number): number {
     let bytes = index === this.#taken.throughIndex ? 0 : this.#newBytes();
-    for (const mark of this.#underWay) bytes += mark.bytes;
+    for (const end of this.#inFlight) bytes += end.bytes;
     return bytes;
   }
 
@@ -96,14 +96,17 @@ export class WriteBack {
    */
   dirtyNotes(): Uint32Array[] {
     const { words, length } = this.#state.notes;
-    return [...this.#underWay.map(({ notes }) => notes), words.subarray(0, length)];
+    return [...this.#inFlight.map(({ notes }) => notes), words.subarray(0, length)];
   }
 
   /**
    * Returns a write batch with all changes since the previous one, or null if no entry was applied
    * since.
    */
-  take({ index, term, lastTimestamp }: Position, roomForRows?: RoomFor): WriteBatch | null {
+  take(
+    { index, term, lastTimestamp }: AppliedPosition,
+    allocate?: AllocateWords,
+  ): WriteBatch | null {
     const { accounts, ids, channels, history, pendings, requested, slots, unit } = this.#state;
     const { digest, ruleVersion, seals, events, notes, keyGeneration } = this.#state;
     if (index === this.#taken.throughIndex) return null;
@@ -118,16 +121,16 @@ export class WriteBack {
       ruleVersion,
       membership: null,
       slots: this.#slotsTaken || slots === null ? null : slots.slice(),
-      ...accounts.takeChanged(roomForRows),
-      transfers: ids.rows.copyFrom(this.#taken.rows, roomForRows),
+      ...accounts.takeChanged(allocate),
+      transfers: ids.rows.copyFrom(this.#taken.rows, allocate),
       pendings: pendings.take(),
       requested: requested.copyFrom(this.#taken.requested),
       history: history.take(),
-      failedIds: ids.burnt.copyFrom(this.#taken.burnt),
+      failedIds: ids.failedIds.copyFrom(this.#taken.failedIds),
       ...channels.takeChanges(),
-      seals: seals.takeFresh(),
-      events: events.rows.take(roomForRows),
-      notes: notes.take(roomForRows),
+      seals: seals.takeDirty(),
+      events: events.rows.take(allocate),
+      notes: notes.take(allocate),
       keyGeneration,
       horizon: ids.horizon === this.#horizonTaken ? undefined : ids.horizon?.words.slice(),
     };
@@ -136,12 +139,12 @@ export class WriteBack {
     this.#taken = {
       throughIndex: index,
       rows: ids.rows.end,
-      burnt: ids.burnt.end,
+      failedIds: ids.failedIds.end,
       requested: requested.end,
       bytes,
       notes: batch.notes.length === 0 ? NO_NOTES : batch.notes.slice(),
     };
-    this.#underWay.push(this.#taken);
+    this.#inFlight.push(this.#taken);
     return batch;
   }
 
@@ -150,12 +153,12 @@ export class WriteBack {
    * batch, and that readers see them.
    */
   writtenBack(throughIndex: number): void {
-    const count = this.#underWay.findIndex((mark) => mark.throughIndex === throughIndex) + 1;
+    const count = this.#inFlight.findIndex((end) => end.throughIndex === throughIndex) + 1;
     invariant(count > 0, 'the books hold a fold that was not taken');
-    this.#folded = this.#underWay[count - 1]!;
-    this.#underWay.splice(0, count);
+    this.#written = this.#inFlight[count - 1]!;
+    this.#inFlight.splice(0, count);
     this.evict();
-    this.#state.requested.dropThrough(this.#folded.requested);
+    this.#state.requested.dropThrough(this.#written.requested);
   }
 
   /**
@@ -163,7 +166,7 @@ export class WriteBack {
    * write-back would evict all its rows in one long pause.
    */
   evict(): void {
-    this.#state.ids.evict(this.#folded.rows, this.#folded.burnt);
+    this.#state.ids.evict(this.#written.rows, this.#written.failedIds);
   }
 
   #newBytes(): number {
@@ -172,7 +175,7 @@ export class WriteBack {
     const words =
       accounts.changedWords +
       (ids.rows.end - this.#taken.rows) * TRANSFER_ROW_WORDS +
-      (ids.burnt.end - this.#taken.burnt) * FAILED_ID_ROW_WORDS +
+      (ids.failedIds.end - this.#taken.failedIds) * FAILED_ID_ROW_WORDS +
       (requested.end - this.#taken.requested) * REQUESTED_ROW_WORDS +
       events.length +
       notes.length +
@@ -180,7 +183,7 @@ export class WriteBack {
       pendings.length;
     const slotBytes = slots !== null && !this.#slotsTaken ? SLOT_COUNT * 2 : 0;
     return (
-      POSITION_BYTES + words * WORD_BYTES + channels.changedBytes + slotBytes + seals.freshBytes
+      POSITION_BYTES + words * WORD_BYTES + channels.changedBytes + slotBytes + seals.dirtyBytes
     );
   }
 }

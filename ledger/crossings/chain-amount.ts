@@ -20,7 +20,7 @@ import type { LedgerState } from '../state/state.ts';
 import { CREATED } from '../status.ts';
 import { balanceCredit, balanceDebit } from '../transfers/amount-rules.ts';
 import { copy, equal, greater } from '../u128.ts';
-import type { Members } from './members.ts';
+import type { ChainMembers } from './members.ts';
 
 const W = TransferWord;
 
@@ -31,15 +31,15 @@ const W = TransferWord;
  */
 export function fixAmount(
   state: LedgerState,
-  members: Members,
+  members: ChainMembers,
   member: number,
   isSecond: boolean,
 ): boolean {
-  const { accounts, amount: limit, asked, stored } = state;
+  const { accounts, amount: limit, wanted, stored } = state;
   const { amounts, flags } = members;
   const at = member * 4;
-  copy(members.requested, at, asked, 0);
-  copy(asked, 0, limit, 0);
+  copy(members.requested, at, wanted, 0);
+  copy(wanted, 0, limit, 0);
   const [debit, credit] = [balancedOf(state, true), balancedOf(state, false)];
   if (debit !== NO_ACCOUNT) balanceDebit(limit, accounts.pageOf(debit), accounts.offsetOf(debit));
   if (credit !== NO_ACCOUNT) {
@@ -71,7 +71,7 @@ export function claimBalanced(state: LedgerState): void {
  * member was booked and balances both sides. Auditors read such a transfer's amount from the
  * decision.
  */
-export function amountToTell(
+export function amountToReport(
   kind: number,
   status: number,
   words: Uint32Array,
@@ -79,8 +79,8 @@ export function amountToTell(
   amount: Uint32Array,
   at: number,
 ): Uint32Array | null {
-  const tells = kind === CrossingKind.chain && status === CREATED && balancesBoth(words, record);
-  return tells ? amount.slice(at, at + 4) : null;
+  const reports = kind === CrossingKind.chain && status === CREATED && balancesBoth(words, record);
+  return reports ? amount.slice(at, at + 4) : null;
 }
 
 /**

@@ -4,13 +4,14 @@
 import { isBlocking } from '../block.ts';
 import { openFlagsOf } from '../crossing-kind.ts';
 import { hasAny, isPending, ledgerOf } from '../fields.ts';
-import { type AccountHandle, NO_ACCOUNT, type OpenPlace } from '../handle.ts';
+import { type AccountHandle, NO_ACCOUNT, type OpenSlot } from '../handle.ts';
 import { IdStatus } from '../ids/id-status.ts';
 import { invariant } from '../invariant.ts';
 import { OpenFlag, OpenRowWord, RowKind, RowKindFlag, TransferWord } from '../layout.ts';
-import { balances, resolves, rowKindOn } from '../row-kind.ts';
+import { isBalancing, resolves, rowKindOn } from '../row-kind.ts';
 import type { LedgerState } from '../state/state.ts';
 import { CREATED, InternalStatus, TransferStatus } from '../status.ts';
+import { statusOfAccounts } from '../transfers/account-rules.ts';
 import { markFailedIfTransient, OK } from '../transfers/amount-rules.ts';
 import { setBlock } from '../transfers/block-rules.ts';
 import { chooseClearing, clearingAt, needChosen } from '../transfers/clearing.ts';
@@ -24,10 +25,9 @@ import {
 import {
   applyToAccounts,
   bookTransfer,
-  notePendingSide,
-  noteRequested,
+  recordPendingSide,
+  recordRequested,
 } from '../transfers/posting.ts';
-import { statusOfSide } from '../transfers/side-rules.ts';
 import { statusOfMissing } from '../transfers/undecided.ts';
 import { equal } from '../u128.ts';
 import { settleResolution } from './resolve-in-chain.ts';
@@ -41,7 +41,7 @@ const W = TransferWord;
 export type OtherSide = 'untested' | 'tested' | 'other ledger';
 
 /** Whether this unit owns a side of the transfer record at `at`. */
-export function touches(state: LedgerState, record: Uint32Array, at: number): boolean {
+export function touchesUnit(state: LedgerState, record: Uint32Array, at: number): boolean {
   return (
     state.debitUnitOf(record, at) === state.unit || state.creditUnitOf(record, at) === state.unit
   );
@@ -60,8 +60,8 @@ export function statusOfId(
 ): number {
   const { ids, outcome } = state;
   const id = at + W.id;
-  const known = ids.locate(ids.hashOf(record, id), record, id, event, state.ruleVersion);
-  switch (known) {
+  const idStatus = ids.locate(ids.hashOf(record, id), record, id, event, state.ruleVersion);
+  switch (idStatus) {
     case IdStatus.none:
       return OK;
     case IdStatus.open:
@@ -73,7 +73,7 @@ export function statusOfId(
       return status;
     }
     default:
-      return statusWithoutRow(known);
+      return statusWithoutRow(idStatus);
   }
 }
 
@@ -94,7 +94,7 @@ function statusOfExisting(
   let pending: IdStatus = IdStatus.none;
   if (resolves(record, at)) {
     // A placeholder row, of an earlier member with no side here, has resolved nothing in this unit.
-    pending = touches(state, stored, s)
+    pending = touchesUnit(state, stored, s)
       ? ids.locateResolved(record, at + W.pendingId, event, stored, s)
       : ids.locatePending(record, at + W.pendingId, event);
   }
@@ -112,7 +112,7 @@ function statusOfExisting(
  * the account if needed. Returns 0 if both sides are in one unit. The chain's undo log must be
  * open.
  */
-export function chooseMembers(state: LedgerState, record: Uint32Array, at: number): number {
+export function chooseMemberClearing(state: LedgerState, record: Uint32Array, at: number): number {
   const debitUnit = state.debitUnitOf(record, at);
   const creditUnit = state.creditUnitOf(record, at);
   if (debitUnit === creditUnit) return 0;
@@ -144,11 +144,11 @@ export function tryMember(
   if (ledgers !== OK) return ledgers;
   const lo = record[at + W.timestamp]!;
   const hi = record[at + W.timestamp + 1]!;
-  const status = statusOfSide(state, record, at, lo, hi, debit, credit);
+  const status = statusOfAccounts(state, record, at, lo, hi, debit, credit);
   if (status !== OK) return status;
   state.chain.save(state, debit);
   state.chain.save(state, credit);
-  book(state, record, at, debit, credit, clearing, state.asked, 0);
+  book(state, record, at, debit, credit, clearing, state.wanted, 0);
   return CREATED;
 }
 
@@ -179,17 +179,20 @@ function statusOfLedgers(
  */
 export function settleMember(
   state: LedgerState,
-  place: OpenPlace,
+  slot: OpenSlot,
   decided: number,
   event: number,
 ): void {
-  const words = state.channels.pool.pageOf(place);
-  const row = state.channels.pool.offsetOf(place);
+  const words = state.channels.pool.pageOf(slot);
+  const row = state.channels.pool.offsetOf(slot);
   const record = row + OpenRowWord.record;
   const flags = openFlagsOf(words, row);
-  invariant(decided !== CREATED || !hasAny(flags, OpenFlag.doomed), 'a doomed chain was booked');
-  const isHere = touches(state, words, record) && !hasAny(flags, OpenFlag.noMoney);
-  if (isHere && resolves(words, record)) settleResolution(state, place, decided, event);
+  invariant(
+    decided !== CREATED || !hasAny(flags, OpenFlag.confirming),
+    'a doomed chain was booked',
+  );
+  const isHere = touchesUnit(state, words, record) && !hasAny(flags, OpenFlag.noMoney);
+  if (isHere && resolves(words, record)) settleResolution(state, slot, decided, event);
   else if (isHere && decided === CREATED) {
     const clearing = words[row + OpenRowWord.clearing]!;
     const debit = accountOfSide(state, words, record, true, clearing);
@@ -215,15 +218,15 @@ function book(
   const creditUnit = state.creditUnitOf(record, at);
   const isHome = debitUnit === state.unit;
 
-  const leg =
+  const kind =
     debitUnit === creditUnit ? RowKind.both : isHome ? RowKind.debitSide : RowKind.creditSide;
-  const otherUnit = leg === RowKind.both ? 0 : isHome ? creditUnit : debitUnit;
+  const otherUnit = kind === RowKind.both ? 0 : isHome ? creditUnit : debitUnit;
   const hash = state.ids.hashOf(record, at + W.id);
-  const flagged = rowKindOn(leg, clearing) | RowKindFlag.chained;
-  bookTransfer(state, record, at, hash, debit, credit, flagged, otherUnit, state.time);
-  if (balances(record, at) && !equal(record, at + W.amount, requested, requestedAt)) {
-    noteRequested(state, requested, requestedAt);
+  const kindWord = rowKindOn(kind, clearing) | RowKindFlag.chained;
+  bookTransfer(state, record, at, hash, debit, credit, kindWord, otherUnit, state.time);
+  if (isBalancing(record, at) && !equal(record, at + W.amount, requested, requestedAt)) {
+    recordRequested(state, requested, requestedAt);
   }
-  if (isPending(record, at)) notePendingSide(state, record, at, isHome);
+  if (isPending(record, at)) recordPendingSide(state, record, at, isHome);
   if (isBlocking(record, at)) setBlock(state);
 }

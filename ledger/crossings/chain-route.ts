@@ -1,20 +1,27 @@
 // The order in which a linked chain visits its units. It starts in the unit of its first debit
 // account, and then visits the other units that it touches in ascending order. An attempt that
-// confirms a provisional refusal (doubt.ts) ascends through the units that check anything before
+// confirms a provisional refusal (provisional-refusal.ts) ascends through the units that check anything before
 // the failure, and ends in the unit that found it.
 
-/** Not a unit: the position before the first and after the last unit on a chain's route. */
-import { doubtedMember, doubtedStatus, doubtingUnit, isSearch, Rank, rankOf } from '../doubt.ts';
 import { CrossingKind, TransferWord } from '../layout.ts';
+/** Not a unit: the position before the first and after the last unit on a chain's route. */
+import {
+  isSearch,
+  RuleRank,
+  rankOf,
+  refusedMember,
+  refusedStatus,
+  refusingUnit,
+} from '../provisional-refusal.ts';
 import { resolves } from '../row-kind.ts';
 import { creditHome, debitHome, isSpreadId } from '../spread.ts';
 import type { LedgerState } from '../state/state.ts';
-import { isNobodys } from '../transfers/field-rules.ts';
-import type { Members } from './members.ts';
+import { isReservedId } from '../transfers/field-rules.ts';
+import type { ChainMembers } from './members.ts';
 
 export const NO_UNIT = 0;
 
-type Records = Pick<Members, 'words' | 'at' | 'stride'>;
+type Records = Pick<ChainMembers, 'words' | 'at' | 'stride'>;
 
 interface Owners {
   /** Returns the unit that owns the account id at `at`. */
@@ -29,11 +36,11 @@ interface Owners {
 /**
  * Returns the unit after this one on a multi-unit chain's route, or NO_UNIT if this is the last.
  */
-export function nextUnit(state: LedgerState, members: Members): number {
-  const { kind, words, stride, count, doubt } = members;
-  if (doubt !== 0) {
-    if (state.unit === doubtingUnit(doubt)) return NO_UNIT;
-    return doomedUnitAfter(state.unit, members, doubt, state);
+export function nextUnit(state: LedgerState, members: ChainMembers): number {
+  const { kind, words, stride, count, provisional } = members;
+  if (provisional !== 0) {
+    if (state.unit === refusingUnit(provisional)) return NO_UNIT;
+    return confirmingUnitAfter(state.unit, members, provisional, state);
   }
   const first = firstUnitOf(state, members);
   const from = state.unit === first ? NO_UNIT : state.unit;
@@ -60,14 +67,20 @@ export function nextUnit(state: LedgerState, members: Members): number {
  * Returns the unit after `after` on the route of an attempt that confirms a provisional refusal.
  * Pass NO_UNIT to get the first. The route ends in the unit that found the refusal.
  */
-export function doomedUnitAfter(
+export function confirmingUnitAfter(
   after: number,
   records: Records,
-  doubt: number,
+  provisional: number,
   owners: Owners,
 ): number {
-  const last = doubtingUnit(doubt);
-  const units = unitsBefore(records, doubtedMember(doubt), doubtedStatus(doubt), last, owners);
+  const last = refusingUnit(provisional);
+  const units = unitsBefore(
+    records,
+    refusedMember(provisional),
+    refusedStatus(provisional),
+    last,
+    owners,
+  );
   const later = units.filter((unit) => unit > after && unit !== last);
   return later.length === 0 ? last : Math.min(...later);
 }
@@ -78,7 +91,7 @@ export function doomedUnitAfter(
  */
 export function isFirstFailure(
   state: LedgerState,
-  members: Members,
+  members: ChainMembers,
   member: number,
   status: number,
 ): boolean {
@@ -87,14 +100,14 @@ export function isFirstFailure(
 }
 
 /** Whether `unit` is this unit, or precedes it on the chain's route. */
-export function hasTested(state: LedgerState, members: Members, unit: number): boolean {
+export function hasTested(state: LedgerState, members: ChainMembers, unit: number): boolean {
   if (unit === state.unit) return true;
-  if (members.doubt !== 0) {
-    const last = doubtingUnit(members.doubt);
+  if (members.provisional !== 0) {
+    const last = refusingUnit(members.provisional);
     return state.unit === last || (unit !== last && unit < state.unit);
   }
   // A chain whose first debit account id is invalid may be sent to any unit, and fails there.
-  if (isNobodys(members.words, debitHome(members.words, members.at))) return false;
+  if (isReservedId(members.words, debitHome(members.words, members.at))) return false;
   const first = firstUnitOf(state, members);
   return unit === first || (state.unit !== first && unit < state.unit);
 }
@@ -119,14 +132,14 @@ function unitsBefore(
   }
   const home = owners.ownerOf(words, debitHome(words, record));
   const rank = rankOf(status, words, record, home === finder);
-  const hasHome = !isNobodys(words, record + TransferWord.debitAccountId);
-  if (rank > Rank.head && hasHome) units.add(home);
-  if (rank > Rank.accounts && !resolves(words, record)) {
+  const hasHome = !isReservedId(words, record + TransferWord.debitAccountId);
+  if (rank > RuleRank.head && hasHome) units.add(home);
+  if (rank > RuleRank.accounts && !resolves(words, record)) {
     units.add(owners.ownerOf(words, creditHome(words, record)));
   }
   return [...units];
 }
 
-function firstUnitOf(state: LedgerState, { kind, words, at }: Members): number {
+function firstUnitOf(state: LedgerState, { kind, words, at }: ChainMembers): number {
   return kind === CrossingKind.account ? state.ownerOf(words, at) : state.debitUnitOf(words, at);
 }

@@ -1,7 +1,7 @@
 import { settleAccount } from '../accounts/account-member.ts';
-import { hasOpenFlag, isNewTransfer, kindOf } from '../crossing-kind.ts';
+import { crossingKindOf, hasOpenFlag, isNewTransfer } from '../crossing-kind.ts';
 import { flagsOf, hasAny } from '../fields.ts';
-import type { OpenPlace } from '../handle.ts';
+import type { OpenSlot } from '../handle.ts';
 import { invariant } from '../invariant.ts';
 import {
   CrossingKind,
@@ -24,14 +24,14 @@ import {
   addToColumn,
   bookMovement,
   bookTransfer,
-  notePendingSide,
-  noteRequested,
+  recordPendingSide,
+  recordRequested,
   setClosed,
   takeFromColumn,
 } from '../transfers/posting.ts';
 import { copy, equal, greater } from '../u128.ts';
 import { copyRecord, readSafeU64 } from '../words.ts';
-import { amountToTell } from './chain-amount.ts';
+import { amountToReport } from './chain-amount.ts';
 import { settleMember } from './chain-member.ts';
 import { bookSide } from './decide.ts';
 import { recordDecision } from './record-decision.ts';
@@ -48,7 +48,7 @@ const F = TransferFlag;
  * or void, is booked here already, so only its crossing is closed. `amount` is what the deciding
  * unit booked of a transfer that balances both sides.
  */
-export function complete(
+export function completeCrossing(
   state: LedgerState,
   channel: Channel,
   sequence: number,
@@ -59,19 +59,19 @@ export function complete(
   const { channels, outcome } = state;
   invariant(!state.chain.open, 'a completion is final, but a chain could undo it');
   outcome.crossing(channel.otherUnit, sequence);
-  const place = channels.findOpen(channel, sequence);
-  if (place < 0) return InternalStatus.already_complete;
-  const words = channels.pool.pageOf(place);
-  const row = channels.pool.offsetOf(place);
+  const slot = channels.findOpen(channel, sequence);
+  if (slot < 0) return InternalStatus.already_complete;
+  const words = channels.pool.pageOf(slot);
+  const row = channels.pool.offsetOf(slot);
   const record = row + OpenRowWord.record;
   invariant(words[row + OpenRowWord.farUnit] === channel.otherUnit, 'a crossing changed channel');
   invariant(readSafeU64(words, row + OpenRowWord.sequence) === sequence, 'a crossing is misfiled');
   outcome.takeTimestamp(words, record + W.timestamp);
-  const kind = kindOf(words, row);
-  if (kind === CrossingKind.account) settleAccount(state, place, farStatus);
-  else removeEarmark(state, place);
-  if (kind === CrossingKind.chain) settleMember(state, place, farStatus, event);
-  else if (isNewTransfer(kind)) settleTransfer(state, place, farStatus, amount);
+  const kind = crossingKindOf(words, row);
+  if (kind === CrossingKind.account) settleAccount(state, slot, farStatus);
+  else removeEarmark(state, slot);
+  if (kind === CrossingKind.chain) settleMember(state, slot, farStatus, event);
+  else if (isNewTransfer(kind)) settleTransfer(state, slot, farStatus, amount);
   else if (kind !== CrossingKind.account) {
     invariant(farStatus === CREATED, 'the far unit refused what home had decided');
   }
@@ -81,37 +81,38 @@ export function complete(
     else outcome.debit = state.accounts.find(words, record + W.debitAccountId);
   }
   if (farStatus !== CREATED) dropNote(state, words, row);
-  const askedBy = words[row + OpenRowWord.askedBy]!;
-  if (askedBy !== 0) {
-    const asked = readSafeU64(words, row + OpenRowWord.askedSequence);
-    const told = amountToTell(kind, farStatus, words, record, words, record + W.amount);
-    recordDecision(state, channels.get(askedBy), asked, kind, farStatus, told);
+  const requester = words[row + OpenRowWord.requester]!;
+  if (requester !== 0) {
+    const theirSequence = readSafeU64(words, row + OpenRowWord.requesterSequence);
+    const reported = amountToReport(kind, farStatus, words, record, words, record + W.amount);
+    recordDecision(state, channels.get(requester), theirSequence, kind, farStatus, reported);
   }
-  channels.close(channel, sequence, place);
+  channels.close(channel, sequence, slot);
   return farStatus;
 }
 
 function settleTransfer(
   state: LedgerState,
-  place: OpenPlace,
+  slot: OpenSlot,
   decided: number,
   amount: Uint32Array | null,
 ): void {
-  const words = state.channels.pool.pageOf(place);
-  const row = state.channels.pool.offsetOf(place);
+  const words = state.channels.pool.pageOf(slot);
+  const row = state.channels.pool.offsetOf(slot);
   const isGivenUp = decided === InternalStatus.wrong_unit || decided === InternalStatus.gives_way;
   const decides = decided === CREATED || isRefusal(decided) || isGivenUp;
   invariant(decides, 'a crossing was completed with a status that decides nothing');
-  if (kindOf(words, row) === CrossingKind.transfer) settleHold(state, words, row, decided);
-  else if (decided === CREATED) bookEarmarked(state, place, amount);
+  if (crossingKindOf(words, row) === CrossingKind.transfer)
+    settleReservation(state, words, row, decided);
+  else if (decided === CREATED) bookEarmarked(state, slot, amount);
   markFailedIfTransient(state, decided, words, row + OpenRowWord.record);
 }
 
-function bookEarmarked(state: LedgerState, place: OpenPlace, amount: Uint32Array | null): void {
+function bookEarmarked(state: LedgerState, slot: OpenSlot, amount: Uint32Array | null): void {
   const { stored, ids } = state;
   const { pool } = state.channels;
-  const words = pool.pageOf(place);
-  const row = pool.offsetOf(place);
+  const words = pool.pageOf(slot);
+  const row = pool.offsetOf(slot);
   const record = row + OpenRowWord.record;
   copyRecord(words, record, stored, 0);
   if (balancesBoth(stored)) {
@@ -120,13 +121,23 @@ function bookEarmarked(state: LedgerState, place: OpenPlace, amount: Uint32Array
     copy(amount, 0, stored, W.amount);
   }
   const isDebit = !startsAtCredit(stored);
-  const own = pool.accountOf(place, isDebit);
-  const clearing = pool.accountOf(place, !isDebit);
+  const local = pool.accountOf(slot, isDebit);
+  const clearing = pool.accountOf(slot, !isDebit);
   const farUnit = words[row + OpenRowWord.farUnit]!;
   const kindFlags = isEarmarked(stored) ? 0 : RowKindFlag.chained;
-  bookSide(state, farUnit, clearing, stored, 0, ids.hashOf(stored, W.id), own, isDebit, kindFlags);
+  bookSide(
+    state,
+    farUnit,
+    clearing,
+    stored,
+    0,
+    ids.hashOf(stored, W.id),
+    local,
+    isDebit,
+    kindFlags,
+  );
   if (!equal(stored, W.amount, words, row + OpenRowWord.requested)) {
-    noteRequested(state, words, row + OpenRowWord.requested);
+    recordRequested(state, words, row + OpenRowWord.requested);
   }
 }
 
@@ -134,7 +145,12 @@ function bookEarmarked(state: LedgerState, place: OpenPlace, amount: Uint32Array
  * Finishes a cross-unit transfer that a `reservation` row holds as pending (old rule versions
  * only): books it, or releases the amount. A booked pending transfer keeps the amount pending.
  */
-function settleHold(state: LedgerState, words: Uint32Array, row: number, decided: number): void {
+function settleReservation(
+  state: LedgerState,
+  words: Uint32Array,
+  row: number,
+  decided: number,
+): void {
   const record = row + OpenRowWord.record;
   const otherUnit = words[row + OpenRowWord.farUnit]!;
   const clearing = words[row + OpenRowWord.clearing]!;
@@ -160,7 +176,7 @@ function settleHold(state: LedgerState, words: Uint32Array, row: number, decided
     addToColumn(state, credit, HotWord.creditsPosted, words, amount);
   }
   const hash = state.ids.hashOf(words, record + W.id);
-  const leg = rowKindOn(isCredit ? RowKind.creditSide : RowKind.debitSide, clearing);
-  bookTransfer(state, words, record, hash, debit, credit, leg, otherUnit, state.time);
-  if (isPending) notePendingSide(state, words, record, !isCredit);
+  const kind = rowKindOn(isCredit ? RowKind.creditSide : RowKind.debitSide, clearing);
+  bookTransfer(state, words, record, hash, debit, credit, kind, otherUnit, state.time);
+  if (isPending) recordPendingSide(state, words, record, !isCredit);
 }

@@ -1,4 +1,4 @@
-import { isMember, isNewTransfer, kindOf } from '../crossing-kind.ts';
+import { crossingKindOf, isChainMember, isNewTransfer } from '../crossing-kind.ts';
 import { isPending, ledgerOf } from '../fields.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { IdStatus } from '../ids/id-status.ts';
@@ -8,12 +8,12 @@ import { balancesBoth, isImported, rowKindOn, startsAtCredit } from '../row-kind
 import { type Channel, DecidedWord } from '../state/channels.ts';
 import type { LedgerState } from '../state/state.ts';
 import { InternalStatus, isRefusal, TransferStatus } from '../status.ts';
+import { statusOfAccounts } from '../transfers/account-rules.ts';
 import { limitToBalance, markFailedIfTransient, OK } from '../transfers/amount-rules.ts';
 import { chooseClearing, clearingAt, needChosen } from '../transfers/clearing.ts';
 import { existingTransferStatus, statusWithoutRow } from '../transfers/exists-rules.ts';
 import { importedFarStatus } from '../transfers/import-rules.ts';
-import { applyToAccounts, bookTransfer, notePendingSide, rowTime } from '../transfers/posting.ts';
-import { statusOfSide } from '../transfers/side-rules.ts';
+import { applyToAccounts, bookTransfer, recordPendingSide, rowTime } from '../transfers/posting.ts';
 import { statusOfMissing } from '../transfers/undecided.ts';
 import { followHome } from './follow-home.ts';
 import { recordDecision } from './record-decision.ts';
@@ -32,7 +32,7 @@ const NOTHING = new Uint32Array(4);
  * Idempotent: a repeated `sequence` gets the recorded answer, until the originating unit
  * acknowledges it. The result has the decision's timestamp.
  */
-export function decide(
+export function decideCrossing(
   state: LedgerState,
   channel: Channel,
   sequence: number,
@@ -43,15 +43,16 @@ export function decide(
 ): number {
   const { outcome, time } = state;
   const { otherUnit } = channel;
-  invariant(!isMember(kind), 'a member of a chain is decided by itself');
+  invariant(!isChainMember(kind), 'a member of a chain is decided by itself');
   invariant(sequence > 0, 'a crossing has no sequence');
   invariant(!state.chain.open, 'a decision is final, but a chain could undo it');
   outcome.crossing(otherUnit, sequence);
   if (sequence <= channel.forgottenThrough) return InternalStatus.decision_forgotten;
-  const earlier = channel.decided.find(sequence);
+  const decidedAt = channel.decided.find(sequence);
   const isNew = isNewTransfer(kind);
   const isDebit = isNew && startsAtCredit(record, at);
-  if (earlier >= 0) return repeat(state, channel, earlier, sequence, record, at, isDebit);
+  if (decidedAt >= 0)
+    return repeatDecision(state, channel, decidedAt, sequence, record, at, isDebit);
   state.prepares = false;
   const found = isNew
     ? outcomeOf(state, otherUnit, record, at, event)
@@ -69,13 +70,13 @@ export function decide(
   invariant(isBooked || isRefusal(status) || isGivenUp, 'a decision decides nothing');
   invariant(isBooked || isNew, 'the far unit refuses what home has decided');
   markFailedIfTransient(state, status, record, at);
-  if (isBooked) showOwn(state, record, at, isDebit);
+  if (isBooked) showLocal(state, record, at, isDebit);
   if (isBooked && isNew && balancesBoth(record, at)) outcome.amount = state.amount.slice();
   recordDecision(state, channel, sequence, kind, status, outcome.amount);
   return status;
 }
 
-function repeat(
+function repeatDecision(
   state: LedgerState,
   channel: Channel,
   decidedAt: number,
@@ -88,7 +89,7 @@ function repeat(
   const status = words[decidedAt + DecidedWord.status]!;
   state.outcome.takeTimestamp(words, decidedAt + DecidedWord.timestamp);
   if (status !== S.created) return status;
-  showOwn(state, record, at, isDebit);
+  showLocal(state, record, at, isDebit);
   if (isDebit && balancesBoth(record, at)) {
     state.outcome.amount = channel.amounts.get(sequence) ?? NOTHING;
   }
@@ -96,7 +97,7 @@ function repeat(
 }
 
 /** Selects this unit's account of the transfer, so that the result can include its balances. */
-function showOwn(
+function showLocal(
   { accounts, outcome }: LedgerState,
   record: Uint32Array,
   at: number,
@@ -114,45 +115,46 @@ function outcomeOf(
   event: number,
 ): number {
   const isDebit = startsAtCredit(record, at);
-  const ownAt = at + (isDebit ? W.debitAccountId : W.creditAccountId);
+  const localAt = at + (isDebit ? W.debitAccountId : W.creditAccountId);
   // Another unit owns the account. The originating unit drops its reservation, and the gateway
   // retries.
-  if (!state.owns(record, ownAt)) return InternalStatus.wrong_unit;
+  if (!state.owns(record, localAt)) return InternalStatus.wrong_unit;
   const { ids } = state;
   const idAt = at + W.id;
-  const known = ids.locate(ids.hashOf(record, idAt), record, idAt, event, state.ruleVersion);
-  if (known === IdStatus.failed || known >= IdStatus.archived) return statusWithoutRow(known);
-  if (known === IdStatus.open && state.isSerializable) return InternalStatus.undecided;
+  const idStatus = ids.locate(ids.hashOf(record, idAt), record, idAt, event, state.ruleVersion);
+  if (idStatus === IdStatus.failed || idStatus >= IdStatus.archived)
+    return statusWithoutRow(idStatus);
+  if (idStatus === IdStatus.open && state.isSerializable) return InternalStatus.undecided;
   // Under old rules a chain never waits in this unit, so waiting for it can't deadlock.
-  if (known === IdStatus.open && isOfChain(ids.foundWords, ids.foundAt)) {
+  if (idStatus === IdStatus.open && isOfChain(ids.foundWords, ids.foundAt)) {
     return InternalStatus.in_flight;
   }
   // The id belongs to a row or to an open crossing of this unit, so a client has used it for two
   // transfers. Refuse rather than wait for an open one, because two units could wait for each
   // other.
-  if (known !== IdStatus.none) return statusOfKnown(state, record, at);
-  const own = state.accounts.find(record, ownAt);
-  if (own === NO_ACCOUNT) return statusOfMissing(state, record, at, isDebit);
+  if (idStatus !== IdStatus.none) return statusOfExisting(state, record, at);
+  const local = state.accounts.find(record, localAt);
+  if (local === NO_ACCOUNT) return statusOfMissing(state, record, at, isDebit);
   const ledger = ledgerOf(record, at);
-  if (state.accounts.ledgerOf(own) !== ledger) return S.accounts_must_have_the_same_ledger;
+  if (state.accounts.ledgerOf(local) !== ledger) return S.accounts_must_have_the_same_ledger;
   if (isImported(record, at)) {
-    const [debit, credit] = isDebit ? [own, NO_ACCOUNT] : [NO_ACCOUNT, own];
+    const [debit, credit] = isDebit ? [local, NO_ACCOUNT] : [NO_ACCOUNT, local];
     const imported = importedFarStatus(state, record, at, debit, credit);
     if (imported !== OK) return imported;
   }
   const lo = record[at + W.timestamp]!;
   const hi = record[at + W.timestamp + 1]!;
   const isBoth = balancesBoth(record, at);
-  if (isBoth) limitToBalance(state, record, at, own, NO_ACCOUNT);
+  if (isBoth) limitToBalance(state, record, at, local, NO_ACCOUNT);
   const [words, w] = isBoth ? [state.stored, 0] : [record, at];
   const side = isDebit ? 'credit' : 'debit';
   const chosen = chooseClearing(state, ledger, otherUnit, side, words, w + W.amount);
   const status = isDebit
-    ? statusOfSide(state, words, w, lo, hi, own, chosen)
-    : statusOfSide(state, words, w, lo, hi, chosen, own);
+    ? statusOfAccounts(state, words, w, lo, hi, local, chosen)
+    : statusOfAccounts(state, words, w, lo, hi, chosen, local);
   if (status !== OK) return status;
   const clearing = needChosen(state, chosen, ledger, otherUnit);
-  bookSide(state, otherUnit, clearing, words, w, ids.hash, own, isDebit, 0);
+  bookSide(state, otherUnit, clearing, words, w, ids.hash, local, isDebit, 0);
   return S.created;
 }
 
@@ -168,20 +170,20 @@ export function bookSide(
   record: Uint32Array,
   at: number,
   hash: number,
-  own: AccountHandle,
+  local: AccountHandle,
   isDebit: boolean,
   kindFlags: number,
 ): void {
   invariant(state.accounts.isClearing(clearing), 'a crossing is booked without a clearing account');
-  const debit = isDebit ? own : clearing;
-  const credit = isDebit ? clearing : own;
+  const debit = isDebit ? local : clearing;
+  const credit = isDebit ? clearing : local;
   applyToAccounts(state, record, at, debit, credit);
   state.outcome.takeTimestamp(record, at + W.timestamp);
   const side = isDebit ? RowKind.debitSide : RowKind.creditSide;
-  const leg = rowKindOn(side, clearingAt(state, clearing)) | kindFlags;
+  const kind = rowKindOn(side, clearingAt(state, clearing)) | kindFlags;
   const time = rowTime(state, isImported(record, at));
-  bookTransfer(state, record, at, hash, debit, credit, leg, otherUnit, time);
-  if (isPending(record, at)) notePendingSide(state, record, at, isDebit);
+  bookTransfer(state, record, at, hash, debit, credit, kind, otherUnit, time);
+  if (isPending(record, at)) recordPendingSide(state, record, at, isDebit);
 }
 
 /**
@@ -189,10 +191,10 @@ export function bookSide(
  * multi-unit chain.
  */
 function isOfChain(words: Uint32Array, record: number): boolean {
-  return kindOf(words, record - OpenRowWord.record) === CrossingKind.chain;
+  return crossingKindOf(words, record - OpenRowWord.record) === CrossingKind.chain;
 }
 
-function statusOfKnown(state: LedgerState, record: Uint32Array, at: number): number {
+function statusOfExisting(state: LedgerState, record: Uint32Array, at: number): number {
   const status = existingTransferStatus(record, at, state.ids.foundWords, state.ids.foundAt);
   // A refusal makes the originating unit release the amount, which would create money if it was
   // credited here already. `repeatDecision` answers the repeats of a booked attempt.

@@ -7,13 +7,13 @@ import { CrossingKind, PendingState, RowKind, TransferWord } from '../layout.ts'
 import { clearingOf, isImported, rowKindOf, rowKindOn } from '../row-kind.ts';
 import { HotWord } from '../state/account-store.ts';
 import { EarmarkWord } from '../state/earmarks.ts';
-import { noteRemainder } from '../state/events.ts';
+import { recordRemainder } from '../state/events.ts';
 import { ticketOf } from '../state/priorities.ts';
 import type { LedgerState } from '../state/state.ts';
 import { CREATED, InternalStatus } from '../status.ts';
 import { needClearing } from '../transfers/clearing.ts';
-import { release } from '../transfers/pending-sides.ts';
-import { addToColumn, bookMovement, noteResolved, rowTime } from '../transfers/posting.ts';
+import { releasePending } from '../transfers/pending-sides.ts';
+import { addToColumn, bookMovement, recordResolved, rowTime } from '../transfers/posting.ts';
 import { isPinned } from '../transfers/undecided.ts';
 
 /**
@@ -30,13 +30,13 @@ export function followHome(
   event: number,
 ): number {
   const { ids } = state;
-  const known = ids.locatePending(record, at + claimedWordOf(kind), event);
+  const idStatus = ids.locatePending(record, at + claimedWordOf(kind), event);
   // The pending transfer started here, and the other unit's decision has not arrived yet.
-  if (known === IdStatus.open) return InternalStatus.in_flight;
+  if (idStatus === IdStatus.open) return InternalStatus.in_flight;
   const pending = ids.foundWords;
   const p = ids.foundAt;
   invariant(
-    known === IdStatus.row && rowKindOf(pending, p) === RowKind.creditSide,
+    idStatus === IdStatus.row && rowKindOf(pending, p) === RowKind.creditSide,
     'what has ended never crossed',
   );
   invariant(ids.stateOf(pending, p) === PendingState.pending, 'a pending transfer has ended twice');
@@ -53,18 +53,18 @@ export function followHome(
   const clearing = needClearing(state, ledgerOf(pending, p), homeUnit, number);
   const isExpiry = kind === CrossingKind.expiry;
   const posts = !isExpiry && isPost(record, at);
-  release(state, clearing, credit, pending, p, !posts);
+  releasePending(state, clearing, credit, pending, p, !posts);
   if (posts) {
     addToColumn(state, clearing, HotWord.debitsPosted, record, at + TransferWord.amount);
     addToColumn(state, credit, HotWord.creditsPosted, record, at + TransferWord.amount);
   }
   const [booked, b] = isExpiry ? [pending, p] : [record, at];
   state.outcome.takeTimestamp(booked, b + TransferWord.timestamp);
-  const leg = rowKindOn(isExpiry ? RowKind.creditSideExpiry : RowKind.creditSide, number);
+  const rowKind = rowKindOn(isExpiry ? RowKind.creditSideExpiry : RowKind.creditSide, number);
   const time = rowTime(state, !isExpiry && isImported(record, at));
-  ids.resolved.add(bookMovement(state, booked, b, clearing, credit, leg, homeUnit, time));
-  if (posts) noteRemainder(state, pending, p);
+  ids.resolved.add(bookMovement(state, booked, b, clearing, credit, rowKind, homeUnit, time));
+  if (posts) recordRemainder(state, pending, p);
   const ended = posts ? PendingState.posted : PendingState.voided;
-  noteResolved(state, pending, p, isExpiry ? PendingState.expired : ended);
+  recordResolved(state, pending, p, isExpiry ? PendingState.expired : ended);
   return CREATED;
 }

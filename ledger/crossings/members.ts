@@ -2,9 +2,9 @@ import { hintsOf, kindOfItem, type SubBatch } from '../entry.ts';
 import { flagsOfItem, hasAny, isLinked, lowHalf, ticketOfItem } from '../fields.ts';
 import {
   CrossingKind,
-  DECIDE_DOUBT_WORD,
   DECIDE_HEADER_WORDS,
   DECIDE_ITEM_WORDS,
+  DECIDE_PROVISIONAL_WORD,
   DecideItemWord,
   HintWord,
   OpenFlag,
@@ -13,7 +13,7 @@ import {
   SubBatchKind,
   TransferWord,
 } from '../layout.ts';
-import { balances } from '../row-kind.ts';
+import { isBalancing } from '../row-kind.ts';
 import { copy } from '../u128.ts';
 import { readSafeU64 } from '../words.ts';
 
@@ -23,14 +23,14 @@ export { isLinked };
  * The OpenFlag bits that a chain member carries to the next unit. The other bits are local to each
  * unit.
  */
-const PASSED_ON = OpenFlag.doomed | OpenFlag.otherLedger | OpenFlag.guessed;
+const PASSED_ON = OpenFlag.confirming | OpenFlag.otherLedger | OpenFlag.guessed;
 const NO_AMOUNTS = new Uint32Array(0);
 
 /**
  * The members of one linked chain that spans units: records in a log entry, `stride` words apart,
  * and this unit's working state for each.
  */
-export interface Members {
+export interface ChainMembers {
   /** CrossingKind.chain for transfers, or CrossingKind.account for new accounts. */
   readonly kind: number;
   readonly words: Uint32Array;
@@ -46,11 +46,11 @@ export interface Members {
    */
   readonly ticket: number;
   /** The provisional refusal that this attempt is to confirm, or 0 for an ordinary attempt. */
-  readonly doubt: number;
+  readonly provisional: number;
   /**
    * Each member's bounds on what earlier, unfinished events of the request may do to its accounts.
    */
-  readonly earlier: Int32Array;
+  readonly dependencies: Int32Array;
   /** Each member's OpenFlag bits. */
   readonly flags: Uint8Array;
   /**
@@ -79,19 +79,28 @@ export function requestedMembers(
   words: Uint32Array,
   first: number,
   event: number,
-): Members {
+): ChainMembers {
   const isAccounts = subBatch.kind === SubBatchKind.createAccounts;
   const kind = isAccounts ? CrossingKind.account : CrossingKind.chain;
   const at = subBatch.bodyAt + first * RECORD_WORDS;
   const hints = hintsOf(subBatch);
   const ticket = hints === 0 ? 0 : lowHalf(words[hints + HintWord.ticket]!);
-  const doubt = hints === 0 ? 0 : words[hints + HintWord.doubt]!;
+  const provisional = hints === 0 ? 0 : words[hints + HintWord.provisional]!;
   const left = subBatch.count - first;
-  const members = membersAt(kind, words, at, RECORD_WORDS, left, event + first, ticket, doubt);
+  const members = membersAt(
+    kind,
+    words,
+    at,
+    RECORD_WORDS,
+    left,
+    event + first,
+    ticket,
+    provisional,
+  );
   if (hints === 0) return members;
-  const earlier = hints + HintWord.earlier + first;
-  members.earlier.set(words.subarray(earlier, earlier + members.count));
-  const amounts = hints + HintWord.earlier + subBatch.count + first * 4;
+  const dependencies = hints + HintWord.dependencies + first;
+  members.dependencies.set(words.subarray(dependencies, dependencies + members.count));
+  const amounts = hints + HintWord.dependencies + subBatch.count + first * 4;
   takeAmounts(subBatch, words, amounts, members.amounts);
   return members;
 }
@@ -100,12 +109,12 @@ export function requestedMembers(
  * Reads the multi-unit chain that starts at item `first` of another unit's `decide` sub-batch.
  * `event` is the index in the log entry of the sub-batch's first item.
  */
-export function askedMembers(
+export function forwardedMembers(
   subBatch: SubBatch,
   words: Uint32Array,
   first: number,
   event: number,
-): Members {
+): ChainMembers {
   const items = subBatch.bodyAt + DECIDE_HEADER_WORDS;
   const item = items + first * DECIDE_ITEM_WORDS;
   const members = membersAt(
@@ -116,11 +125,13 @@ export function askedMembers(
     subBatch.count - first,
     event + first,
     ticketOfItem(words, item),
-    hasAny(subBatch.flags, SubBatchFlag.hints) ? words[subBatch.bodyAt + DECIDE_DOUBT_WORD]! : 0,
+    hasAny(subBatch.flags, SubBatchFlag.hints)
+      ? words[subBatch.bodyAt + DECIDE_PROVISIONAL_WORD]!
+      : 0,
   );
   for (let i = 0, at = item; i < members.count; i += 1, at += DECIDE_ITEM_WORDS) {
     members.flags[i] = flagsOfItem(words, at) & PASSED_ON;
-    members.earlier[i] = words[at + DecideItemWord.earlier]!;
+    members.dependencies[i] = words[at + DecideItemWord.dependencies]!;
   }
   const amounts = items + subBatch.count * DECIDE_ITEM_WORDS + first * 4;
   takeAmounts(subBatch, words, amounts, members.requested);
@@ -131,7 +142,7 @@ export function askedMembers(
  * Returns the sequence number under which another unit sent chain member `member`. Only for chains
  * read from a `decide` sub-batch.
  */
-export function sequenceOf({ words, at, stride }: Members, member: number): number {
+export function sequenceOf({ words, at, stride }: ChainMembers, member: number): number {
   return readSafeU64(words, at + member * stride - DecideItemWord.record + DecideItemWord.sequence);
 }
 
@@ -147,13 +158,13 @@ function membersAt(
   countMax: number,
   event: number,
   ticket: number,
-  doubt: number,
-): Members {
+  provisional: number,
+): ChainMembers {
   let count = 1;
   while (count < countMax && isLinked(words, at + (count - 1) * stride)) count += 1;
   let amounts = NO_AMOUNTS;
   for (let i = 0; i < count && kind === CrossingKind.chain; i += 1) {
-    if (!balances(words, at + i * stride)) continue;
+    if (!isBalancing(words, at + i * stride)) continue;
     if (amounts === NO_AMOUNTS) amounts = new Uint32Array(count * 4);
     copy(words, at + i * stride + TransferWord.amount, amounts, i * 4);
   }
@@ -165,8 +176,8 @@ function membersAt(
     count,
     event,
     ticket,
-    doubt,
-    earlier: new Int32Array(count),
+    provisional,
+    dependencies: new Int32Array(count),
     flags: new Uint8Array(count),
     clearings: new Uint8Array(count),
     amounts,

@@ -1,6 +1,6 @@
-import { isMember } from '../crossing-kind.ts';
+import { isChainMember } from '../crossing-kind.ts';
 import type { Channel } from '../state/channels.ts';
-import { noteRefusal } from '../state/events.ts';
+import { recordRefusal } from '../state/events.ts';
 import type { LedgerState } from '../state/state.ts';
 import { CREATED } from '../status.ts';
 
@@ -18,8 +18,8 @@ export function recordDecision(
   amount: Uint32Array | null = null,
 ): void {
   const { channels, time, lastRowLo, lastRowHi } = state;
-  const hasRow = status === CREATED && !isMember(kind);
+  const hasRow = status === CREATED && !isChainMember(kind);
   const [lo, hi] = hasRow ? [lastRowLo, lastRowHi] : [time.lo, time.hi];
   channels.decide(channel, sequence, kind, status, lo, hi, amount);
-  if (status !== CREATED) noteRefusal(state, channel.otherUnit, sequence, kind, status);
+  if (status !== CREATED) recordRefusal(state, channel.otherUnit, sequence, kind, status);
 }

@@ -1,5 +1,5 @@
 import { flagsOf, timeoutOf } from '../fields.ts';
-import type { OpenPlace } from '../handle.ts';
+import type { OpenSlot } from '../handle.ts';
 import { IdStatus } from '../ids/id-status.ts';
 import { invariant } from '../invariant.ts';
 import {
@@ -16,7 +16,7 @@ import { mayOpen, openCrossing } from '../state/open-crossing.ts';
 import type { LedgerState } from '../state/state.ts';
 import { CREATED, InternalStatus, TransferStatus } from '../status.ts';
 import { OK } from '../transfers/amount-rules.ts';
-import { earmark } from '../transfers/earmark.ts';
+import { addEarmark } from '../transfers/earmark.ts';
 import { bookResolution, statusOfResolution } from '../transfers/resolve-pending.ts';
 import { copy } from '../u128.ts';
 import { copyRecord } from '../words.ts';
@@ -39,10 +39,10 @@ export function tryResolve(
 ): number {
   invariant(state.chain.open, 'a post or void is tried where it cannot be undone');
   const { ids } = state;
-  const known = ids.locatePending(words, at + W.pendingId, event);
-  if (known === IdStatus.open) return InternalStatus.in_flight;
-  if (known === IdStatus.archived) return TransferStatus.pending_transfer_archived;
-  if (known !== IdStatus.row) return TransferStatus.pending_transfer_not_found;
+  const idStatus = ids.locatePending(words, at + W.pendingId, event);
+  if (idStatus === IdStatus.open) return InternalStatus.in_flight;
+  if (idStatus === IdStatus.archived) return TransferStatus.pending_transfer_archived;
+  if (idStatus !== IdStatus.row) return TransferStatus.pending_transfer_not_found;
   const pending = ids.foundWords;
   const p = ids.foundAt;
   if (state.resolving.has(pending, p + W.id)) return InternalStatus.in_flight;
@@ -73,10 +73,10 @@ export function openResolution(
   copyRecord(words, at, stored, 0);
   copy(pending, p + W.debitAccountId, stored, W.debitAccountId);
   copy(pending, p + W.creditAccountId, stored, W.creditAccountId);
-  const asks = state.wantsBalances ? OpenFlag.balances : 0;
-  const place = openCrossing(state, farUnit, CrossingKind.chain, asks, stored, 0, 0);
-  describeResolution(state, place, event);
-  earmark(state, place);
+  const flags = state.wantsBalances ? OpenFlag.balances : 0;
+  const slot = openCrossing(state, farUnit, CrossingKind.chain, flags, stored, 0, 0);
+  describeResolution(state, slot, event);
+  addEarmark(state, slot);
   return InternalStatus.crossing_opened;
 }
 
@@ -87,14 +87,14 @@ export function openResolution(
  */
 export function describeResolution(
   { ids, channels }: LedgerState,
-  place: OpenPlace,
+  slot: OpenSlot,
   event: number,
 ): void {
-  const page = channels.pool.pageOf(place);
-  const row = channels.pool.offsetOf(place);
+  const page = channels.pool.pageOf(slot);
+  const row = channels.pool.offsetOf(slot);
   const record = row + OpenRowWord.record;
-  const known = ids.locatePending(page, record + W.pendingId, event);
-  const isFound = known === IdStatus.row || known === IdStatus.open;
+  const idStatus = ids.locatePending(page, record + W.pendingId, event);
+  const isFound = idStatus === IdStatus.row || idStatus === IdStatus.open;
   invariant(isFound, 'a chain ends what was never pending');
   copy(ids.foundWords, ids.foundAt + W.amount, page, row + OpenRowWord.released);
   page[record + W.ledger] = ids.foundWords[ids.foundAt + W.ledger]!;
@@ -106,15 +106,15 @@ export function describeResolution(
  */
 export function settleResolution(
   state: LedgerState,
-  place: OpenPlace,
+  slot: OpenSlot,
   decided: number,
   event: number,
 ): void {
   const { channels, deadline, ids, timeouts } = state;
-  const words = channels.pool.pageOf(place);
-  const record = channels.pool.offsetOf(place) + OpenRowWord.record;
-  const known = ids.locatePending(words, record + W.pendingId, event);
-  if (known !== IdStatus.row) {
+  const words = channels.pool.pageOf(slot);
+  const record = channels.pool.offsetOf(slot) + OpenRowWord.record;
+  const idStatus = ids.locatePending(words, record + W.pendingId, event);
+  if (idStatus !== IdStatus.row) {
     invariant(decided !== CREATED, 'a chain has ended what is not there');
     return;
   }

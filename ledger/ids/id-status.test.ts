@@ -31,7 +31,7 @@ const residentOf = (ids: KnownIds) =>
 
 it.each([299, 231, 230, 100, 0])('keeps the newest %i of rows and failed ids together', (most) => {
   const ids = filled(most);
-  ids.evict(ids.rows.end, ids.burnt.end);
+  ids.evict(ids.rows.end, ids.failedIds.end);
   expect(residentOf(ids)).toEqual(NUMBERS.slice(NUMBERS.length - most));
 });
 

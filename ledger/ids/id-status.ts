@@ -1,5 +1,5 @@
 /** Duplicate detection for transfer ids. README.md describes the design. */
-import type { OpenPlace } from '../handle.ts';
+import type { OpenSlot } from '../handle.ts';
 import type { Horizon } from '../horizon.ts';
 import { InvariantError, invariant } from '../invariant.ts';
 import {
@@ -15,8 +15,8 @@ import {
 } from '../layout.ts';
 import { hasOwnId, resolvesPending } from '../row-kind.ts';
 import { copy, equal } from '../u128.ts';
+import { EvictedIds, type IdFilterOptions } from './evicted.ts';
 import { IdIndex, NONE } from './index.ts';
-import { type IdFilterOptions, LeftIds } from './left.ts';
 import { type LookUpResult, LookUpRole, LookUps } from './look-up.ts';
 import { OpenById } from './open-by-id.ts';
 import type { OpenPool } from './open-pool.ts';
@@ -33,7 +33,7 @@ export const IdStatus = { none: 0, row: 1, failed: 2, open: 3, archived: 4, reti
 export type IdStatus = (typeof IdStatus)[keyof typeof IdStatus];
 
 const KIND_SHIFT = 30;
-const PLACE_MASK = (1 << KIND_SHIFT) - 1;
+const POSITION_MASK = (1 << KIND_SHIFT) - 1;
 /** Rows are evicted in groups of this size, whose hash table slots are prefetched together. */
 const TOUCHED_ROWS = 64;
 
@@ -44,7 +44,7 @@ const TOUCHED_ROWS = 64;
  */
 export class KnownIds {
   readonly rows = new RowRing(TRANSFER_ROW_WORDS);
-  readonly burnt = new RowRing(FAILED_ID_ROW_WORDS);
+  readonly failedIds = new RowRing(FAILED_ID_ROW_WORDS);
   readonly lookUps = new LookUps();
   readonly resolved: ResolvedIds;
   /**
@@ -56,7 +56,7 @@ export class KnownIds {
   readonly #open: OpenPool;
   readonly #residentMax: number;
   /** Tracks which ids may have been evicted from memory, and so need a lookup in the books. */
-  readonly left: LeftIds;
+  readonly evicted: EvictedIds;
   horizon: Horizon | null = null;
 
   /**
@@ -73,7 +73,7 @@ export class KnownIds {
   readonly #leavingValues = new Int32Array(TOUCHED_ROWS);
 
   constructor(hashSeed: number, residentMax: number, filter: IdFilterOptions, open: OpenPool) {
-    this.left = new LeftIds(hashSeed, filter);
+    this.evicted = new EvictedIds(hashSeed, filter);
     this.#index = new IdIndex(hashSeed);
     this.resolved = new ResolvedIds(hashSeed, this.rows);
     this.searched = new OpenById(hashSeed, open);
@@ -82,8 +82,8 @@ export class KnownIds {
   }
 
   get bytes(): number {
-    const { rows, burnt, resolved, left } = this;
-    return this.#index.bytes + resolved.bytes + rows.bytes + burnt.bytes + left.bytes;
+    const { rows, failedIds, resolved, evicted } = this;
+    return this.#index.bytes + resolved.bytes + rows.bytes + failedIds.bytes + evicted.bytes;
   }
 
   hashOf(words: Uint32Array, at: number): number {
@@ -96,11 +96,11 @@ export class KnownIds {
    * transfer, forget its id, and then use the id again.
    */
   needsLookUp(words: Uint32Array, at: number): boolean {
-    const mayHaveLeft = this.left.mayContain(words, at);
-    this.left.note(mayHaveLeft);
+    const mayHaveLeft = this.evicted.mayContain(words, at);
+    this.evicted.countCheck(mayHaveLeft);
     if (!mayHaveLeft) return false;
-    const known = this.locateResident(words, at);
-    return known === IdStatus.none || known === IdStatus.open;
+    const status = this.locateResident(words, at);
+    return status === IdStatus.none || status === IdStatus.open;
   }
 
   /**
@@ -109,7 +109,7 @@ export class KnownIds {
    */
   needsRow(words: Uint32Array, at: number): boolean {
     const { rows } = this;
-    if (!this.left.some || rows.count === 0) return this.left.some;
+    if (!this.evicted.some || rows.count === 0) return this.evicted.some;
     const oldest = rows.wordsOf(rows.begin);
     const oldestAt = rows.offsetOf(rows.begin) + TransferRowWord.rowTimestamp;
     const hi = words[at + 1]!;
@@ -131,18 +131,18 @@ export class KnownIds {
     this.hash = hash;
     if (this.horizon === null) return this.#locate(hash, words, at, event, rules);
     if (this.horizon.retires(words, at)) return IdStatus.retired;
-    const known = this.#locate(hash, words, at, event, rules);
-    return known === IdStatus.row && this.#isFoundArchived() ? IdStatus.archived : known;
+    const status = this.#locate(hash, words, at, event, rules);
+    return status === IdStatus.row && this.#isFoundArchived() ? IdStatus.archived : status;
   }
 
   #locate(hash: number, words: Uint32Array, at: number, event: number, rules: number): IdStatus {
-    const known = this.#locateResident(hash, words, at);
-    if (known !== IdStatus.none) return known;
+    const status = this.#locateResident(hash, words, at);
+    if (status !== IdStatus.none) return status;
     const isSearched = this.searched.has(words, at);
     // Under older rules an open search hid a failed id, but only on a replica that had evicted the
     // id.
     if (isSearched && rules < RuleVersion.arbiter) return IdStatus.open;
-    const stored = this.left.mayContain(words, at)
+    const stored = this.evicted.mayContain(words, at)
       ? this.#locateInBooks(this.lookUps.id(event, LookUpRole.own), words, at)
       : IdStatus.none;
     return stored === IdStatus.none && isSearched ? IdStatus.open : stored;
@@ -153,10 +153,10 @@ export class KnownIds {
    * to.
    */
   locatePending(words: Uint32Array, at: number, event: number): IdStatus {
-    const known = this.#locatePending(words, at, event);
-    if (this.horizon === null || known === IdStatus.open) return known;
-    if (known === IdStatus.row) return this.#isFoundArchived() ? IdStatus.archived : known;
-    return this.horizon.retires(words, at) ? IdStatus.archived : known;
+    const status = this.#locatePending(words, at, event);
+    if (this.horizon === null || status === IdStatus.open) return status;
+    if (status === IdStatus.row) return this.#isFoundArchived() ? IdStatus.archived : status;
+    return this.horizon.retires(words, at) ? IdStatus.archived : status;
   }
 
   /**
@@ -186,8 +186,8 @@ export class KnownIds {
   }
 
   #locatePending(words: Uint32Array, at: number, event: number): IdStatus {
-    const known = this.locateResident(words, at);
-    if (known !== IdStatus.none || !this.left.mayContain(words, at)) return known;
+    const status = this.locateResident(words, at);
+    if (status !== IdStatus.none || !this.evicted.mayContain(words, at)) return status;
     return this.#locateInBooks(this.lookUps.id(event, LookUpRole.pending), words, at);
   }
 
@@ -223,8 +223,8 @@ export class KnownIds {
   stateOf(row: Uint32Array, at: number): PendingState {
     const resolved = this.resolved.stateOf(row, at + TransferRowWord.record);
     if (resolved !== PendingState.none) return resolved;
-    const own = row[at + TransferRowWord.pendingState]!;
-    return own === PendingState.none ? PendingState.pending : (own as PendingState);
+    const stored = row[at + TransferRowWord.pendingState]!;
+    return stored === PendingState.none ? PendingState.pending : (stored as PendingState);
   }
 
   /**
@@ -246,9 +246,9 @@ export class KnownIds {
   }
 
   markFailed(id: Uint32Array, at: number, timestampLo: number, timestampHi: number): void {
-    const serial = this.burnt.append();
-    const words = this.burnt.wordsOf(serial);
-    const row = this.burnt.offsetOf(serial);
+    const serial = this.failedIds.append();
+    const words = this.failedIds.wordsOf(serial);
+    const row = this.failedIds.offsetOf(serial);
     copy(id, at, words, row + FailedIdRowWord.id);
     words[row + FailedIdRowWord.timestamp] = timestampLo;
     words[row + FailedIdRowWord.timestamp + 1] = timestampHi;
@@ -257,7 +257,7 @@ export class KnownIds {
     this.#index.add(this.#index.hashOf(id, at), indexValue(IdStatus.failed, serial));
   }
 
-  addOpen(hash: number, place: OpenPlace): void {
+  addOpen(hash: number, place: OpenSlot): void {
     this.#index.add(hash, indexValue(IdStatus.open, place));
   }
 
@@ -265,7 +265,7 @@ export class KnownIds {
    * Replaces the id's entry for an open cross-unit transfer by one for a new row, like `removeOpen`
    * plus `addRow`. Returns the row's serial number.
    */
-  addRowOfOpen(hash: number, place: OpenPlace): number {
+  addRowOfOpen(hash: number, place: OpenSlot): number {
     const serial = this.rows.append();
     const slot = this.#index.slotWith(hash, indexValue(IdStatus.open, place));
     this.#index.replaceAt(slot, indexValue(IdStatus.row, serial));
@@ -285,9 +285,9 @@ export class KnownIds {
    * before the given serial numbers are evicted, because the books have them.
    */
   evict(rowsStored: number, failedIdsStored: number): void {
-    const { rows, burnt } = this;
-    for (let excess = rows.count + burnt.count - this.#residentMax; excess > 0; ) {
-      const mayDropFailedId = burnt.begin < failedIdsStored;
+    const { rows, failedIds } = this;
+    for (let excess = rows.count + failedIds.count - this.#residentMax; excess > 0; ) {
+      const mayDropFailedId = failedIds.begin < failedIdsStored;
       const most = Math.min(excess, rowsStored - rows.begin, TOUCHED_ROWS);
       const count = mayDropFailedId ? this.#rowsBeforeFailedId(most) : most;
       if (count > 0) this.#dropRows(count);
@@ -326,15 +326,15 @@ export class KnownIds {
    * failed id's row, which both start with the id.
    */
   #resolve(value: number): void {
-    const place = value & PLACE_MASK;
+    const place = value & POSITION_MASK;
     const kind = value >>> KIND_SHIFT;
     if (kind === IdStatus.open) {
-      this.foundWords = this.#open.pageOf(place as OpenPlace);
-      this.foundAt = this.#open.offsetOf(place as OpenPlace) + OpenRowWord.record;
+      this.foundWords = this.#open.pageOf(place as OpenSlot);
+      this.foundAt = this.#open.offsetOf(place as OpenSlot) + OpenRowWord.record;
       return;
     }
-    const ring = kind === IdStatus.row ? this.rows : this.burnt;
-    const serial = ring.begin + ((place - ring.begin) & PLACE_MASK);
+    const ring = kind === IdStatus.row ? this.rows : this.failedIds;
+    const serial = ring.begin + ((place - ring.begin) & POSITION_MASK);
     this.foundWords = ring.wordsOf(serial);
     this.foundAt = ring.offsetOf(serial);
   }
@@ -349,11 +349,11 @@ export class KnownIds {
   #isBeforeFailedId(serial: number): boolean {
     const row = this.rows.wordsOf(serial);
     const rowAt = this.rows.offsetOf(serial) + TransferRowWord.rowTimestamp;
-    const burnt = this.burnt.wordsOf(this.burnt.begin);
-    const failedIdAt = this.burnt.offsetOf(this.burnt.begin) + FailedIdRowWord.timestamp;
+    const failedIds = this.failedIds.wordsOf(this.failedIds.begin);
+    const failedIdAt = this.failedIds.offsetOf(this.failedIds.begin) + FailedIdRowWord.timestamp;
     const rowHi = row[rowAt + 1]!;
-    const failedHi = burnt[failedIdAt + 1]!;
-    return rowHi < failedHi || (rowHi === failedHi && row[rowAt]! < burnt[failedIdAt]!);
+    const failedHi = failedIds[failedIdAt + 1]!;
+    return rowHi < failedHi || (rowHi === failedHi && row[rowAt]! < failedIds[failedIdAt]!);
   }
 
   /**
@@ -361,7 +361,7 @@ export class KnownIds {
    * first to overlap the cache misses.
    */
   #dropRows(count: number): void {
-    const { rows, left } = this;
+    const { rows, evicted } = this;
     const index = this.#index;
     const hashes = this.#leavingHashes;
     const values = this.#leavingValues;
@@ -372,12 +372,12 @@ export class KnownIds {
       const at = rows.offsetOf(serial);
       this.resolved.forget(serial);
       if (!hasOwnId(words, at)) continue;
-      left.add(words, at);
+      evicted.add(words, at);
       hashes[ids] = index.hashOf(words, at);
       values[ids] = indexValue(IdStatus.row, serial);
       ids += 1;
     }
-    left.addRows();
+    evicted.addRows();
     let touched = 0;
     for (let i = 0; i < ids; i += 1) touched ^= index.touch(hashes[i]!);
     this.touched = touched;
@@ -386,11 +386,11 @@ export class KnownIds {
   }
 
   #dropFailedId(): void {
-    const words = this.burnt.wordsOf(this.burnt.begin);
-    const at = this.burnt.offsetOf(this.burnt.begin) + FailedIdRowWord.id;
+    const words = this.failedIds.wordsOf(this.failedIds.begin);
+    const at = this.failedIds.offsetOf(this.failedIds.begin) + FailedIdRowWord.id;
     this.#remove(words, at);
-    this.left.add(words, at);
-    this.burnt.dropOldest();
+    this.evicted.add(words, at);
+    this.failedIds.dropOldest();
   }
 
   /**
@@ -419,5 +419,5 @@ export class KnownIds {
 }
 
 function indexValue(kind: IdStatus, place: number): number {
-  return (kind << KIND_SHIFT) | (place & PLACE_MASK);
+  return (kind << KIND_SHIFT) | (place & POSITION_MASK);
 }

@@ -89,7 +89,7 @@ export class IdIndex {
     // Keep the table at most half full, so that probes stay short and end at an empty slot.
     if ((this.#size + 1) * 2 > this.#mask) this.#grow();
     if (this.#old !== null) this.#step(this.#old);
-    place(this.#slots, this.#mask, hash, value);
+    insert(this.#slots, this.#mask, hash, value);
     this.#size += 1;
   }
 
@@ -152,7 +152,7 @@ export class IdIndex {
     for (let slot = this.#oldNext * SLOT_WORDS; slot < end * SLOT_WORDS; slot += SLOT_WORDS) {
       const value = old[slot + 1]!;
       if (value === 0 || value === MOVED) continue;
-      place(this.#slots, this.#mask, old[slot]!, value);
+      insert(this.#slots, this.#mask, old[slot]!, value);
       old[slot + 1] = MOVED;
     }
     this.#oldNext = end;
@@ -160,7 +160,7 @@ export class IdIndex {
   }
 }
 
-function place(slots: Int32Array, mask: number, hash: number, value: number): void {
+function insert(slots: Int32Array, mask: number, hash: number, value: number): void {
   let probe = hash & mask;
   while (slots[probe * SLOT_WORDS + 1] !== 0) probe = (probe + 1) & mask;
   slots[probe * SLOT_WORDS] = hash;

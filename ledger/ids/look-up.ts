@@ -12,7 +12,7 @@ export type LookUpResult = Uint32Array | 'burnt' | 'archived' | null;
  * The keys that must be read from the books before the next entry can be applied. Nearly always
  * empty.
  */
-export interface Missing {
+export interface MissingKeys {
   /** Transfer ids for `Books.lookUp`, 4 words each. */
   readonly ids: Uint32Array;
   /** Row timestamps for `Books.rowsAt`, 2 words each. */
@@ -30,11 +30,11 @@ const ROLES = 2;
  * The keys that one entry's events need from the books, and then the results. Results are read in
  * event order, though a linked chain may read its results twice.
  */
-class Answers<T> {
+class KeyLookUps<T> {
   readonly #keyWords: number;
   readonly #ordinals = new WordBuffer();
   readonly #keys = new WordBuffer();
-  #asked: Uint32Array = new Uint32Array(0);
+  #requested: Uint32Array = new Uint32Array(0);
   #found: readonly T[] = [];
   #cursor = 0;
 
@@ -54,12 +54,13 @@ class Answers<T> {
   close(): Uint32Array {
     this.#found = [];
     this.#cursor = 0;
-    if (this.#asked.length > 0 || this.#ordinals.length > 0) this.#asked = this.#ordinals.take();
-    return this.#asked.length === 0 ? this.#asked : this.#keys.take();
+    if (this.#requested.length > 0 || this.#ordinals.length > 0)
+      this.#requested = this.#ordinals.take();
+    return this.#requested.length === 0 ? this.#requested : this.#keys.take();
   }
 
   answer(found: readonly T[]): void {
-    const count = this.#asked.length;
+    const count = this.#requested.length;
     invariant(found.length === count, `${found.length} answers for ${count} missing keys`);
     this.#found = found;
     this.#cursor = 0;
@@ -70,7 +71,7 @@ class Answers<T> {
    * be called for a key that an earlier event of the same entry has settled.
    */
   of(ordinal: number): T {
-    const asked = this.#asked;
+    const asked = this.#requested;
     while (this.#cursor > 0 && asked[this.#cursor - 1]! >= ordinal) this.#cursor -= 1;
     while (this.#cursor < asked.length && asked[this.#cursor]! < ordinal) this.#cursor += 1;
     if (asked[this.#cursor] !== ordinal) {
@@ -85,8 +86,8 @@ class Answers<T> {
  * entry is applied.
  */
 export class LookUps {
-  readonly #ids = new Answers<LookUpResult>(4);
-  readonly #rows = new Answers<Uint32Array | null>(2);
+  readonly #ids = new KeyLookUps<LookUpResult>(4);
+  readonly #rows = new KeyLookUps<Uint32Array | null>(2);
 
   askId(event: number, role: number, words: Uint32Array, at: number): void {
     this.#ids.ask(event * ROLES + role, words, at);
@@ -96,7 +97,7 @@ export class LookUps {
     this.#rows.ask(event, words, at);
   }
 
-  close(): Missing {
+  close(): MissingKeys {
     return { ids: this.#ids.close(), timestamps: this.#rows.close() };
   }
 

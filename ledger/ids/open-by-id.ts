@@ -1,5 +1,5 @@
-import { claimedWordOf, kindOf } from '../crossing-kind.ts';
-import type { OpenPlace } from '../handle.ts';
+import { claimedWordOf, crossingKindOf } from '../crossing-kind.ts';
+import type { OpenSlot } from '../handle.ts';
 import { OpenRowWord } from '../layout.ts';
 import { equal } from '../u128.ts';
 import { IdIndex, NONE } from './index.ts';
@@ -22,11 +22,11 @@ export class OpenById {
     return this.#index.size === 0;
   }
 
-  add(place: OpenPlace): void {
+  add(place: OpenSlot): void {
     this.#index.add(this.#hashOf(place), place + 1);
   }
 
-  remove(place: OpenPlace): void {
+  remove(place: OpenSlot): void {
     this.#index.removeAt(this.#index.slotWith(this.#hashOf(place), place + 1));
   }
 
@@ -34,7 +34,7 @@ export class OpenById {
     return !this.isEmpty && this.#slotOf(id, at) !== NONE;
   }
 
-  #hashOf(place: OpenPlace): number {
+  #hashOf(place: OpenSlot): number {
     return this.#index.hashOf(this.#open.pageOf(place), this.#idAt(place));
   }
 
@@ -42,16 +42,16 @@ export class OpenById {
     const hash = this.#index.hashOf(id, at);
     let slot = this.#index.first(hash);
     while (slot !== NONE) {
-      const place = (this.#index.valueAt(slot) - 1) as OpenPlace;
+      const place = (this.#index.valueAt(slot) - 1) as OpenSlot;
       if (equal(this.#open.pageOf(place), this.#idAt(place), id, at)) break;
       slot = this.#index.next(hash, slot);
     }
     return slot;
   }
 
-  #idAt(place: OpenPlace): number {
+  #idAt(place: OpenSlot): number {
     const row = this.#open.offsetOf(place);
-    const kind = kindOf(this.#open.pageOf(place), row);
+    const kind = crossingKindOf(this.#open.pageOf(place), row);
     return row + OpenRowWord.record + claimedWordOf(kind);
   }
 }

@@ -9,7 +9,7 @@ import type { RowRing } from './row-ring.ts';
  * Modulus for storing row serial numbers, which can exceed 2^32, in the 32-bit index. Fewer rows
  * than this are ever in memory.
  */
-const PLACE_END = 0x4000_0000;
+const SERIAL_MOD = 0x4000_0000;
 
 /**
  * Index from a pending transfer's id to the in-memory row that posted, voided or expired it. Once
@@ -47,7 +47,7 @@ export class ResolvedIds {
     const row = this.#rows.wordsOf(serial);
     const at = this.#rows.offsetOf(serial);
     const hash = this.#index.hashOf(row, at + resolvedIdWord(row, at));
-    this.#index.add(hash, placeOf(serial));
+    this.#index.add(hash, indexValue(serial));
   }
 
   /**
@@ -60,7 +60,7 @@ export class ResolvedIds {
     if (resolution(row, at) === PendingState.none) return;
     const index = this.#index;
     const hash = index.hashOf(row, at + resolvedIdWord(row, at));
-    const slot = index.slotWith(hash, placeOf(serial));
+    const slot = index.slotWith(hash, indexValue(serial));
     if (slot !== NONE) index.removeAt(slot);
   }
 
@@ -83,15 +83,15 @@ export class ResolvedIds {
 
   #serialOf(value: number): number {
     const begin = this.#rows.begin;
-    const ahead = (value - 1 - (begin % PLACE_END) + PLACE_END) % PLACE_END;
+    const ahead = (value - 1 - (begin % SERIAL_MOD) + SERIAL_MOD) % SERIAL_MOD;
     const serial = begin + ahead;
     invariant(serial < this.#rows.end, 'a resolved id leads to a row that is gone');
     return serial;
   }
 }
 
-function placeOf(serial: number): number {
-  return 1 + (serial % PLACE_END);
+function indexValue(serial: number): number {
+  return 1 + (serial % SERIAL_MOD);
 }
 
 /** Returns how the row resolves a pending transfer, or `PendingState.none` if it resolves none. */

@@ -10,7 +10,7 @@ const CHUNK_MASK = CHUNK_ROWS - 1;
 const SPARES_MAX = 16;
 
 /** Allocates an array of `words` words, whose content may be uninitialized. */
-export type RoomFor = (words: number) => Uint32Array;
+export type AllocateWords = (words: number) => Uint32Array;
 
 /**
  * A FIFO queue of fixed-width packed rows, addressed by serial number. Rows are stored in chunks,
@@ -72,12 +72,15 @@ export class RowRing {
   }
 
   /** Returns a copy of the rows from `serial` to the newest. */
-  copyFrom(serial: number, roomFor: RoomFor = (words) => new Uint32Array(words)): Uint32Array {
+  copyFrom(
+    serial: number,
+    allocate: AllocateWords = (words) => new Uint32Array(words),
+  ): Uint32Array {
     invariant(
       serial >= this.#begin && serial <= this.#end,
       'rows were dropped before they were folded',
     );
-    const rows = roomFor((this.#end - serial) * this.#rowWords);
+    const rows = allocate((this.#end - serial) * this.#rowWords);
     let to = 0;
     while (serial < this.#end) {
       const from = this.offsetOf(serial);

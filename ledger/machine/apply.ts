@@ -1,10 +1,10 @@
 import { createAccount } from '../accounts/create-accounts.ts';
-import { isMember } from '../crossing-kind.ts';
-import { complete } from '../crossings/complete.ts';
-import { decide } from '../crossings/decide.ts';
-import { askedMembers, requestedMembers } from '../crossings/members.ts';
-import { completeIfPlain, decideIfPlain, openIfPlain } from '../crossings/plain-crossing.ts';
-import { type Entry, hintsOf, kindOfItem, type SubBatch, slotsAt } from '../entry.ts';
+import { isChainMember } from '../crossing-kind.ts';
+import { completeCrossing } from '../crossings/complete.ts';
+import { decideCrossing } from '../crossings/decide.ts';
+import { tryFastComplete, tryFastDecide, tryFastPrepare } from '../crossings/fast-crossing.ts';
+import { forwardedMembers, requestedMembers } from '../crossings/members.ts';
+import { hintsOf, kindOfItem, type LedgerEntry, type SubBatch, slotsAt } from '../entry.ts';
 import { hasAny, isLinked, lowHalf, ticketOfItem } from '../fields.ts';
 import type { AccountHandle } from '../handle.ts';
 import { Horizon } from '../horizon.ts';
@@ -28,7 +28,7 @@ import {
 } from '../layout.ts';
 import { ERASURE_WORDS } from '../note.ts';
 import { beginEvent, endEvent } from '../state/event.ts';
-import { noteRules, noteSlots, takeKey } from '../state/events.ts';
+import { recordRules, recordSlots, takeKey } from '../state/events.ts';
 import { LOOK_AHEAD_EVENTS } from '../state/look-ahead.ts';
 import { eraseNote, storeNotes } from '../state/notes.ts';
 import type { ResultWriter } from '../state/results.ts';
@@ -37,13 +37,13 @@ import type { LedgerState } from '../state/state.ts';
 import {
   CREATED,
   InternalStatus,
-  isRepeated,
   LINKED_EVENT_CHAIN_OPEN,
   LINKED_EVENT_FAILED,
+  needsRetry,
 } from '../status.ts';
 import { markFailedIfTransient, OK } from '../transfers/amount-rules.ts';
-import { expire } from '../transfers/expire.ts';
-import { bookIfPlain } from '../transfers/plain-transfer.ts';
+import { expirePending } from '../transfers/expire.ts';
+import { tryFastBook } from '../transfers/fast-transfer.ts';
 import { readSafeU64 } from '../words.ts';
 import { decideChain, prepareChain } from './chain-over-units.ts';
 import { createTransfer } from './create-transfers.ts';
@@ -54,7 +54,7 @@ import { createTransfer } from './create-transfers.ts';
  */
 export function applyEntry(
   state: LedgerState,
-  entry: Entry,
+  entry: LedgerEntry,
   payload: Uint32Array,
   results: ResultWriter,
 ): void {
@@ -67,7 +67,7 @@ export function applyEntry(
     const { kind, count, flags } = subBatch;
     results.beginSubBatch(kind, count, hasAny(flags, SubBatchFlag.balances));
     state.ticket = 0;
-    state.earlier = 0;
+    state.dependencies = 0;
     state.notedFlag = hasAny(flags, SubBatchFlag.notes) ? TransferFlag.noted : 0;
     state.isMemoryFull = hasAny(flags, SubBatchFlag.memoryFull);
     applySubBatch(state, subBatch, payload, event, results);
@@ -127,7 +127,7 @@ function applySubBatch(
       for (let i = 0, at = subBatch.bodyAt; i < subBatch.count; i += 1, at += PRIORITY_ITEM_WORDS) {
         beginEvent(state);
         const handle = words[at]! as AccountHandle;
-        state.priorities.give(state.accounts, state.earmarks, handle, words[at + 1]!);
+        state.priorities.grant(state.accounts, state.earmarks, handle, words[at + 1]!);
         endEvent(state, CREATED, results);
       }
       break;
@@ -145,7 +145,7 @@ function raiseRules(state: LedgerState, ruleVersion: number): void {
   invariant(ruleVersion > state.ruleVersion, 'an entry goes back to older rules');
   state.ruleVersion = ruleVersion;
   state.digest.mix(ruleVersion);
-  noteRules(state);
+  recordRules(state);
 }
 
 function compare({ comparison }: LedgerState, words: Uint32Array, at: number): void {
@@ -172,7 +172,7 @@ function initUnit(state: LedgerState, unit: number, words: Uint32Array, at: numb
   if (state.slots !== null) return;
   state.slots = slotsAt(words, at);
   for (const owner of state.slots) state.digest.mix(owner);
-  noteSlots(state, words.subarray(at, at + SLOT_COUNT / 2));
+  recordSlots(state, words.subarray(at, at + SLOT_COUNT / 2));
 }
 
 /**
@@ -215,12 +215,12 @@ function createAll(
       const debit = lookAhead.handles[2 * inBlock]! as AccountHandle;
       const credit = lookAhead.handles[2 * inBlock + 1]! as AccountHandle;
       const hash = lookAhead.hashes[inBlock]!;
-      if (hintsAt !== 0) state.earlier = words[hintsAt + HintWord.earlier + i]! | 0;
+      if (hintsAt !== 0) state.dependencies = words[hintsAt + HintWord.dependencies + i]! | 0;
       state.prepares = false;
       // The fast path does not save accounts to the undo log, which a chain needs.
       const isOrdinary = !chain.open && !state.isImport && deferred.isEmpty;
-      if (isOrdinary && bookIfPlain(state, words, at, event, debit, credit, hash)) status = CREATED;
-      else if (isOrdinary && credit < 0 && openIfPlain(state, words, at, event, debit, hash)) {
+      if (isOrdinary && tryFastBook(state, words, at, event, debit, credit, hash)) status = CREATED;
+      else if (isOrdinary && credit < 0 && tryFastPrepare(state, words, at, event, debit, hash)) {
         status = InternalStatus.crossing_opened;
       }
       // Rows must ascend in time, so an import may not overtake one that will be retried.
@@ -231,7 +231,7 @@ function createAll(
       if (chain.open && !chain.broken) chain.break(state, results);
       // After the rollback, so that the failed id is all that remains of the chain.
       if (isTransfers) markFailedIfTransient(state, status, words, at);
-      isDeferred ||= isTransfers && state.isSerializable && isRepeated(status);
+      isDeferred ||= isTransfers && state.isSerializable && needsRetry(status);
     }
     endEvent(state, status, results);
     if (linked && i < count - 1) continue;
@@ -277,8 +277,8 @@ function decideAll(
     const at = bodyAt + DECIDE_HEADER_WORDS + i * DECIDE_ITEM_WORDS;
     const kind = kindOfItem(words, at);
     const record = at + DecideItemWord.record;
-    if (isMember(kind)) {
-      const members = askedMembers(subBatch, words, i, event);
+    if (isChainMember(kind)) {
+      const members = forwardedMembers(subBatch, words, i, event);
       decideChain(state, channel, members, results);
       i += members.count - 1;
       continue;
@@ -290,16 +290,16 @@ function decideAll(
     }
     beginEvent(state);
     state.ticket = ticketOfItem(words, at);
-    state.earlier = words[at + DecideItemWord.earlier]! | 0;
+    state.dependencies = words[at + DecideItemWord.dependencies]! | 0;
     const sequence = readSafeU64(words, at + DecideItemWord.sequence);
     const credit = lookAhead.handles[2 * (i - block) + 1]! as AccountHandle;
     const hash = lookAhead.hashes[i - block]!;
     const isDone =
       kind === CrossingKind.earmarked &&
-      decideIfPlain(state, channel, sequence, words, record, event + i, credit, hash);
+      tryFastDecide(state, channel, sequence, words, record, event + i, credit, hash);
     const status = isDone
       ? CREATED
-      : decide(state, channel, sequence, kind, words, record, event + i);
+      : decideCrossing(state, channel, sequence, kind, words, record, event + i);
     endEvent(state, status, results);
   }
 }
@@ -320,21 +320,21 @@ function completeAll(
     epoch = Math.max(epoch, words[at]!);
   }
   sealThrough(state, epoch);
-  const tellsAmounts = hasAny(flags, SubBatchFlag.amounts);
+  const hasAmounts = hasAny(flags, SubBatchFlag.amounts);
   const amountsAt = bodyAt + count * COMPLETE_ITEM_WORDS;
   for (let i = 0, at = bodyAt; i < count; i += 1, at += COMPLETE_ITEM_WORDS) {
     if (i % LOOK_AHEAD_EVENTS === 0) {
       state.lookAhead.touchOpen(state, channel, words, at, Math.min(LOOK_AHEAD_EVENTS, count - i));
     }
     beginEvent(state);
-    const amount = tellsAmounts ? words.subarray(amountsAt + i * 4, amountsAt + i * 4 + 4) : null;
+    const amount = hasAmounts ? words.subarray(amountsAt + i * 4, amountsAt + i * 4 + 4) : null;
     const sequence = readSafeU64(words, at);
     const decided = words[at + 2]!;
     const hash = state.lookAhead.hashes[i % LOOK_AHEAD_EVENTS]!;
-    const isDone = decided === CREATED && completeIfPlain(state, channel, sequence, hash);
+    const isDone = decided === CREATED && tryFastComplete(state, channel, sequence, hash);
     const status = isDone
       ? CREATED
-      : complete(state, channel, sequence, decided, amount, event + i);
+      : completeCrossing(state, channel, sequence, decided, amount, event + i);
     endEvent(state, status, results);
   }
 }
@@ -348,6 +348,6 @@ function expireAll(
 ): void {
   for (let i = 0, at = bodyAt; i < count; i += 1, at += EXPIRE_ITEM_WORDS) {
     beginEvent(state);
-    endEvent(state, expire(state, words, at, event + i), results);
+    endEvent(state, expirePending(state, words, at, event + i), results);
   }
 }

@@ -1,13 +1,12 @@
 import { claimAccount } from '../accounts/account-member.ts';
-import { amountToTell } from '../crossings/chain-amount.ts';
-import { touches } from '../crossings/chain-member.ts';
+import { amountToReport } from '../crossings/chain-amount.ts';
+import { touchesUnit } from '../crossings/chain-member.ts';
 import { NO_UNIT, nextUnit } from '../crossings/chain-route.ts';
-import { type Members, sequenceOf } from '../crossings/members.ts';
+import { type ChainMembers, sequenceOf } from '../crossings/members.ts';
 import { recordDecision } from '../crossings/record-decision.ts';
 import { describeResolution } from '../crossings/resolve-in-chain.ts';
-import { doubtedMember, doubtedStatus, isDoubt } from '../doubt.ts';
 import { clearFlags, hasAny } from '../fields.ts';
-import type { OpenPlace } from '../handle.ts';
+import type { OpenSlot } from '../handle.ts';
 import { invariant } from '../invariant.ts';
 import {
   CrossingKind,
@@ -18,7 +17,8 @@ import {
   TransferFlag,
   TransferWord,
 } from '../layout.ts';
-import { balances, resolves } from '../row-kind.ts';
+import { isProvisional, refusedMember, refusedStatus } from '../provisional-refusal.ts';
+import { isBalancing, resolves } from '../row-kind.ts';
 import { type Channel, DecidedWord } from '../state/channels.ts';
 import { beginEvent, endEvent } from '../state/event.ts';
 import { openCrossing } from '../state/open-crossing.ts';
@@ -27,15 +27,15 @@ import type { LedgerState } from '../state/state.ts';
 import {
   CREATED,
   InternalStatus,
-  isRepeated,
   LINKED_EVENT_FAILED,
+  needsRetry,
   TransferStatus,
 } from '../status.ts';
 import { markFailedIfTransient } from '../transfers/amount-rules.ts';
-import { earmark } from '../transfers/earmark.ts';
+import { addEarmark } from '../transfers/earmark.ts';
 import { copy } from '../u128.ts';
 import { copyU64, readSafeU64, writeSafeU64 } from '../words.ts';
-import { type Failure, tryChain } from './try-chain.ts';
+import { type ChainFailure, tryChain } from './try-chain.ts';
 
 const W = TransferWord;
 
@@ -50,8 +50,8 @@ const W = TransferWord;
  */
 export function prepareChain(
   state: LedgerState,
-  members: Members,
-  asking: Channel | null,
+  members: ChainMembers,
+  requester: Channel | null,
   results: ResultWriter,
 ): void {
   const { chain, outcome, time } = state;
@@ -61,28 +61,28 @@ export function prepareChain(
   invariant(next !== state.unit, 'the route of a chain stays in its unit');
   state.ticket = members.ticket;
   chain.begin(state, results);
-  const failure = tryChain(state, members, asking === null, next);
+  const failure = tryChain(state, members, requester === null, next);
   const opens = failure === null && next !== NO_UNIT;
   if (failure !== null || opens) chain.undo(state);
-  else invariant(members.doubt === 0, 'a doomed chain is booked');
+  else invariant(members.provisional === 0, 'a doomed chain is booked');
   chain.end();
   time.set(lo, hi);
-  const isDeferred = asking === null && failure !== null && isRepeated(failure.status);
+  const isDeferred = requester === null && failure !== null && needsRetry(failure.status);
   for (let i = 0, at = members.at; i < count; i += 1, at += members.stride) {
     beginEvent(state);
     const status = opens
-      ? openMember(state, members, i, next, asking)
+      ? openMember(state, members, i, next, requester)
       : outcomeOf(state, members, i, failure);
-    if (asking !== null && !opens) {
+    if (requester !== null && !opens) {
       const sequence = sequenceOf(members, i);
       outcome.reset(time.lo, time.hi);
-      outcome.crossing(asking.otherUnit, sequence);
-      const told = amountToTell(kind, status, words, at, members.amounts, i * 4);
-      recordDecision(state, asking, sequence, kind, status, told);
+      outcome.crossing(requester.otherUnit, sequence);
+      const reported = amountToReport(kind, status, words, at, members.amounts, i * 4);
+      recordDecision(state, requester, sequence, kind, status, reported);
     }
     if (kind === CrossingKind.chain && state.isSerializable) {
       if (isDeferred) state.deferred.add(state, words, at);
-      if (failure !== null) tellGuess(state, members, i, failure);
+      if (failure !== null) reportGuess(state, members, i, failure);
       else if (count === 1 && !opens)
         outcome.credit = state.accounts.find(words, at + W.creditAccountId);
     }
@@ -94,14 +94,19 @@ export function prepareChain(
  * Puts a balancing member's amount, as computed here, into the result of a failed multi-unit chain.
  * The gateway retries with it as its guess.
  */
-function tellGuess(state: LedgerState, members: Members, member: number, failure: Failure): void {
+function reportGuess(
+  state: LedgerState,
+  members: ChainMembers,
+  member: number,
+  failure: ChainFailure,
+): void {
   const { status } = failure;
   const learns = status === InternalStatus.amount_differs || status === InternalStatus.refusal_gone;
-  if (!learns && !isDoubt(status)) return;
+  if (!learns && !isProvisional(status)) return;
   // An amount would overlay the existing transfer's timestamp, which this result must keep.
-  const exists = isDoubt(status) && doubtedStatus(status) === TransferStatus.exists;
+  const exists = isProvisional(status) && refusedStatus(status) === TransferStatus.exists;
   if (exists && member === failure.member) return;
-  if (!balances(members.words, members.at + member * members.stride)) return;
+  if (!isBalancing(members.words, members.at + member * members.stride)) return;
   state.outcome.amount = members.amounts.subarray(member * 4, member * 4 + 4);
 }
 
@@ -112,7 +117,7 @@ function tellGuess(state: LedgerState, members: Members, member: number, failure
 export function decideChain(
   state: LedgerState,
   channel: Channel,
-  members: Members,
+  members: ChainMembers,
   results: ResultWriter,
 ): void {
   const first = sequenceOf(members, 0);
@@ -127,19 +132,23 @@ export function decideChain(
     state.outcome.crossing(channel.otherUnit, sequenceOf(members, i));
     const status = isForgotten
       ? InternalStatus.decision_forgotten
-      : repeat(state, channel, sequenceOf(members, i));
+      : repeatDecision(state, channel, sequenceOf(members, i));
     endEvent(state, status, results);
   }
 }
 
-function repeat({ channels, outcome }: LedgerState, channel: Channel, sequence: number): number {
+function repeatDecision(
+  { channels, outcome }: LedgerState,
+  channel: Channel,
+  sequence: number,
+): number {
   const at = channel.decided.find(sequence);
   const { words } = channel.decided;
   const status = words[at + DecidedWord.status]!;
   if (status === InternalStatus.crossing_opened) {
-    const place = words[at + DecidedWord.timestamp]! as OpenPlace;
-    const page = channels.pool.pageOf(place);
-    const row = channels.pool.offsetOf(place);
+    const slot = words[at + DecidedWord.timestamp]! as OpenSlot;
+    const page = channels.pool.pageOf(slot);
+    const row = channels.pool.offsetOf(slot);
     const own = readSafeU64(page, row + OpenRowWord.sequence);
     outcome.crossing(page[row + OpenRowWord.farUnit]!, own);
   } else outcome.takeTimestamp(words, at + DecidedWord.timestamp);
@@ -152,9 +161,9 @@ function repeat({ channels, outcome }: LedgerState, channel: Channel, sequence: 
  */
 function outcomeOf(
   state: LedgerState,
-  { kind, words, at, stride }: Members,
+  { kind, words, at, stride }: ChainMembers,
   member: number,
-  failure: Failure | null,
+  failure: ChainFailure | null,
 ): number {
   if (failure === null) return CREATED;
   const isOwn = member === failure.member;
@@ -171,47 +180,48 @@ function outcomeOf(
  */
 function openMember(
   state: LedgerState,
-  members: Members,
+  members: ChainMembers,
   member: number,
   next: number,
-  asking: Channel | null,
+  requester: Channel | null,
 ): number {
   const { pool } = state.channels;
-  const { kind, words, stride, doubt } = members;
+  const { kind, words, stride, provisional } = members;
   const at = members.at + member * stride;
   let flags = members.flags[member]!;
-  if (doubt !== 0) flags |= OpenFlag.doomed;
-  if (doubt !== 0 && member > doubtedMember(doubt)) flags |= OpenFlag.noMoney | OpenFlag.noId;
-  state.earlier = members.earlier[member]!;
-  const place = openCrossing(state, next, kind, flags, words, at, members.clearings[member]!);
-  const page = pool.pageOf(place);
-  const row = pool.offsetOf(place);
+  if (provisional !== 0) flags |= OpenFlag.confirming;
+  if (provisional !== 0 && member > refusedMember(provisional))
+    flags |= OpenFlag.noMoney | OpenFlag.noId;
+  state.dependencies = members.dependencies[member]!;
+  const slot = openCrossing(state, next, kind, flags, words, at, members.clearings[member]!);
+  const page = pool.pageOf(slot);
+  const row = pool.offsetOf(slot);
   const record = row + OpenRowWord.record;
-  page[row + OPEN_ROW_WORDS + HintWord.doubt] = doubt;
-  if (asking !== null) {
+  page[row + OPEN_ROW_WORDS + HintWord.provisional] = provisional;
+  if (requester !== null) {
     copyU64(words, at + W.timestamp, page, record + W.timestamp);
-    page[row + OpenRowWord.askedBy] = asking.otherUnit;
-    writeSafeU64(page, row + OpenRowWord.askedSequence, sequenceOf(members, member));
-    state.channels.decideLater(asking, sequenceOf(members, member), place);
+    page[row + OpenRowWord.requester] = requester.otherUnit;
+    writeSafeU64(page, row + OpenRowWord.requesterSequence, sequenceOf(members, member));
+    state.channels.decideLater(requester, sequenceOf(members, member), slot);
   }
   if (kind === CrossingKind.account) {
-    claimAccount(state, place);
+    claimAccount(state, slot);
     return InternalStatus.crossing_opened;
   }
   // The next unit finds the chain's end by this flag, so clear it even if the client left the chain
   // open.
   if (member === members.count - 1) clearFlags(page, record, TransferFlag.linked);
-  if (balances(words, at)) {
+  if (isBalancing(words, at)) {
     copy(members.amounts, member * 4, page, record + W.amount);
     copy(members.requested, member * 4, page, row + OpenRowWord.requested);
   }
-  const isHere = touches(state, words, at) && !hasAny(flags, OpenFlag.noMoney);
-  if (isHere && resolves(words, at)) describeResolution(state, place, members.event + member);
+  const isHere = touchesUnit(state, words, at) && !hasAny(flags, OpenFlag.noMoney);
+  if (isHere && resolves(words, at)) describeResolution(state, slot, members.event + member);
   if (isHere && hasAny(flags, OpenFlag.otherLedger)) {
     const isDebit = state.debitUnitOf(words, at) === state.unit;
     const own = state.accounts.find(words, at + (isDebit ? W.debitAccountId : W.creditAccountId));
     page[record + W.ledger] = state.accounts.ledgerOf(own);
   }
-  earmark(state, place);
+  addEarmark(state, slot);
   return InternalStatus.crossing_opened;
 }

@@ -1,11 +1,11 @@
-import { reserve } from '../crossings/reserve.ts';
+import { prepareCrossing } from '../crossings/prepare.ts';
 import { openResolution } from '../crossings/resolve-in-chain.ts';
-import { doubtStatus } from '../doubt.ts';
 import { flagsOf, hasAny, RESOLVING } from '../fields.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { IdStatus } from '../ids/id-status.ts';
 import { invariant } from '../invariant.ts';
 import { RowKind, TransferFlag, TransferWord } from '../layout.ts';
+import { provisionalStatus } from '../provisional-refusal.ts';
 import { resolvesPending, rowKindOf } from '../row-kind.ts';
 import { creditHome, debitHome, mayBeInAnyUnit } from '../spread.ts';
 import type { LedgerState } from '../state/state.ts';
@@ -17,7 +17,7 @@ import {
   existingTransferStatus,
   statusWithoutRow,
 } from '../transfers/exists-rules.ts';
-import { isNobodys, statusOfFields, statusOfHead } from '../transfers/field-rules.ts';
+import { isReservedId, statusOfFields, statusOfHead } from '../transfers/field-rules.ts';
 import { bookHere } from '../transfers/local-transfer.ts';
 import { resolvePending } from '../transfers/resolve-pending.ts';
 import { statusOfMissing } from '../transfers/undecided.ts';
@@ -57,20 +57,22 @@ export function createTransfer(
   if (state.deferred.sharesId(words, at)) return InternalStatus.in_flight;
   const early = statusOfHead(state, words, at, flags);
   if (early !== OK) return early;
-  const known = state.ids.locate(hash, words, at + W.id, event, state.ruleVersion);
-  if (known !== IdStatus.none) return statusOfKnown(state, known, words, at, flags, event);
+  const idStatus = state.ids.locate(hash, words, at + W.id, event, state.ruleVersion);
+  if (idStatus !== IdStatus.none) return statusOfExisting(state, idStatus, words, at, flags, event);
   if (hasAny(flags, RESOLVING)) {
     const status = resolvePending(state, words, at, flags, event);
     if (status === OK) return openResolution(state, words, at, event);
     const isMissing = status === TransferStatus.pending_transfer_not_found;
-    return isMissing && mayBeElsewhere(state, words, at) ? doubtStatus(state.unit, status) : status;
+    return isMissing && mayBeElsewhere(state, words, at)
+      ? provisionalStatus(state.unit, status)
+      : status;
   }
   const fields = statusOfFields(words, at, flags);
   if (fields !== OK) {
     // A refusal for the id takes precedence, and the debit account's unit may know the id.
     const isAway = !state.chain.open && state.debitUnitOf(words, at) !== state.unit;
-    const isDoubted = isAway && state.isSerializable && !state.isImport;
-    return isDoubted ? doubtStatus(state.unit, fields) : fields;
+    const mustConfirm = isAway && state.isSerializable && !state.isImport;
+    return mustConfirm ? provisionalStatus(state.unit, fields) : fields;
   }
   if (debit === NO_ACCOUNT || credit === NO_ACCOUNT) {
     return withoutAccount(state, words, at, flags, debit, credit);
@@ -85,7 +87,7 @@ export function createTransfer(
  */
 function ownsStart(state: LedgerState, words: Uint32Array, at: number, flags: number): boolean {
   const debit = debitHome(words, at);
-  if (state.chain.open) return isNobodys(words, debit) || state.owns(words, debit);
+  if (state.chain.open) return isReservedId(words, debit) || state.owns(words, debit);
   if (hasAny(flags, RESOLVING)) return isZero(words, debit) || state.owns(words, debit);
   const isCredit = hasAny(flags, F.balancingCredit);
   return state.owns(words, isCredit ? creditHome(words, at) : debit);
@@ -126,36 +128,36 @@ function withoutAccount(
   let status: number;
   if (isMissing) status = statusOfMissing(state, words, at, false);
   else if (!hasAny(flags, F.balancingCredit)) {
-    status = reserve(state, words, at, debit, creditOwner);
+    status = prepareCrossing(state, words, at, debit, creditOwner);
   }
   // The gateway routed the event by a different slot table.
   else if (credit === NO_ACCOUNT) status = InternalStatus.wrong_unit;
-  else status = reserve(state, words, at, credit, debitOwner);
+  else status = prepareCrossing(state, words, at, credit, debitOwner);
   // The refusal is provisional, because the other unit may have one of higher precedence.
-  const isDoubted = isRefusal(status) && state.isSerializable && !state.isImport;
-  return isDoubted ? doubtStatus(unit, status) : status;
+  const mustConfirm = isRefusal(status) && state.isSerializable && !state.isImport;
+  return mustConfirm ? provisionalStatus(unit, status) : status;
 }
 
 /**
  * Returns the status of a transfer whose id is already in use. This precedes the validation of its
  * fields, so that a retry gets its first outcome.
  */
-function statusOfKnown(
+function statusOfExisting(
   state: LedgerState,
-  known: IdStatus,
+  idStatus: IdStatus,
   words: Uint32Array,
   at: number,
   flags: number,
   event: number,
 ): number {
-  if (known === IdStatus.open) return InternalStatus.in_flight;
-  if (known !== IdStatus.row) return statusWithoutRow(known);
+  if (idStatus === IdStatus.open) return InternalStatus.in_flight;
+  if (idStatus !== IdStatus.row) return statusWithoutRow(idStatus);
   const { ids, outcome, accounts } = state;
   const stored = ids.foundWords;
   const storedAt = ids.foundAt;
-  if (isUntold(state, stored, storedAt)) return InternalStatus.in_flight;
+  if (isUndelivered(state, stored, storedAt)) return InternalStatus.in_flight;
   const status = hasAny(flags, RESOLVING)
-    ? statusOfKnownResolution(state, words, at, stored, storedAt, event)
+    ? statusOfRepeatedResolution(state, words, at, stored, storedAt, event)
     : existingTransferStatus(words, at, stored, storedAt);
   if (status === TransferStatus.exists) {
     outcome.takeTimestamp(stored, storedAt + W.timestamp);
@@ -169,12 +171,12 @@ function statusOfKnown(
  * Whether the stored row is a post or void that the pending transfer's credit unit may not have
  * applied yet.
  */
-function isUntold({ resolving }: LedgerState, stored: Uint32Array, at: number): boolean {
+function isUndelivered({ resolving }: LedgerState, stored: Uint32Array, at: number): boolean {
   if (rowKindOf(stored, at) !== RowKind.debitSide || !resolvesPending(stored, at)) return false;
   return resolving.has(stored, at + W.pendingId);
 }
 
-function statusOfKnownResolution(
+function statusOfRepeatedResolution(
   state: LedgerState,
   words: Uint32Array,
   at: number,

@@ -13,31 +13,31 @@ import { copyRow, dirtyRequested, dirtyRows, pendingStateOf } from '../books/dir
 import { loadState } from '../books/load.ts';
 import { missingOf } from '../books/missing.ts';
 import { WriteBack } from '../books/write-back.ts';
-import type { Mark } from '../comparison.ts';
+import type { DigestSample } from '../comparison.ts';
 import { Digest } from '../digest.ts';
-import { type Entry, readEntry } from '../entry.ts';
+import { type LedgerEntry, readEntry } from '../entry.ts';
 import { lowHalf } from '../fields.ts';
-import type { AccountHandle, OpenPlace } from '../handle.ts';
+import type { AccountHandle, OpenSlot } from '../handle.ts';
 import type { Horizon } from '../horizon.ts';
 import { IdStatus } from '../ids/id-status.ts';
-import type { LookUpResult, Missing } from '../ids/look-up.ts';
+import type { LookUpResult, MissingKeys } from '../ids/look-up.ts';
 import type { OpenPool } from '../ids/open-pool.ts';
-import type { RoomFor } from '../ids/row-ring.ts';
+import type { AllocateWords } from '../ids/row-ring.ts';
 import { InvariantError, invariant } from '../invariant.ts';
 import { EntryWord, PendingState, TRANSFER_ROW_WORDS, TransferRowWord } from '../layout.ts';
 import { HotWord } from '../state/account-store.ts';
 import { type ChannelsView, type CrossingRows, finishedThrough } from '../state/channels.ts';
 import { EarmarkWord } from '../state/earmarks.ts';
-import type { PriorityNews } from '../state/priorities.ts';
-import { type Results, ResultWriter } from '../state/results.ts';
+import type { PriorityChanges } from '../state/priorities.ts';
+import { type EntryResults, ResultWriter } from '../state/results.ts';
 import { peekSeal } from '../state/sealing.ts';
 import { LedgerState, type MachineOptions } from '../state/state.ts';
 import { readU64, writeSafeU64 } from '../words.ts';
 import type { BooksImage, WriteBatch } from '../write-batch.ts';
 import { applyEntry } from './apply.ts';
 
-export type { LookUpResult, Missing } from '../ids/look-up.ts';
-export type { Results, SubBatchResults } from '../state/results.ts';
+export type { LookUpResult, MissingKeys } from '../ids/look-up.ts';
+export type { EntryResults, SubBatchResults } from '../state/results.ts';
 export type { MachineOptions } from '../state/state.ts';
 
 const ALL_ROWS: RowBounds = { from: 0n, to: 2n ** 64n - 1n, reversed: true, limit: Infinity };
@@ -63,7 +63,7 @@ export class Machine {
   #lastTimestamp: bigint;
   /** The payload that `missing` has parsed and `apply` must get next, or null. */
   #readPayload: Uint32Array | null = null;
-  #readEntry: Entry | null = null;
+  #readEntry: LedgerEntry | null = null;
 
   static load(options: MachineOptions, image: BooksImage): Machine {
     return new Machine(options, image);
@@ -115,8 +115,8 @@ export class Machine {
    * The latest periodic sample of the execution digest, which a leader sends to its replicas with
    * `compareSubBatch`.
    */
-  get marked(): Mark {
-    return this.#state.comparison.marked;
+  get digestSample(): DigestSample {
+    return this.#state.comparison.sample;
   }
 
   /**
@@ -168,7 +168,7 @@ export class Machine {
    * nearly always none. Call it right before `apply` of the same payload, and look them up in the
    * unit's database.
    */
-  missing(payload: Uint32Array): Missing {
+  missing(payload: Uint32Array): MissingKeys {
     const entry = readEntry(payload);
     this.#readPayload = payload;
     this.#readEntry = entry;
@@ -185,7 +185,7 @@ export class Machine {
     payload: Uint32Array,
     found: readonly LookUpResult[],
     rows: readonly (Uint32Array | null)[],
-  ): Results {
+  ): EntryResults {
     const state = this.#state;
     const entry = this.#readPayload === payload ? this.#readEntry : null;
     if (entry === null) throw new InvariantError('apply needs missing() of the same payload first');
@@ -414,10 +414,10 @@ export class Machine {
    * Returns the slot in `openRows` of the cross-unit transfer to `farUnit` with this sequence, or
    * -1 if it is not open.
    */
-  findOpen(farUnit: number, sequence: number): OpenPlace {
+  findOpen(farUnit: number, sequence: number): OpenSlot {
     const { channels } = this.#state;
     const channel = channels.find(farUnit);
-    return channel === undefined ? (-1 as OpenPlace) : channels.findOpen(channel, sequence);
+    return channel === undefined ? (-1 as OpenSlot) : channels.findOpen(channel, sequence);
   }
 
   /** Whether an unfinished cross-unit transfer or chain has a side on the account. */
@@ -428,7 +428,7 @@ export class Machine {
   /**
    * The account priorities that waiting requests asked for, or finished with, in the last entry.
    */
-  get priorities(): PriorityNews {
+  get priorities(): PriorityChanges {
     return this.#state.priorities;
   }
 
@@ -501,8 +501,8 @@ export class Machine {
    * Returns all changes since the previous write batch, or null if no entry was applied since.
    * `allocate` supplies the arrays for transfers, balances, events and notes.
    */
-  takeWriteBatch(roomForRows?: RoomFor): WriteBatch | null {
-    return this.#writeBack.take(this, roomForRows);
+  takeWriteBatch(allocate?: AllocateWords): WriteBatch | null {
+    return this.#writeBack.take(this, allocate);
   }
 
   /**
@@ -526,11 +526,11 @@ export class Machine {
    * `idsFilledTo`.
    */
   get wantsIds(): boolean {
-    return this.#state.ids.left.isFilling;
+    return this.#state.ids.evicted.isFilling;
   }
 
   get idsFilledTo(): Uint32Array | null {
-    return this.#state.ids.left.filledTo;
+    return this.#state.ids.evicted.filledTo;
   }
 
   /**
@@ -538,7 +538,7 @@ export class Machine {
    * means that all were added.
    */
   takeIds(ids: Uint32Array): void {
-    this.#state.ids.left.fill(ids);
+    this.#state.ids.evicted.fill(ids);
   }
 
   get residentBytes(): number {

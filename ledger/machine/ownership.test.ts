@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { doubtStatus } from '../doubt.ts';
+import { provisionalStatus } from '../provisional-refusal.ts';
 import { AccountStatus, InternalStatus, TransferStatus } from '../status.ts';
 import { accountOf, transferOf } from '../testing/records.ts';
 import { accountIn, UNITS } from '../testing/slots.ts';
@@ -93,7 +93,7 @@ describe('a post or void', () => {
       unit.apply({ kind: 'transfers', events: [event], balances: false }),
     );
     const missing = TransferStatus.pending_transfer_not_found;
-    const elsewhere = doubtStatus(1, missing);
+    const elsewhere = provisionalStatus(1, missing);
     const { wrong_unit } = InternalStatus;
     expect(results.map(({ status }) => status)).toEqual([
       missing,

@@ -1,19 +1,14 @@
 import { statusOfNewAccount, tryAccount } from '../accounts/account-member.ts';
 import { claimBalanced, fixAmount } from '../crossings/chain-amount.ts';
-import { chooseMembers, statusOfId, touches, tryMember } from '../crossings/chain-member.ts';
-import { hasTested, isFirstFailure, NO_UNIT } from '../crossings/chain-route.ts';
-import type { Members } from '../crossings/members.ts';
-import { tryResolve } from '../crossings/resolve-in-chain.ts';
 import {
-  doubtedMember,
-  doubtedStatus,
-  doubtingUnit,
-  doubtStatus,
-  isSearch,
-  lacksAccounts,
-  Rank,
-  rankOf,
-} from '../doubt.ts';
+  chooseMemberClearing,
+  statusOfId,
+  touchesUnit,
+  tryMember,
+} from '../crossings/chain-member.ts';
+import { hasTested, isFirstFailure, NO_UNIT } from '../crossings/chain-route.ts';
+import type { ChainMembers } from '../crossings/members.ts';
+import { tryResolve } from '../crossings/resolve-in-chain.ts';
 import { BALANCING, CLOSING, flagsOf, hasAny, isLinked } from '../fields.ts';
 import { IdStatus } from '../ids/id-status.ts';
 import { invariant } from '../invariant.ts';
@@ -25,7 +20,17 @@ import {
   TransferRowWord,
   TransferWord,
 } from '../layout.ts';
-import { balances, resolves } from '../row-kind.ts';
+import {
+  isSearch,
+  lacksAccounts,
+  provisionalStatus,
+  RuleRank,
+  rankOf,
+  refusedMember,
+  refusedStatus,
+  refusingUnit,
+} from '../provisional-refusal.ts';
+import { isBalancing, resolves } from '../row-kind.ts';
 import { debitHome } from '../spread.ts';
 import { beginEvent } from '../state/event.ts';
 import { mayOpen } from '../state/open-crossing.ts';
@@ -38,7 +43,7 @@ import {
   TransferStatus,
 } from '../status.ts';
 import { OK } from '../transfers/amount-rules.ts';
-import { isNobodys, statusOfFields, statusOfHead } from '../transfers/field-rules.ts';
+import { isReservedId, statusOfFields, statusOfHead } from '../transfers/field-rules.ts';
 import { statusOfResolutionFields } from '../transfers/resolve-pending.ts';
 import { copy } from '../u128.ts';
 import { copyRecord } from '../words.ts';
@@ -55,7 +60,7 @@ const UNSUPPORTED_BEFORE = BALANCING | CLOSING | F.imported;
  * The first member of a multi-unit chain that failed in this unit, with the status and timestamp
  * for its result.
  */
-export interface Failure {
+export interface ChainFailure {
   readonly member: number;
   readonly status: number;
   readonly timestampLo: number;
@@ -69,31 +74,31 @@ export interface Failure {
  */
 export function tryChain(
   state: LedgerState,
-  members: Members,
+  members: ChainMembers,
   isFirstUnit: boolean,
   next: number,
-): Failure | null {
+): ChainFailure | null {
   const { outcome, stored, time } = state;
   invariant(state.chain.open, 'a chain is tried where it cannot be undone');
-  const { words, at, stride, doubt } = members;
+  const { words, at, stride, provisional } = members;
   const { lo, hi } = time;
   const waits = { member: 0, status: InternalStatus.in_flight, timestampLo: lo, timestampHi: hi };
-  if (!hasUsableDoubt(state, members)) return { ...waits, status: InternalStatus.gives_way };
-  const doubted = doubt === 0 ? members.count : doubtedMember(doubt);
+  if (!isConfirmable(state, members)) return { ...waits, status: InternalStatus.gives_way };
+  const refused = provisional === 0 ? members.count : refusedMember(provisional);
   state.prepares = next !== NO_UNIT;
-  let failure: Failure | null = null;
-  for (let i = 0; i < members.count && i <= doubted; i += 1) {
+  let failure: ChainFailure | null = null;
+  for (let i = 0; i < members.count && i <= refused; i += 1) {
     beginEvent(state);
     copyRecord(words, at + i * stride, stored, 0);
-    if (members.requested.length > 0 && balances(stored)) {
+    if (members.requested.length > 0 && isBalancing(stored)) {
       copy(members.requested, i * 4, stored, W.amount);
     }
-    state.earlier = members.earlier[i]!;
-    const status = (i === doubted ? tryDoubted : tryOne)(state, members, i, isFirstUnit);
+    state.dependencies = members.dependencies[i]!;
+    const status = (i === refused ? tryRefused : tryOne)(state, members, i, isFirstUnit);
     if (status !== CREATED) {
       const { timestampLo, timestampHi } = outcome;
-      const told = toTell(state, members, i, status, isFirstUnit);
-      failure ??= { member: i, status: told, timestampLo, timestampHi };
+      const reported = statusToReport(state, members, i, status, isFirstUnit);
+      failure ??= { member: i, status: reported, timestampLo, timestampHi };
       // After a wrong guess the chain is aborted, but go on, to correct all guesses for its retry.
       if (status !== InternalStatus.amount_differs) break;
     }
@@ -101,7 +106,7 @@ export function tryChain(
   }
   if (failure !== null) return failure;
   if (mayOpen(state, next)) return null;
-  return { ...waits, status: toTell(state, members, 0, waits.status, isFirstUnit) };
+  return { ...waits, status: statusToReport(state, members, 0, waits.status, isFirstUnit) };
 }
 
 /**
@@ -109,13 +114,16 @@ export function tryChain(
  * restarted unit forwards a confirming attempt without it, and a faulty peer may send one that
  * names no refusal, member or unit.
  */
-function hasUsableDoubt({ slots }: LedgerState, { kind, count, doubt, flags }: Members): boolean {
-  if (doubt === 0) return flags.every((own) => !hasAny(own, OpenFlag.doomed));
+function isConfirmable(
+  { slots }: LedgerState,
+  { kind, count, provisional, flags }: ChainMembers,
+): boolean {
+  if (provisional === 0) return flags.every((own) => !hasAny(own, OpenFlag.confirming));
   return (
     kind === CrossingKind.chain &&
-    doubtedStatus(doubt) !== OK &&
-    doubtedMember(doubt) < count &&
-    slots?.includes(doubtingUnit(doubt)) === true
+    refusedStatus(provisional) !== OK &&
+    refusedMember(provisional) < count &&
+    slots?.includes(refusingUnit(provisional)) === true
   );
 }
 
@@ -123,9 +131,9 @@ function hasUsableDoubt({ slots }: LedgerState, { kind, count, doubt, flags }: M
  * Returns the status to report for a failed chain member: a wait outside the first unit becomes an
  * abort, and a refusal that another unit could precede becomes provisional.
  */
-function toTell(
+function statusToReport(
   state: LedgerState,
-  members: Members,
+  members: ChainMembers,
   member: number,
   status: number,
   isFirstUnit: boolean,
@@ -133,9 +141,10 @@ function toTell(
   // Outside its first unit a chain must not wait, because two chains could deadlock.
   const waits = status === InternalStatus.in_flight || status === InternalStatus.undecided;
   if (waits && !isFirstUnit) return InternalStatus.gives_way;
-  const mayDoubt = isRefusal(status) && state.isSerializable && members.kind === CrossingKind.chain;
-  if (!mayDoubt || isFirstFailure(state, members, member, status)) return status;
-  return doubtStatus(state.unit, status);
+  const mayConfirm =
+    isRefusal(status) && state.isSerializable && members.kind === CrossingKind.chain;
+  if (!mayConfirm || isFirstFailure(state, members, member, status)) return status;
+  return provisionalStatus(state.unit, status);
 }
 
 /**
@@ -143,7 +152,7 @@ function toTell(
  */
 function tryOne(
   state: LedgerState,
-  members: Members,
+  members: ChainMembers,
   member: number,
   isFirstUnit: boolean,
 ): number {
@@ -164,24 +173,25 @@ function tryOne(
  * Checks the chain member whose provisional refusal is being confirmed. In the unit that found the
  * refusal it never passes. In the other units it passes unless a rule of higher precedence fails.
  */
-function tryDoubted(
+function tryRefused(
   state: LedgerState,
-  members: Members,
+  members: ChainMembers,
   member: number,
   isFirstUnit: boolean,
 ): number {
   const { stored } = state;
-  const expected = doubtedStatus(members.doubt);
-  const last = doubtingUnit(members.doubt);
+  const expected = refusedStatus(members.provisional);
+  const last = refusingUnit(members.provisional);
   if (isSearch(expected, stored, 0)) return trySearch(state, members, member);
   const home = state.debitUnitOf(stored, 0);
   const rank = rankOf(expected, stored, 0, home === last);
   // The refusal is for the record itself or its id, so it can't go away with time.
-  if (rank <= Rank.fields) {
-    const known = rank <= Rank.head ? OK : statusOfId(state, stored, 0, members.event + member);
-    if (state.unit === last) return known === OK ? expected : known;
+  if (rank <= RuleRank.fields) {
+    const idStatus =
+      rank <= RuleRank.head ? OK : statusOfId(state, stored, 0, members.event + member);
+    if (state.unit === last) return idStatus === OK ? expected : idStatus;
     members.flags[member]! |= OpenFlag.noMoney | OpenFlag.noId;
-    return known !== OK && rank > Rank.id ? known : CREATED;
+    return idStatus !== OK && rank > RuleRank.id ? idStatus : CREATED;
   }
   const status = tryOne(state, members, member, isFirstUnit);
   if (status === CREATED) return state.unit === last ? InternalStatus.refusal_gone : CREATED;
@@ -189,7 +199,7 @@ function tryDoubted(
   const found = rankOf(status, stored, 0, home === state.unit);
   if (state.unit === last) return found <= rank ? status : InternalStatus.refusal_gone;
   if (found < rank) return status;
-  if (resolves(stored) || found <= Rank.accounts) members.flags[member]! |= OpenFlag.noMoney;
+  if (resolves(stored) || found <= RuleRank.accounts) members.flags[member]! |= OpenFlag.noMoney;
   if (status === S.transfer_must_have_the_same_ledger_as_accounts) {
     members.flags[member]! |= OpenFlag.otherLedger;
   }
@@ -200,19 +210,19 @@ function tryDoubted(
  * One unit's step in the search for the pending transfer of the post or void in `state.stored`:
  * confirms that this unit has neither of the two.
  */
-function trySearch(state: LedgerState, members: Members, member: number): number {
+function trySearch(state: LedgerState, members: ChainMembers, member: number): number {
   const { stored } = state;
   const event = members.event + member;
   if (state.deferred.sharesId(stored, 0)) return InternalStatus.in_flight;
-  const known = statusOfId(state, stored, 0, event);
+  const idStatus = statusOfId(state, stored, 0, event);
   // Another attempt has booked it. This route can't return its timestamp, so the gateway must ask
   // the unit that has it.
-  if (known === S.exists) return InternalStatus.refusal_gone;
-  if (known !== OK) return known;
+  if (idStatus === S.exists) return InternalStatus.refusal_gone;
+  if (idStatus !== OK) return idStatus;
   const pending = state.ids.locatePending(stored, W.pendingId, event);
   if (pending === IdStatus.row || pending === IdStatus.open) return InternalStatus.refusal_gone;
   if (pending === IdStatus.archived) return S.pending_transfer_archived;
-  if (state.unit === doubtingUnit(members.doubt)) return S.pending_transfer_not_found;
+  if (state.unit === refusingUnit(members.provisional)) return S.pending_transfer_not_found;
   members.flags[member]! |= OpenFlag.noMoney;
   return CREATED;
 }
@@ -221,13 +231,17 @@ function trySearch(state: LedgerState, members: Members, member: number): number
  * Checks the rules that only the first unit of a chain's route checks, and gives a transfer in
  * `state.stored` its timestamp.
  */
-function statusAtFirst(state: LedgerState, { kind, doubt }: Members, member: number): number {
+function statusAtFirst(
+  state: LedgerState,
+  { kind, provisional }: ChainMembers,
+  member: number,
+): number {
   const { stored } = state;
   const isAccount = kind === CrossingKind.account;
   const status = isAccount ? statusOfNewAccount(state, stored, 0) : statusOfNewTransfer(state);
-  if (status !== OK || member !== 0 || doubt !== 0) return status;
+  if (status !== OK || member !== 0 || provisional !== 0) return status;
   const home = isAccount ? AccountWord.id : debitHome(stored, 0);
-  return isNobodys(stored, home) || state.owns(stored, home) ? OK : InternalStatus.wrong_unit;
+  return isReservedId(stored, home) || state.owns(stored, home) ? OK : InternalStatus.wrong_unit;
 }
 
 function statusOfNewTransfer(state: LedgerState): number {
@@ -253,7 +267,7 @@ function statusOfRecord({ stored, isSerializable }: LedgerState): number {
   // The gateway fills in both accounts, because they determine the route. It can't if no unit has
   // the pending transfer.
   const isUnnamed =
-    lacksAccounts(stored, 0) || (!isSerializable && isNobodys(stored, W.creditAccountId));
+    lacksAccounts(stored, 0) || (!isSerializable && isReservedId(stored, W.creditAccountId));
   return isUnnamed ? S.pending_transfer_not_found : OK;
 }
 
@@ -263,12 +277,12 @@ function statusOfRecord({ stored, isSerializable }: LedgerState): number {
  */
 function tryHere(
   state: LedgerState,
-  members: Members,
+  members: ChainMembers,
   member: number,
   isFirstUnit: boolean,
 ): number {
   const { stored, ids } = state;
-  if (touches(state, stored, 0)) {
+  if (touchesUnit(state, stored, 0)) {
     const status = resolves(stored, 0)
       ? tryResolveHere(state, members, member)
       : tryNewHere(state, members, member);
@@ -287,27 +301,27 @@ function tryHere(
   return CREATED;
 }
 
-function tryNewHere(state: LedgerState, members: Members, member: number): number {
+function tryNewHere(state: LedgerState, members: ChainMembers, member: number): number {
   const { stored, unit } = state;
   const debitUnit = state.debitUnitOf(stored, 0);
   const otherUnit = debitUnit === unit ? state.creditUnitOf(stored, 0) : debitUnit;
   const isTested = hasTested(state, members, otherUnit);
   const isRight =
-    !balances(stored) || fixAmount(state, members, member, isTested && otherUnit !== unit);
-  const clearing = chooseMembers(state, stored, 0);
+    !isBalancing(stored) || fixAmount(state, members, member, isTested && otherUnit !== unit);
+  const clearing = chooseMemberClearing(state, stored, 0);
   members.clearings[member] = clearing;
   const hasOtherLedger = hasAny(members.flags[member]!, OpenFlag.otherLedger);
   const other = hasOtherLedger ? 'other ledger' : isTested ? 'tested' : 'untested';
   const status = tryMember(state, stored, 0, clearing, other);
   if (isRight || status === InternalStatus.undecided) return status;
-  if (status !== CREATED && rankOf(status, stored, 0, true) <= Rank.closed) return status;
+  if (status !== CREATED && rankOf(status, stored, 0, true) <= RuleRank.closed) return status;
   claimBalanced(state);
   return InternalStatus.amount_differs;
 }
 
 function tryResolveHere(
   state: LedgerState,
-  { words, at, stride, event }: Members,
+  { words, at, stride, event }: ChainMembers,
   member: number,
 ): number {
   state.outcome.takeTimestamp(state.stored, W.timestamp);

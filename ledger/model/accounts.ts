@@ -23,9 +23,9 @@ export function createAccount(
 ): number {
   const early = statusBeforeExists(event, request);
   if (early !== null) return early;
-  const known = state.accounts.get(event.id);
-  if (known !== undefined) {
-    return compare(event, { ...known, flags: state.firstFlags.get(event.id)! });
+  const existing = state.accounts.get(event.id);
+  if (existing !== undefined) {
+    return compare(event, { ...existing, flags: state.firstFlags.get(event.id)! });
   }
   const status = statusOfNew(state, event);
   if (status !== S.created) return status;
@@ -55,13 +55,13 @@ function statusBeforeExists(event: AccountFields, request: Request): number | nu
  * Compares a request with the existing account, which must have its flags at creation, so that a
  * resend after closing returns `exists`.
  */
-function compare(event: AccountFields, known: AccountFields): number {
-  if (event.flags !== known.flags) return S.exists_with_different_flags;
-  if (event.userData128 !== known.userData128) return S.exists_with_different_user_data_128;
-  if (event.userData64 !== known.userData64) return S.exists_with_different_user_data_64;
-  if (event.userData32 !== known.userData32) return S.exists_with_different_user_data_32;
-  if (event.ledger !== known.ledger) return S.exists_with_different_ledger;
-  if (event.code !== known.code) return S.exists_with_different_code;
+function compare(event: AccountFields, existing: AccountFields): number {
+  if (event.flags !== existing.flags) return S.exists_with_different_flags;
+  if (event.userData128 !== existing.userData128) return S.exists_with_different_user_data_128;
+  if (event.userData64 !== existing.userData64) return S.exists_with_different_user_data_64;
+  if (event.userData32 !== existing.userData32) return S.exists_with_different_user_data_32;
+  if (event.ledger !== existing.ledger) return S.exists_with_different_ledger;
+  if (event.code !== existing.code) return S.exists_with_different_code;
   return S.exists;
 }
 

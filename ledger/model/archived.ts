@@ -24,18 +24,18 @@ const EXISTS: readonly number[] = Object.entries(S).flatMap(([name, status]) =>
 export function mayBeArchived(
   ledger: ModelLedger,
   events: readonly TransferFields[],
-  told: readonly number[],
+  reported: readonly number[],
   at: bigint,
 ): boolean {
   const mark = ledger.mark();
   const results = ledger.createTransfers(events, at);
   ledger.undo(mark);
-  const member = told.findIndex((status) => status !== S.linked_event_failed);
+  const member = reported.findIndex((status) => status !== S.linked_event_failed);
   const isFailure = (status: number) => status !== S.created && status !== S.linked_event_failed;
   if (results.slice(0, member).some(({ status }) => isFailure(status))) return false;
   const { status } = results[member]!;
-  if (told[member] === S.id_too_old) return true;
-  if (told[member] === S.exists_archived) return EXISTS.includes(status);
+  if (reported[member] === S.id_too_old) return true;
+  if (reported[member] === S.exists_archived) return EXISTS.includes(status);
   const isOpen = ledger.pendings.get(events[member]!.pendingId)?.state === 'pending';
   const isKnown = EXISTS.includes(status) || status === S.id_already_failed;
   return isFailure(status) && !isKnown && (!isOpen || status === S.pending_transfer_expired);

@@ -58,7 +58,7 @@ export class ModelLedger {
    * Ids of transfers that failed for a transient reason and can never succeed, each with the time
    * of the failure.
    */
-  readonly burnt: ReadonlyMap<bigint, bigint> = this.#state.burnt;
+  readonly failedIds: ReadonlyMap<bigint, bigint> = this.#state.failedIds;
   readonly bookings: readonly Booking[] = this.#state.bookings;
 
   /** Applies one event, one chain or a whole request. Event `i` happens at `at + i`. */
@@ -105,7 +105,8 @@ export class ModelLedger {
         return { status, timestamp: record.timestamp, booked: withAccounts(record) };
       },
       (result, event) => {
-        if (TRANSIENT.includes(result.status)) state.set(state.burnt, event.id, result.timestamp);
+        if (TRANSIENT.includes(result.status))
+          state.set(state.failedIds, event.id, result.timestamp);
         return { ...result, booked: result.booked && withAccounts(result.booked.record) };
       },
     );

@@ -51,7 +51,7 @@ export class ModelState {
    * Ids of transfers that failed for a transient reason and can never succeed, each with the time
    * of the failure.
    */
-  readonly burnt = new Map<bigint, bigint>();
+  readonly failedIds = new Map<bigint, bigint>();
   readonly bookings: Booking[] = [];
   /**
    * Whether each used timestamp belongs to an account or a booking. An import must not reuse a
@@ -88,9 +88,9 @@ export class ModelState {
    * Adds or lifts an account block (freeze), and recomputes the account's blocked flags from all
    * its blocks.
    */
-  setBlock(block: TransferFields, stands: boolean): void {
+  setBlock(block: TransferFields, inForce: boolean): void {
     const others = (this.blocks.get(block.debit) ?? []).filter(({ id }) => id !== block.id);
-    const blocks = stands ? [...others, block] : others;
+    const blocks = inForce ? [...others, block] : others;
     this.set(this.blocks, block.debit, blocks);
     const account = this.accounts.get(block.debit)!;
     let flags = account.flags & ~BLOCKED;

@@ -30,9 +30,9 @@ export function createTransfer(
 ): number {
   const early = statusBeforeExists(event, request);
   if (early !== null) return early;
-  const known = state.transfers.get(event.id);
-  if (known !== undefined) return compare(event, known, state.transfers.get(event.pendingId));
-  if (state.burnt.has(event.id)) return S.id_already_failed;
+  const existing = state.transfers.get(event.id);
+  if (existing !== undefined) return compare(event, existing, state.transfers.get(event.pendingId));
+  if (state.failedIds.has(event.id)) return S.id_already_failed;
   const timed = has(event, Flag.imported) ? event : { ...event, timestamp: at };
   if (has(event, Flag.post | Flag.void)) return resolvePending(state, timed, at);
   return statusOfFields(event) ?? createNew(state, timed);
@@ -90,24 +90,24 @@ function statusBeforeExists(event: TransferFields, request: Request): number | n
  */
 function compare(
   event: TransferFields,
-  known: TransferFields,
+  existing: TransferFields,
   pending: TransferFields | undefined,
 ): number {
-  if (event.flags !== known.flags) return S.exists_with_different_flags;
-  if (event.pendingId !== known.pendingId) return S.exists_with_different_pending_id;
-  if (event.timeout !== known.timeout) return S.exists_with_different_timeout;
+  if (event.flags !== existing.flags) return S.exists_with_different_flags;
+  if (event.pendingId !== existing.pendingId) return S.exists_with_different_pending_id;
+  if (event.timeout !== existing.timeout) return S.exists_with_different_timeout;
   const isPlain = pending === undefined || !has(event, Flag.post | Flag.void);
-  const asked = isPlain ? event : inherited(event, pending);
-  if (asked.debit !== known.debit) return S.exists_with_different_debit_account_id;
-  if (asked.credit !== known.credit) return S.exists_with_different_credit_account_id;
-  const isBalancing = has(known, Flag.balancingDebit | Flag.balancingCredit);
-  const isAmount = isBalancing ? asked.amount >= known.amount : asked.amount === known.amount;
+  const given = isPlain ? event : inherited(event, pending);
+  if (given.debit !== existing.debit) return S.exists_with_different_debit_account_id;
+  if (given.credit !== existing.credit) return S.exists_with_different_credit_account_id;
+  const isBalancing = has(existing, Flag.balancingDebit | Flag.balancingCredit);
+  const isAmount = isBalancing ? given.amount >= existing.amount : given.amount === existing.amount;
   if (!isAmount) return S.exists_with_different_amount;
-  if (asked.userData128 !== known.userData128) return S.exists_with_different_user_data_128;
-  if (asked.userData64 !== known.userData64) return S.exists_with_different_user_data_64;
-  if (asked.userData32 !== known.userData32) return S.exists_with_different_user_data_32;
-  if (asked.ledger !== known.ledger) return S.exists_with_different_ledger;
-  if (asked.code !== known.code) return S.exists_with_different_code;
+  if (given.userData128 !== existing.userData128) return S.exists_with_different_user_data_128;
+  if (given.userData64 !== existing.userData64) return S.exists_with_different_user_data_64;
+  if (given.userData32 !== existing.userData32) return S.exists_with_different_user_data_32;
+  if (given.ledger !== existing.ledger) return S.exists_with_different_ledger;
+  if (given.code !== existing.code) return S.exists_with_different_code;
   return S.exists;
 }
 

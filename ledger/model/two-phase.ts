@@ -88,16 +88,16 @@ function statusOfFields(event: TransferFields): number | null {
   return null;
 }
 
-function statusAgainst(asked: TransferFields, pending: Pending): number | null {
+function statusAgainst(given: TransferFields, pending: Pending): number | null {
   const { record, state } = pending;
-  if (asked.debit !== record.debit) return S.pending_transfer_has_different_debit_account_id;
-  if (asked.credit !== record.credit) return S.pending_transfer_has_different_credit_account_id;
-  if (asked.ledger !== record.ledger) return S.pending_transfer_has_different_ledger;
-  if (asked.code !== record.code) return S.pending_transfer_has_different_code;
-  if ((asked.flags & BLOCKS) !== (record.flags & BLOCKS))
+  if (given.debit !== record.debit) return S.pending_transfer_has_different_debit_account_id;
+  if (given.credit !== record.credit) return S.pending_transfer_has_different_credit_account_id;
+  if (given.ledger !== record.ledger) return S.pending_transfer_has_different_ledger;
+  if (given.code !== record.code) return S.pending_transfer_has_different_code;
+  if ((given.flags & BLOCKS) !== (record.flags & BLOCKS))
     return S.pending_transfer_has_different_blocking_flags;
-  if (asked.amount > record.amount) return S.exceeds_pending_transfer_amount;
-  if (has(asked, Flag.void) && asked.amount !== record.amount) {
+  if (given.amount > record.amount) return S.exceeds_pending_transfer_amount;
+  if (has(given, Flag.void) && given.amount !== record.amount) {
     return S.pending_transfer_has_different_amount;
   }
   if (state === 'posted') return S.pending_transfer_already_posted;
@@ -108,18 +108,18 @@ function statusAgainst(asked: TransferFields, pending: Pending): number | null {
 
 function statusOfState(
   state: ModelState,
-  asked: TransferFields,
+  given: TransferFields,
   { deadline }: Pending,
   at: bigint,
 ): number | null {
-  if (has(asked, Flag.imported) && state.regresses(asked.timestamp)) {
+  if (has(given, Flag.imported) && state.regresses(given.timestamp)) {
     return S.imported_event_timestamp_must_not_regress;
   }
   // The expiry may be booked late, so check the deadline too.
   if (deadline !== null && deadline <= at) return S.pending_transfer_expired;
-  if (has(asked, Flag.void)) return null;
+  if (has(given, Flag.void)) return null;
   const isClosed = (id: bigint) => has(state.accounts.get(id)!, AccountBit.closed);
-  if (isClosed(asked.debit)) return S.debit_account_already_closed;
-  if (isClosed(asked.credit)) return S.credit_account_already_closed;
+  if (isClosed(given.debit)) return S.debit_account_already_closed;
+  if (isClosed(given.credit)) return S.credit_account_already_closed;
   return null;
 }

@@ -3,7 +3,7 @@ import { BLOCKED } from '../block.ts';
 import { clearFlags, lowHalf, packHalves } from '../fields.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { IdIndex, NONE } from '../ids/index.ts';
-import type { RoomFor } from '../ids/row-ring.ts';
+import type { AllocateWords } from '../ids/row-ring.ts';
 import { InvariantError, invariant } from '../invariant.ts';
 import { ACCOUNT_ROW_WORDS, AccountRowWord, AccountWord } from '../layout.ts';
 import { copy, equal, isHighHalfMax } from '../u128.ts';
@@ -292,7 +292,7 @@ export class AccountStore {
    * clears their dirty flags. `allocate` supplies the array for the balances.
    */
   takeChanged(
-    roomFor: RoomFor = (words) => new Uint32Array(words),
+    allocate: AllocateWords = (words) => new Uint32Array(words),
   ): Pick<WriteBatch, 'accounts' | 'balances'> {
     const added = this.#count - this.#firstNew;
     const accounts = new Uint32Array(added * ACCOUNT_ROW_WORDS);
@@ -302,7 +302,7 @@ export class AccountStore {
       clearFlags(accounts, i * ACCOUNT_ROW_WORDS, BLOCKED);
     }
     const { length } = this.#changed;
-    const balances = roomFor((length - added) * BALANCE_ROW_WORDS);
+    const balances = allocate((length - added) * BALANCE_ROW_WORDS);
     let to = 0;
     for (let from = 0; from < length; from += FETCHED_TOGETHER) {
       to = this.#takeBalances(from, Math.min(length, from + FETCHED_TOGETHER), balances, to);

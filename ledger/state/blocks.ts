@@ -9,7 +9,7 @@ import { type AccountStore, accountFlagsAt, setAccountFlags } from './account-st
  * The blocks (freezes) in force on one account: their transfer rows by id, and how many stop
  * debits, stop credits or freeze an amount.
  */
-interface Standing {
+interface AccountBlocks {
   readonly rows: Map<string, Uint32Array>;
   debits: number;
   credits: number;
@@ -31,7 +31,7 @@ const { debitsBlocked, creditsBlocked, amountBlocked } = AccountFlag;
  */
 export class Blocks {
   readonly #accounts: AccountStore;
-  readonly #standing = new Map<AccountHandle, Standing>();
+  readonly #active = new Map<AccountHandle, AccountBlocks>();
   /** Undo log: the changes made by the current chain of linked events. */
   readonly #journal: Change[] = [];
 
@@ -41,7 +41,7 @@ export class Blocks {
 
   /** Returns the transfer rows of the account's blocks (freezes), in any order. Read-only. */
   of(handle: AccountHandle): Uint32Array[] {
-    return [...(this.#standing.get(handle)?.rows.values() ?? [])];
+    return [...(this.#active.get(handle)?.rows.values() ?? [])];
   }
 
   /**
@@ -72,27 +72,27 @@ export class Blocks {
   }
 
   #apply({ handle, row, sign }: Change): void {
-    const standing = this.#standing.get(handle) ?? {
+    const active = this.#active.get(handle) ?? {
       rows: new Map(),
       debits: 0,
       credits: 0,
       amounts: 0,
     };
     const id = row.subarray(TransferWord.id, TransferWord.id + 4).join();
-    invariant(standing.rows.has(id) === (sign === -1), 'a block is set twice, or lifted unset');
-    if (sign === 1) standing.rows.set(id, row);
-    else standing.rows.delete(id);
+    invariant(active.rows.has(id) === (sign === -1), 'a block is set twice, or lifted unset');
+    if (sign === 1) active.rows.set(id, row);
+    else active.rows.delete(id);
     const flags = flagsOf(row);
-    if (hasAny(flags, TransferFlag.blockingDebit)) standing.debits += sign;
-    if (hasAny(flags, TransferFlag.blockingCredit)) standing.credits += sign;
-    if (hasAny(flags, TransferFlag.blockingAmount)) standing.amounts += sign;
-    if (standing.rows.size === 0) this.#standing.delete(handle);
-    else this.#standing.set(handle, standing);
+    if (hasAny(flags, TransferFlag.blockingDebit)) active.debits += sign;
+    if (hasAny(flags, TransferFlag.blockingCredit)) active.credits += sign;
+    if (hasAny(flags, TransferFlag.blockingAmount)) active.amounts += sign;
+    if (active.rows.size === 0) this.#active.delete(handle);
+    else this.#active.set(handle, active);
 
     const blocked =
-      (standing.debits && debitsBlocked) |
-      (standing.credits && creditsBlocked) |
-      (standing.amounts && amountBlocked);
+      (active.debits && debitsBlocked) |
+      (active.credits && creditsBlocked) |
+      (active.amounts && amountBlocked);
     const page = this.#accounts.pageOf(handle);
     const at = this.#accounts.offsetOf(handle);
     setAccountFlags(page, at, (accountFlagsAt(page, at) & ~BLOCKED) | blocked);

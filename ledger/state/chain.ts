@@ -42,7 +42,7 @@ interface ChainResults {
  * The undo log that makes a chain of linked events atomic. While a chain is open, each account is
  * saved before it changes. Most other state is append-only, and is rolled back by truncation.
  */
-export class Chain {
+export class ChainUndoLog {
   open = false;
   broken = false;
   readonly #saved = new WordBuffer();

@@ -1,7 +1,7 @@
-import { hasOpenFlag, isMember } from '../crossing-kind.ts';
-import { EARLIER_UNKNOWN } from '../earlier.ts';
+import { hasOpenFlag, isChainMember } from '../crossing-kind.ts';
+import { DEPENDENCIES_UNKNOWN } from '../dependencies.ts';
 import { packHalves } from '../fields.ts';
-import { type AccountHandle, NO_ACCOUNT, type OpenPlace } from '../handle.ts';
+import { type AccountHandle, NO_ACCOUNT, type OpenSlot } from '../handle.ts';
 import { OpenPool } from '../ids/open-pool.ts';
 import { invariant } from '../invariant.ts';
 import {
@@ -162,34 +162,34 @@ export class Channels {
    * Opens a cross-unit transfer with the channel's next sequence, and returns its pool slot. The
    * caller fills in the row's record.
    */
-  open(channel: Channel, kind: number, flags: number): OpenPlace {
+  open(channel: Channel, kind: number, flags: number): OpenSlot {
     const sequence = channel.lastSequence + 1;
-    const place = this.pool.take();
-    const page = this.pool.pageOf(place);
-    const row = this.pool.offsetOf(place);
+    const slot = this.pool.take();
+    const page = this.pool.pageOf(slot);
+    const row = this.pool.offsetOf(slot);
     page[row + OpenRowWord.farUnit] = channel.otherUnit;
     page[row + OpenRowWord.kindAndFlags] = packHalves(kind, flags);
     writeSafeU64(page, row + OpenRowWord.sequence, sequence);
-    clearWords(page, row + OpenRowWord.askedBy, OPEN_HINTED_WORDS - OpenRowWord.askedBy);
-    this.#addOpen(channel, sequence, place);
+    clearWords(page, row + OpenRowWord.requester, OPEN_HINTED_WORDS - OpenRowWord.requester);
+    this.#addOpen(channel, sequence, slot);
     channel.lastSequence = sequence;
-    if (isMember(kind) || kind === CrossingKind.earmarked) channel.chained += 1;
+    if (isChainMember(kind) || kind === CrossingKind.earmarked) channel.chained += 1;
     this.#openedSinceTaken += 1;
     this.#markChanged(channel);
-    return place;
+    return slot;
   }
 
   /** Returns the pool slot of the open cross-unit transfer with this sequence, or -1. */
-  findOpen(channel: Channel, sequence: number): OpenPlace {
+  findOpen(channel: Channel, sequence: number): OpenSlot {
     const at = channel.open.find(sequence);
-    return (at < 0 ? -1 : channel.open.words[at]! - 1) as OpenPlace;
+    return (at < 0 ? -1 : channel.open.words[at]! - 1) as OpenSlot;
   }
 
-  close(channel: Channel, sequence: number, place: OpenPlace): void {
+  close(channel: Channel, sequence: number, slot: OpenSlot): void {
     channel.open.remove(sequence);
     channel.openCount -= 1;
     this.openSum = (this.openSum - keyHash(channel, sequence)) | 0;
-    this.pool.release(place);
+    this.pool.release(slot);
     // A crossing that opened and closed between two write batches was never stored.
     if (sequence > channel.takenThrough) return;
     const row = this.#closed.addRow(CLOSED_ROW_WORDS);
@@ -202,8 +202,8 @@ export class Channels {
    * forwarded it by the open crossing at `slot`. It is not stored: loading restores it from that
    * OPEN row.
    */
-  decideLater(channel: Channel, sequence: number, place: OpenPlace): void {
-    setDecision(channel, sequence, InternalStatus.crossing_opened, place, 0);
+  decideLater(channel: Channel, sequence: number, slot: OpenSlot): void {
+    setDecision(channel, sequence, InternalStatus.crossing_opened, slot, 0);
     this.#markChanged(channel);
   }
 
@@ -252,10 +252,10 @@ export class Channels {
       const from = sinceTaken ? Math.max(open.first, takenThrough + 1) : open.first;
       let left = max;
       for (let sequence = from; sequence < open.end && left > 0; sequence += 1) {
-        const place = this.findOpen(channel, sequence);
-        if (place < 0) continue;
+        const slot = this.findOpen(channel, sequence);
+        if (slot < 0) continue;
         left -= 1;
-        this.pool.copyRow(place, rows, at);
+        this.pool.copyRow(slot, rows, at);
         at += OPEN_ROW_WORDS;
       }
     }
@@ -343,28 +343,28 @@ export class Channels {
   }
 
   /** Loads the stored OPEN row of a cross-unit transfer, and returns its pool slot. */
-  loadOpen(rows: Uint32Array, at: number): OpenPlace {
+  loadOpen(rows: Uint32Array, at: number): OpenSlot {
     const channel = this.#loaded(rows[at + OpenRowWord.farUnit]!);
     const sequence = readSafeU64(rows, at + OpenRowWord.sequence);
     invariant(sequence <= channel.lastSequence, 'an open crossing is past its channel');
-    const place = this.pool.take();
-    const [page, row] = [this.pool.pageOf(place), this.pool.offsetOf(place)];
+    const slot = this.pool.take();
+    const [page, row] = [this.pool.pageOf(slot), this.pool.offsetOf(slot)];
     page.set(rows.subarray(at, at + OPEN_ROW_WORDS), row);
-    if (hasOpenFlag(rows, at, OpenFlag.follows)) {
-      page[row + OPEN_ROW_WORDS + HintWord.earlier] = EARLIER_UNKNOWN;
+    if (hasOpenFlag(rows, at, OpenFlag.dependent)) {
+      page[row + OPEN_ROW_WORDS + HintWord.dependencies] = DEPENDENCIES_UNKNOWN;
     }
-    this.#addOpen(channel, sequence, place);
-    const askedBy = rows[at + OpenRowWord.askedBy]!;
-    if (askedBy !== 0) {
-      const asked = readSafeU64(rows, at + OpenRowWord.askedSequence);
-      setDecision(this.#loaded(askedBy), asked, InternalStatus.crossing_opened, place, 0);
+    this.#addOpen(channel, sequence, slot);
+    const requester = rows[at + OpenRowWord.requester]!;
+    if (requester !== 0) {
+      const theirSequence = readSafeU64(rows, at + OpenRowWord.requesterSequence);
+      setDecision(this.#loaded(requester), theirSequence, InternalStatus.crossing_opened, slot, 0);
     }
-    return place;
+    return slot;
   }
 
-  #addOpen(channel: Channel, sequence: number, place: OpenPlace): void {
+  #addOpen(channel: Channel, sequence: number, slot: OpenSlot): void {
     const at = channel.open.add(sequence);
-    channel.open.words[at] = place + 1;
+    channel.open.words[at] = slot + 1;
     channel.openCount += 1;
     this.openSum = (this.openSum + keyHash(channel, sequence)) | 0;
   }

@@ -1,5 +1,5 @@
 import { blockingIn } from '../block.ts';
-import { addToTally, hintOf, TALLY_WORDS } from '../earlier.ts';
+import { addToTally, hintOf, TALLY_WORDS } from '../dependencies.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { TransferWord } from '../layout.ts';
 import { resolves } from '../row-kind.ts';
@@ -12,7 +12,7 @@ const W = TransferWord;
  * transfers must not overtake them where the order matters. The gateway's ordering hints don't
  * cover them, because it expects a sub-batch to be applied in order.
  */
-export class Deferred {
+export class DeferredTransfers {
   isEmpty = true;
   readonly #tallies = new Map<AccountHandle, Int32Array>();
   readonly #ids = new Set<string>();

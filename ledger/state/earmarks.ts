@@ -14,14 +14,14 @@ export const EarmarkWord = {
    * The total (u160) by which open cross-unit transfers may lower the account's headroom for
    * debits.
    */
-  lowersDebitRoom: 0,
-  lowersCreditRoom: 5,
+  lowersDebitHeadroom: 0,
+  lowersCreditHeadroom: 5,
   /**
    * The total (u160) by which open cross-unit transfers may raise the account's headroom for
    * debits.
    */
-  raisesDebitRoom: 10,
-  raisesCreditRoom: 15,
+  raisesDebitHeadroom: 10,
+  raisesCreditHeadroom: 15,
   /** Number of sides of open cross-unit transfers on the account. */
   sides: 20,
   /**
@@ -97,13 +97,13 @@ export class Earmarks {
    * an EarmarkWord offset.
    */
   count(handle: AccountHandle, word: number): number {
-    return this.words[this.#placeOf(handle) + word]!;
+    return this.words[this.#slotOf(handle) + word]!;
   }
 
   /** Prefetches the account's earmarks into the CPU cache. The returned word has no meaning. */
   touch(handle: AccountHandle): number {
-    const place = this.#placeOf(handle);
-    return this.words[place]! ^ this.words[place + EARMARK_WORDS - 1]!;
+    const slot = this.#slotOf(handle);
+    return this.words[slot]! ^ this.words[slot + EARMARK_WORDS - 1]!;
   }
 
   /**
@@ -111,20 +111,20 @@ export class Earmarks {
    * it has none.
    */
   take(handle: AccountHandle): number {
-    const known = this.#placeOf(handle);
-    if (known !== 0) return known;
-    const place = this.#free.pop() ?? this.#rows.addRow(EARMARK_WORDS);
-    this.#setPlace(handle, place);
-    return place;
+    const existing = this.#slotOf(handle);
+    if (existing !== 0) return existing;
+    const slot = this.#free.pop() ?? this.#rows.addRow(EARMARK_WORDS);
+    this.#setSlot(handle, slot);
+    return slot;
   }
 
   /** Frees the account's slot if it has no open cross-unit transfer and no priority left. */
   release(handle: AccountHandle): void {
-    const place = this.#placeOf(handle);
+    const slot = this.#slotOf(handle);
     const { words } = this;
-    if ((words[place + EarmarkWord.sides]! | words[place + EarmarkWord.priority]!) !== 0) return;
-    this.#free.push(place);
-    this.#setPlace(handle, 0);
+    if ((words[slot + EarmarkWord.sides]! | words[slot + EarmarkWord.priority]!) !== 0) return;
+    this.#free.push(slot);
+    this.#setSlot(handle, 0);
   }
 
   /**
@@ -147,12 +147,12 @@ export class Earmarks {
     const page = accounts.pageOf(handle);
     if (!this.#countsAsPending(handle)) return page;
     const view = this.#views[side === 'debit' ? 0 : 1];
-    const place = this.#placeOf(handle);
+    const slot = this.#slotOf(handle);
     const { words } = this;
     copyWords(page, accounts.offsetOf(handle), view, 0, VIEW_WORDS);
-    addCapped(view, HotWord.debitsPending, words, place + EarmarkWord.lowersDebitRoom);
-    addCapped(view, HotWord.creditsPending, words, place + EarmarkWord.lowersCreditRoom);
-    const mayClose = words[place + EarmarkWord.closers] !== 0;
+    addCapped(view, HotWord.debitsPending, words, slot + EarmarkWord.lowersDebitHeadroom);
+    addCapped(view, HotWord.creditsPending, words, slot + EarmarkWord.lowersCreditHeadroom);
+    const mayClose = words[slot + EarmarkWord.closers] !== 0;
     if (mayClose) setAccountFlags(view, 0, accountFlagsAt(view, 0) | AccountFlag.closed);
     return view;
   }
@@ -163,15 +163,15 @@ export class Earmarks {
 
   #countsAsPending(handle: AccountHandle): boolean {
     const { accounts, isSerializable } = this.#owner;
-    return this.#placeOf(handle) !== 0 && (!isSerializable || accounts.isClearing(handle));
+    return this.#slotOf(handle) !== 0 && (!isSerializable || accounts.isClearing(handle));
   }
 
-  #placeOf(handle: AccountHandle): number {
+  #slotOf(handle: AccountHandle): number {
     return this.#owner.accounts.wordOf(handle, HotWord.earmarks);
   }
 
-  #setPlace(handle: AccountHandle, place: number): void {
+  #setSlot(handle: AccountHandle, slot: number): void {
     const { accounts } = this.#owner;
-    accounts.pageOf(handle)[accounts.offsetOf(handle) + HotWord.earmarks] = place;
+    accounts.pageOf(handle)[accounts.offsetOf(handle) + HotWord.earmarks] = slot;
   }
 }

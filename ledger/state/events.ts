@@ -27,7 +27,7 @@ import type { LedgerState } from './state.ts';
 /**
  * Records the creation of an account for the audit log. Call it right after creating the account.
  */
-export function noteAccount(state: LedgerState, handle: AccountHandle): void {
+export function recordAccount(state: LedgerState, handle: AccountHandle): void {
   const body = addEvent(state, RECORD_KIND.account);
   state.accounts.copyOut(handle, state.events.rows.words, body, false);
 }
@@ -43,7 +43,7 @@ export function recordFailedId(state: LedgerState, words: Uint32Array, id: numbe
 /**
  * Records for the audit log that this unit has just refused a cross-unit transfer from `homeUnit`.
  */
-export function noteRefusal(
+export function recordRefusal(
   state: LedgerState,
   homeUnit: number,
   sequence: number,
@@ -64,7 +64,7 @@ export function noteRefusal(
  * Records for the audit log the unposted remainder of the pending transfer at `p`, if the post that
  * was booked last took less than was reserved.
  */
-export function noteRemainder(state: LedgerState, pending: Uint32Array, p: number): void {
+export function recordRemainder(state: LedgerState, pending: Uint32Array, p: number): void {
   const { rows } = state.ids;
   const row = rows.wordsOf(rows.end - 1);
   const at = rows.offsetOf(rows.end - 1);
@@ -74,21 +74,21 @@ export function noteRemainder(state: LedgerState, pending: Uint32Array, p: numbe
   copyRecord(row, at, words, body);
   copy(pending, p + TransferWord.amount, words, body + TransferWord.amount);
   subtract(words, body + TransferWord.amount, row, at + TransferWord.amount);
-  words[body - EventRowWord.body + EventRowWord.leg] = row[at + TransferRowWord.kind]!;
+  words[body - EventRowWord.body + EventRowWord.rowKind] = row[at + TransferRowWord.kind]!;
 }
 
-export function noteSlots(state: LedgerState, content: Uint32Array): void {
-  const body = noteLong(state, RECORD_KIND.slots, content);
+export function recordSlots(state: LedgerState, content: Uint32Array): void {
+  const body = addLongEvent(state, RECORD_KIND.slots, content);
   state.events.rows.words[body + SlotsBodyWord.contentBytes] = content.length * WORD_BYTES;
 }
 
-export function noteRules(state: LedgerState): void {
+export function recordRules(state: LedgerState): void {
   const body = addEvent(state, RECORD_KIND.rules);
   state.events.rows.words[body] = state.ruleVersion;
 }
 
-export function noteSeal(state: LedgerState, seal: Uint32Array): void {
-  const body = noteLong(state, RECORD_KIND.seal, seal);
+export function recordSeal(state: LedgerState, seal: Uint32Array): void {
+  const body = addLongEvent(state, RECORD_KIND.seal, seal);
   const { words } = state.events.rows;
   words[body + SealBodyWord.epoch] = seal[SealWord.epoch]!;
   words[body + SealBodyWord.after] = seal[SealWord.after]!;
@@ -116,19 +116,19 @@ export function takeKey(state: LedgerState, words: Uint32Array, at: number): num
  * Recreates the EVENT row from which an audit log record was made. `content` is the packed seal or
  * slot table for those two kinds.
  */
-export function noteRecord(
+export function restoreEvent(
   state: LedgerState,
   kind: number,
   record: Uint32Array,
   content: Uint32Array | null,
 ): void {
-  if (kind === RECORD_KIND.seal) noteSeal(state, content!);
-  else if (kind === RECORD_KIND.slots) noteSlots(state, content!);
+  if (kind === RECORD_KIND.seal) recordSeal(state, content!);
+  else if (kind === RECORD_KIND.slots) recordSlots(state, content!);
   else {
     const body = addEvent(state, kind);
     const { words } = state.events.rows;
     copyRecord(record, AuditRecordWord.body, words, body);
-    words[body - EventRowWord.body + EventRowWord.leg] = record[AuditRecordWord.leg]!;
+    words[body - EventRowWord.body + EventRowWord.rowKind] = record[AuditRecordWord.rowKind]!;
   }
 }
 
@@ -136,12 +136,12 @@ export function noteRecord(
  * Adds an EVENT row followed by rows that hold `content`. Returns the offset of the first row's
  * body.
  */
-function noteLong(state: LedgerState, kind: number, content: Uint32Array): number {
-  const parts = 1 + Math.ceil(content.length / BODY_WORDS);
-  const first = addEvent(state, kind, parts);
-  for (let part = 1; part < parts; part += 1) {
-    const body = addEvent(state, kind, parts, part);
-    const from = (part - 1) * BODY_WORDS;
+function addLongEvent(state: LedgerState, kind: number, content: Uint32Array): number {
+  const chunks = 1 + Math.ceil(content.length / BODY_WORDS);
+  const first = addEvent(state, kind, chunks);
+  for (let chunk = 1; chunk < chunks; chunk += 1) {
+    const body = addEvent(state, kind, chunks, chunk);
+    const from = (chunk - 1) * BODY_WORDS;
     state.events.rows.words.set(content.subarray(from, from + BODY_WORDS), body);
   }
   return first;
@@ -151,7 +151,7 @@ function noteLong(state: LedgerState, kind: number, content: Uint32Array): numbe
  * Adds an EVENT row for the audit log, and returns the offset of its body in
  * `state.events.rows.words`. The next row may replace that array.
  */
-export function addEvent(state: LedgerState, kind: number, parts = 1, part = 0): number {
+export function addEvent(state: LedgerState, kind: number, chunks = 1, chunk = 0): number {
   const { events } = state;
   const at = events.rows.addRow(EVENT_ROW_WORDS);
   const { words } = events.rows;
@@ -160,7 +160,7 @@ export function addEvent(state: LedgerState, kind: number, parts = 1, part = 0):
   words[at + EventRowWord.rowTimestamp] = state.lastRowLo;
   words[at + EventRowWord.rowTimestamp + 1] = state.lastRowHi;
   words[at + EventRowWord.kind] = kind;
-  words[at + EventRowWord.parts] = parts;
-  words[at + EventRowWord.part] = part;
+  words[at + EventRowWord.chunks] = chunks;
+  words[at + EventRowWord.chunk] = chunk;
   return at + EventRowWord.body;
 }

@@ -1,4 +1,4 @@
-import { type AccountHandle, NO_ACCOUNT, type OpenPlace } from '../handle.ts';
+import { type AccountHandle, NO_ACCOUNT, type OpenSlot } from '../handle.ts';
 import type { KnownIds } from '../ids/id-status.ts';
 import { COMPLETE_ITEM_WORDS, OpenRowWord, TransferWord } from '../layout.ts';
 import { mayBeInAnyUnit } from '../spread.ts';
@@ -35,7 +35,7 @@ export class LookAhead {
   /** The hash of each prefetched transfer's id. */
   readonly hashes = new Int32Array(LOOK_AHEAD_EVENTS);
   readonly #accountHashes = new Int32Array(2 * LOOK_AHEAD_EVENTS);
-  readonly #places = new Int32Array(LOOK_AHEAD_EVENTS);
+  readonly #slots = new Int32Array(LOOK_AHEAD_EVENTS);
   /** Sink for prefetched words, because the compiler would remove reads whose values are unused. */
   touched = 0;
 
@@ -65,22 +65,22 @@ export class LookAhead {
     const { channels, ids } = state;
     const { pool } = channels;
     const { handles, hashes } = this;
-    const places = this.#places;
+    const slots = this.#slots;
     let touched = 0;
     handles.fill(NO_ACCOUNT, 0, 2 * count);
     for (let i = 0, at = from; i < count; i += 1, at += COMPLETE_ITEM_WORDS) {
-      places[i] = channels.findOpen(channel, readSafeU64(words, at));
+      slots[i] = channels.findOpen(channel, readSafeU64(words, at));
     }
     for (let i = 0; i < count; i += 1) {
-      if (places[i]! >= 0) touched ^= pool.touch(places[i]! as OpenPlace);
+      if (slots[i]! >= 0) touched ^= pool.touch(slots[i]! as OpenSlot);
     }
     for (let i = 0; i < count; i += 1) {
-      const place = places[i]! as OpenPlace;
-      if (place < 0) continue;
-      const id = pool.offsetOf(place) + OpenRowWord.record + TransferWord.id;
-      hashes[i] = ids.hashOf(pool.pageOf(place), id);
-      handles[2 * i] = pool.accountOf(place, true);
-      handles[2 * i + 1] = pool.accountOf(place, false);
+      const slot = slots[i]! as OpenSlot;
+      if (slot < 0) continue;
+      const id = pool.offsetOf(slot) + OpenRowWord.record + TransferWord.id;
+      hashes[i] = ids.hashOf(pool.pageOf(slot), id);
+      handles[2 * i] = pool.accountOf(slot, true);
+      handles[2 * i + 1] = pool.accountOf(slot, false);
     }
     for (let i = 0; i < count; i += 1) touched ^= ids.touchSlot(hashes[i]!);
     this.touched = touched;

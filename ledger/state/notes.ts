@@ -1,5 +1,5 @@
 import { RECORD_KIND } from '../audit-layout.ts';
-import { kindOf } from '../crossing-kind.ts';
+import { crossingKindOf } from '../crossing-kind.ts';
 import { notesOf, type SubBatch } from '../entry.ts';
 import { ledgerOf } from '../fields.ts';
 import {
@@ -93,11 +93,11 @@ export function eraseNote(
  */
 export function dropNote(state: LedgerState, words: Uint32Array, row: number): void {
   const at = row + OpenRowWord.record;
-  if (!isNoted(words, at) || kindOf(words, row) === CrossingKind.account) return;
+  if (!isNoted(words, at) || crossingKindOf(words, row) === CrossingKind.account) return;
   // Under older rules `noted` is a reserved flag, and a chain with it may still travel to confirm
   // its refusal.
   if (state.ruleVersion < RuleVersion.notes) return;
-  if (words[row + OpenRowWord.askedBy] !== 0) return;
+  if (words[row + OpenRowWord.requester] !== 0) return;
   const [id, timestamp] = [at + TransferWord.id, at + TransferWord.timestamp];
   erase(state, words, id, timestamp, ledgerOf(words, at), ErasureReason.notBooked, state.time);
 }

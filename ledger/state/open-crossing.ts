@@ -1,4 +1,4 @@
-import type { OpenPlace } from '../handle.ts';
+import type { OpenSlot } from '../handle.ts';
 import {
   HintWord,
   OPEN_ROW_WORDS,
@@ -26,25 +26,29 @@ export function openCrossing(
   words: Uint32Array,
   at: number,
   clearing: number,
-): OpenPlace {
-  const { channels, earlier, outcome, time } = state;
+): OpenSlot {
+  const { channels, dependencies, outcome, time } = state;
   const channel = channels.get(farUnit);
-  const place = channels.open(channel, kind, earlier === 0 ? flags : flags | OpenFlag.follows);
-  const page = channels.pool.pageOf(place);
-  const row = channels.pool.offsetOf(place);
+  const slot = channels.open(
+    channel,
+    kind,
+    dependencies === 0 ? flags : flags | OpenFlag.dependent,
+  );
+  const page = channels.pool.pageOf(slot);
+  const row = channels.pool.offsetOf(slot);
   const record = row + OpenRowWord.record;
   copyRecord(words, at, page, record);
   page[row + OpenRowWord.clearing] = clearing;
   page[row + OpenRowWord.openedAt] = time.lo;
   page[row + OpenRowWord.openedAt + 1] = time.hi;
   page[row + OPEN_ROW_WORDS + HintWord.ticket] = ticketOf(state);
-  page[row + OPEN_ROW_WORDS + HintWord.earlier] = earlier;
+  page[row + OPEN_ROW_WORDS + HintWord.dependencies] = dependencies;
   if (!isImported(words, at)) {
     page[record + TransferWord.timestamp] = time.lo;
     page[record + TransferWord.timestamp + 1] = time.hi;
   }
   outcome.crossing(farUnit, channel.lastSequence);
-  return place;
+  return slot;
 }
 
 /**

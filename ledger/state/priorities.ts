@@ -53,7 +53,7 @@ export function olderBy(first: number, second: number): number {
  * What the last entry revealed about contended accounts, from which the leader grants priorities.
  * No result depends on it directly.
  */
-export interface PriorityNews {
+export interface PriorityChanges {
   /** The accounts on which the request with priority no longer had to wait. */
   readonly served: ReadonlySet<number>;
   /**
@@ -67,31 +67,31 @@ export interface PriorityNews {
  * Applies the account priorities that the leader grants for one entry, and collects the claims of
  * the requests that had to wait.
  */
-export class AccountPriorities implements PriorityNews {
+export class AccountPriorities implements PriorityChanges {
   readonly served = new Set<number>();
   readonly claims = new Map<number, number>();
-  readonly #given: AccountHandle[] = [];
+  readonly #granted: AccountHandle[] = [];
 
   beginEntry(): void {
     if (this.served.size > 0) this.served.clear();
     if (this.claims.size > 0) this.claims.clear();
   }
 
-  give(accounts: AccountStore, earmarks: Earmarks, handle: AccountHandle, priority: number): void {
+  grant(accounts: AccountStore, earmarks: Earmarks, handle: AccountHandle, priority: number): void {
     invariant(handle < accounts.count && priority !== 0, 'a turn has no account or no ticket');
     invariant(earmarks.count(handle, EarmarkWord.priority) === 0, 'an account has two turns');
-    const place = earmarks.take(handle);
-    earmarks.words[place + EarmarkWord.priority] = priority;
-    this.#given.push(handle);
+    const slot = earmarks.take(handle);
+    earmarks.words[slot + EarmarkWord.priority] = priority;
+    this.#granted.push(handle);
   }
 
   claim(handle: AccountHandle, priority: number): void {
-    const known = this.claims.get(handle);
-    if (known === undefined || olderBy(priority, known) > 0) this.claims.set(handle, priority);
+    const oldest = this.claims.get(handle);
+    if (oldest === undefined || olderBy(priority, oldest) > 0) this.claims.set(handle, priority);
   }
 
   endEntry(earmarks: Earmarks): void {
-    for (let handle = this.#given.pop(); handle !== undefined; handle = this.#given.pop()) {
+    for (let handle = this.#granted.pop(); handle !== undefined; handle = this.#granted.pop()) {
       earmarks.words[earmarks.take(handle) + EarmarkWord.priority] = 0;
       earmarks.release(handle);
     }

@@ -30,12 +30,12 @@ export interface SubBatchResults {
  * The packed results of one log entry: one per event, grouped by sub-batch. Valid until the next
  * `apply`, which reuses the array.
  */
-export interface Results {
+export interface EntryResults {
   readonly words: Uint32Array;
   readonly subBatches: readonly SubBatchResults[];
 }
 
-export class ResultWriter implements Results {
+export class ResultWriter implements EntryResults {
   words = new Uint32Array(1024 * RESULT_WORDS);
   subBatches: SubBatchResults[] = [];
   /** Number of results written so far for the current sub-batch. */

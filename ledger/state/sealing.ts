@@ -1,16 +1,16 @@
-import { kindOf } from '../crossing-kind.ts';
+import { crossingKindOf } from '../crossing-kind.ts';
 import {
   CrossingKind,
   DECISION_ROW_WORDS,
   OPEN_ROW_WORDS,
+  SEAL_CHUNK_WORDS,
   SEAL_HEADER_WORDS,
-  SEAL_PART_WORDS,
   SealWord,
   TOTAL_ROW_WORDS,
 } from '../layout.ts';
 import { CREATED } from '../status.ts';
 import { writeSafeU64 } from '../words.ts';
-import { noteSeal } from './events.ts';
+import { recordSeal } from './events.ts';
 import { joinRows, readSeal } from './seals.ts';
 import type { LedgerState } from './state.ts';
 
@@ -28,7 +28,7 @@ export function sealThrough(state: LedgerState, epoch: number): void {
   const seal = sealOf(state, crossings.opened, epoch, seals.epoch);
   for (const word of seal.subarray(0, SEAL_HEADER_WORDS)) digest.mix(word);
   for (const word of readSeal(seal).totals) digest.mix(word);
-  noteSeal(state, seal);
+  recordSeal(state, seal);
   seals.crossings.set(epoch, crossings);
   seals.add(seal);
 }
@@ -44,7 +44,7 @@ function sealOf(state: LedgerState, open: Uint32Array, epoch: number, after: num
   const opened = transfersOf(open);
   const decisions = state.channels.copyDecided((status) => status === CREATED);
   const length = SEAL_HEADER_WORDS + totals.length + opened.length + decisions.length;
-  const seal = new Uint32Array(Math.ceil(length / SEAL_PART_WORDS) * SEAL_PART_WORDS);
+  const seal = new Uint32Array(Math.ceil(length / SEAL_CHUNK_WORDS) * SEAL_CHUNK_WORDS);
   seal[SealWord.epoch] = epoch;
   seal[SealWord.after] = after;
   writeSafeU64(seal, SealWord.index, state.index);
@@ -66,7 +66,7 @@ function sealOf(state: LedgerState, open: Uint32Array, epoch: number, after: num
 function transfersOf(opened: Uint32Array): Uint32Array {
   const rows: Uint32Array[] = [];
   for (let at = 0; at < opened.length; at += OPEN_ROW_WORDS) {
-    if (kindOf(opened, at) !== CrossingKind.account)
+    if (crossingKindOf(opened, at) !== CrossingKind.account)
       rows.push(opened.subarray(at, at + OPEN_ROW_WORDS));
   }
   return joinRows(rows);

@@ -1,8 +1,8 @@
 import {
   DECISION_ROW_WORDS,
   OPEN_ROW_WORDS,
+  SEAL_CHUNK_WORDS,
   SEAL_HEADER_WORDS,
-  SEAL_PART_WORDS,
   SEAL_ROW_WORDS,
   SEALS_KEPT,
   SealRowWord,
@@ -25,7 +25,7 @@ export class Seals {
   /** The retained seals (packed snapshots), oldest first. */
   #kept: Uint32Array[] = [];
   /** The seals (packed snapshots) made since the last write batch. */
-  #fresh: Uint32Array[] = [];
+  #dirty: Uint32Array[] = [];
   /**
    * The complete state of cross-unit transfers at each retained seal, by epoch. A backup needs it,
    * because a seal lists only those that move money. Kept only in memory, because a backup reads it
@@ -33,8 +33,8 @@ export class Seals {
    */
   readonly crossings = new Map<number, CrossingRows>();
 
-  get freshBytes(): number {
-    return bytesOf(this.#fresh);
+  get dirtyBytes(): number {
+    return bytesOf(this.#dirty);
   }
 
   get bytes(): number {
@@ -45,7 +45,7 @@ export class Seals {
   /** Adds a packed seal (snapshot) as the newest, and advances `epoch` to it. */
   add(seal: Uint32Array): void {
     this.epoch = seal[SealWord.epoch]!;
-    this.#fresh.push(seal);
+    this.#dirty.push(seal);
     this.#keep(seal);
   }
 
@@ -60,19 +60,19 @@ export class Seals {
   }
 
   /** Returns the seals (snapshots) made since the last call, as SEAL rows for a write batch. */
-  takeFresh(): Uint32Array {
-    const rows = joinRows(this.#fresh.slice(-SEALS_KEPT).map((seal) => cut(seal)));
-    this.#fresh = [];
+  takeDirty(): Uint32Array {
+    const rows = joinRows(this.#dirty.slice(-SEALS_KEPT).map((seal) => toRows(seal)));
+    this.#dirty = [];
     return rows;
   }
 
   load(rows: Uint32Array): void {
     for (let at = 0; at < rows.length; ) {
-      const parts = rows[at + SealRowWord.parts]!;
-      const seal = new Uint32Array(parts * SEAL_PART_WORDS);
-      for (let part = 0; part < parts; part += 1, at += SEAL_ROW_WORDS) {
+      const chunks = rows[at + SealRowWord.chunks]!;
+      const seal = new Uint32Array(chunks * SEAL_CHUNK_WORDS);
+      for (let chunk = 0; chunk < chunks; chunk += 1, at += SEAL_ROW_WORDS) {
         const words = at + SealRowWord.words;
-        seal.set(rows.subarray(words, words + SEAL_PART_WORDS), part * SEAL_PART_WORDS);
+        seal.set(rows.subarray(words, words + SEAL_CHUNK_WORDS), chunk * SEAL_CHUNK_WORDS);
       }
       this.epoch = seal[SealWord.epoch]!;
       this.#keep(seal);
@@ -120,21 +120,21 @@ export function newestSeals(before: Uint32Array, added: Uint32Array): Uint32Arra
   const rows = joinRows([before, added]);
   let from = rows.length;
   for (let kept = 0; from > 0 && kept < SEALS_KEPT; kept += 1) {
-    from -= rows[from - SEAL_ROW_WORDS + SealRowWord.parts]! * SEAL_ROW_WORDS;
+    from -= rows[from - SEAL_ROW_WORDS + SealRowWord.chunks]! * SEAL_ROW_WORDS;
   }
   return rows.slice(from);
 }
 
-function cut(seal: Uint32Array): Uint32Array {
-  const parts = seal.length / SEAL_PART_WORDS;
-  const rows = new Uint32Array(parts * SEAL_ROW_WORDS);
-  for (let part = 0; part < parts; part += 1) {
-    const at = part * SEAL_ROW_WORDS;
+function toRows(seal: Uint32Array): Uint32Array {
+  const chunks = seal.length / SEAL_CHUNK_WORDS;
+  const rows = new Uint32Array(chunks * SEAL_ROW_WORDS);
+  for (let chunk = 0; chunk < chunks; chunk += 1) {
+    const at = chunk * SEAL_ROW_WORDS;
     rows[at + SealRowWord.epoch] = seal[SealWord.epoch]!;
-    rows[at + SealRowWord.part] = part;
-    rows[at + SealRowWord.parts] = parts;
-    const from = part * SEAL_PART_WORDS;
-    rows.set(seal.subarray(from, from + SEAL_PART_WORDS), at + SealRowWord.words);
+    rows[at + SealRowWord.chunk] = chunk;
+    rows[at + SealRowWord.chunks] = chunks;
+    const from = chunk * SEAL_CHUNK_WORDS;
+    rows.set(seal.subarray(from, from + SEAL_CHUNK_WORDS), at + SealRowWord.words);
   }
   return rows;
 }

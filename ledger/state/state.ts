@@ -3,23 +3,23 @@
  * it.
  */
 
-import { Comparison } from '../comparison.ts';
+import { DigestComparison } from '../comparison.ts';
 import { Digest } from '../digest.ts';
+import type { IdFilterOptions } from '../ids/evicted.ts';
 import { KnownIds } from '../ids/id-status.ts';
-import type { IdFilterOptions } from '../ids/left.ts';
 import { OpenById } from '../ids/open-by-id.ts';
 import { RowRing } from '../ids/row-ring.ts';
 import { ACCOUNT_ROW_WORDS, RECORD_WORDS, REQUESTED_ROW_WORDS, RuleVersion } from '../layout.ts';
-import { Outcome } from '../outcome.ts';
+import { EventOutcome } from '../outcome.ts';
 import { slotOf } from '../slot.ts';
 import { creditHome, debitHome } from '../spread.ts';
 import { WordBuffer } from '../words.ts';
 import { AccountStore } from './account-store.ts';
 import { Blocks } from './blocks.ts';
-import { Chain } from './chain.ts';
+import { ChainUndoLog } from './chain.ts';
 import { Channels } from './channels.ts';
 import { Deadline } from './deadline.ts';
-import { Deferred } from './deferred.ts';
+import { DeferredTransfers } from './deferred.ts';
 import { Earmarks } from './earmarks.ts';
 import { EventRows } from './event-rows.ts';
 import { EventTime } from './event-time.ts';
@@ -71,7 +71,7 @@ export class LedgerState {
    * The ids of accounts that an undecided multi-unit chain will create here. Events that name one
    * must wait, because the chain may still fail.
    */
-  readonly comingAccounts: OpenById;
+  readonly claimedAccounts: OpenById;
   readonly timeouts: Timeouts;
   /** HISTORY rows (snapshots of an account's balances) since the last write batch. */
   readonly history = new WordBuffer();
@@ -92,7 +92,7 @@ export class LedgerState {
   digest = new Digest();
   /** The RuleVersion of the last applied entry. */
   ruleVersion: number = RuleVersion.first;
-  readonly comparison = new Comparison();
+  readonly comparison = new DigestComparison();
   readonly seals = new Seals();
   readonly events = new EventRows();
   /** Generation of the audit log's signing key, counting from 0. */
@@ -108,8 +108,8 @@ export class LedgerState {
   // The fields from here on describe the sub-batch and the event being applied.
 
   readonly time = new EventTime();
-  readonly outcome = new Outcome();
-  readonly chain = new Chain();
+  readonly outcome = new EventOutcome();
+  readonly chain = new ChainUndoLog();
   /** Timestamp of the current sub-batch's first event. Imported timestamps must be older. */
   readonly batchTime = new EventTime();
   isImport = false;
@@ -135,15 +135,15 @@ export class LedgerState {
   ticket = 0;
   /**
    * Bounds on what earlier, unfinished events of the request may do to the current event's two
-   * accounts (earlier.ts). 0: there are none.
+   * accounts (dependencies.ts). 0: there are none.
    */
-  earlier = 0;
+  dependencies = 0;
   /**
    * Whether the current event, if it passes, is only earmarked (reserved) until another unit
    * decides, instead of booked at once.
    */
   prepares = false;
-  readonly deferred = new Deferred();
+  readonly deferred = new DeferredTransfers();
   readonly priorities = new AccountPriorities();
 
   // The fields from here on are scratch space, which any event may overwrite.
@@ -152,7 +152,7 @@ export class LedgerState {
   /** The amount (u128) to book, when it may differ from the one in the event's record. */
   readonly amount = new Uint32Array(4);
   /** The amount (u128) that the client requested for the current balancing transfer. */
-  readonly asked = new Uint32Array(4);
+  readonly wanted = new Uint32Array(4);
   /**
    * A working copy of the current event's record, for when the booked record differs from the one
    * sent.
@@ -172,7 +172,7 @@ export class LedgerState {
     this.blocks = new Blocks(this.accounts);
     this.earmarks = new Earmarks(this);
     this.resolving = new OpenById(hashSeed, this.channels.pool);
-    this.comingAccounts = new OpenById(hashSeed, this.channels.pool);
+    this.claimedAccounts = new OpenById(hashSeed, this.channels.pool);
     this.timeouts = new Timeouts(hashSeed);
     this.ids = new KnownIds(hashSeed, residentTransfersMax, idFilter, this.channels.pool);
   }

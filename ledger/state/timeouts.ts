@@ -28,7 +28,7 @@ export class Timeouts {
    * Timers that are paused until a cross-unit transfer on an account finishes, by that account's
    * handle.
    */
-  readonly #held = new Map<number, Parameters<Timeouts['add']>[]>();
+  readonly #paused = new Map<number, Parameters<Timeouts['add']>[]>();
   #used = 0;
   #count = 0;
 
@@ -48,8 +48,8 @@ export class Timeouts {
   /** The earliest deadline (ns), or null if no timer is running. */
   get nextDeadline(): bigint | null {
     if (this.#count === 0) return null;
-    const place = this.#at(0);
-    return readU64(this.#pageOf(place), this.#offsetOf(place) + RowWord.deadline);
+    const timer = this.#at(0);
+    return readU64(this.#pageOf(timer), this.#offsetOf(timer) + RowWord.deadline);
   }
 
   /**
@@ -57,29 +57,29 @@ export class Timeouts {
    * low and high word.
    */
   add(timestampLo: number, timestampHi: number, deadlineLo: number, deadlineHi: number): void {
-    const place = this.#takePlace();
-    const page = this.#pageOf(place);
-    const row = this.#offsetOf(place);
+    const timer = this.#takeTimer();
+    const page = this.#pageOf(timer);
+    const row = this.#offsetOf(timer);
     page[row + RowWord.timestamp] = timestampLo;
     page[row + RowWord.timestamp + 1] = timestampHi;
     page[row + RowWord.deadline] = deadlineLo;
     page[row + RowWord.deadline + 1] = deadlineHi;
-    this.#index.add(this.#index.hashOf(page, row), place + 1);
+    this.#index.add(this.#index.hashOf(page, row), timer + 1);
     if (this.#count >>> PAGE_SHIFT === this.#heapPages.length) {
       this.#heapPages.push(new Uint32Array(PAGE_ROWS));
     }
     this.#count += 1;
-    this.#rise(this.#count - 1, place);
+    this.#rise(this.#count - 1, timer);
   }
 
   /** Removes the timer of the pending transfer with this row timestamp, which must have one. */
   remove(timestampLo: number, timestampHi: number): void {
     const slot = this.#slotOf(timestampLo, timestampHi);
     invariant(slot !== NONE, 'a pending transfer with a timeout is not known as such');
-    const place = this.#index.valueAt(slot) - 1;
-    const position = this.#pageOf(place)[this.#offsetOf(place) + RowWord.position]!;
+    const timer = this.#index.valueAt(slot) - 1;
+    const position = this.#pageOf(timer)[this.#offsetOf(timer) + RowWord.position]!;
     this.#index.removeAt(slot);
-    this.#free.push(place);
+    this.#free.push(timer);
     this.#count -= 1;
     if (position === this.#count) return;
     const last = this.#at(this.#count);
@@ -111,15 +111,15 @@ export class Timeouts {
    */
   pauseOn(account: number, ...row: Parameters<Timeouts['add']>): void {
     this.pause(row[0], row[1]);
-    const held = this.#held.get(account);
-    if (held === undefined) this.#held.set(account, [row]);
-    else held.push(row);
+    const paused = this.#paused.get(account);
+    if (paused === undefined) this.#paused.set(account, [row]);
+    else paused.push(row);
   }
 
   resumeOn(account: number): void {
-    if (this.#held.size === 0) return;
-    for (const row of this.#held.get(account) ?? []) this.resume(...row);
-    this.#held.delete(account);
+    if (this.#paused.size === 0) return;
+    for (const row of this.#paused.get(account) ?? []) this.resume(...row);
+    this.#paused.delete(account);
   }
 
   /**
@@ -132,9 +132,9 @@ export class Timeouts {
     const candidates: number[] = this.#count > 0 ? [0] : [];
     while (items.length < max * EXPIRE_ITEM_WORDS && candidates.length > 0) {
       const position = this.#takeFirst(candidates);
-      const place = this.#at(position);
-      const page = this.#pageOf(place);
-      const row = this.#offsetOf(place);
+      const timer = this.#at(position);
+      const page = this.#pageOf(timer);
+      const row = this.#offsetOf(timer);
       const hi = page[row + RowWord.deadline + 1]!;
       if (hi > nowHi || (hi === nowHi && page[row + RowWord.deadline]! > nowLo)) break;
       const at = items.addRow(EXPIRE_ITEM_WORDS);
@@ -170,20 +170,20 @@ export class Timeouts {
   }
 
   /** Sifts `timer` up from heap position `from`. */
-  #rise(from: number, place: number): void {
+  #rise(from: number, timer: number): void {
     let position = from;
     while (position > 0) {
       const parent = (position - 1) >>> 1;
       const above = this.#at(parent);
-      if (!this.#isBefore(place, above)) break;
+      if (!this.#isBefore(timer, above)) break;
       this.#put(position, above);
       position = parent;
     }
-    this.#put(position, place);
+    this.#put(position, timer);
   }
 
   /** Sifts `timer` down from heap position `from`. */
-  #sink(from: number, place: number): void {
+  #sink(from: number, timer: number): void {
     let position = from;
     for (;;) {
       let child = 2 * position + 1;
@@ -192,11 +192,11 @@ export class Timeouts {
         child += 1;
       }
       const below = this.#at(child);
-      if (!this.#isBefore(below, place)) break;
+      if (!this.#isBefore(below, timer)) break;
       this.#put(position, below);
       position = child;
     }
-    this.#put(position, place);
+    this.#put(position, timer);
   }
 
   #isBefore(a: number, b: number): boolean {
@@ -218,16 +218,16 @@ export class Timeouts {
     return this.#heapPages[position >>> PAGE_SHIFT]![position & PAGE_MASK]!;
   }
 
-  #put(position: number, place: number): void {
-    this.#heapPages[position >>> PAGE_SHIFT]![position & PAGE_MASK] = place;
-    this.#pageOf(place)[this.#offsetOf(place) + RowWord.position] = position;
+  #put(position: number, timer: number): void {
+    this.#heapPages[position >>> PAGE_SHIFT]![position & PAGE_MASK] = timer;
+    this.#pageOf(timer)[this.#offsetOf(timer) + RowWord.position] = position;
   }
 
-  #takePlace(): number {
+  #takeTimer(): number {
     if (this.#free.length > 0) {
-      const place = this.#free.words[this.#free.length - 1]!;
+      const timer = this.#free.words[this.#free.length - 1]!;
       this.#free.truncate(this.#free.length - 1);
-      return place;
+      return timer;
     }
     if (this.#used >>> PAGE_SHIFT === this.#pages.length) {
       this.#pages.push(new Uint32Array(PAGE_ROWS * ROW_WORDS));
@@ -236,11 +236,11 @@ export class Timeouts {
     return this.#used - 1;
   }
 
-  #pageOf(place: number): Uint32Array {
-    return this.#pages[place >>> PAGE_SHIFT]!;
+  #pageOf(timer: number): Uint32Array {
+    return this.#pages[timer >>> PAGE_SHIFT]!;
   }
 
-  #offsetOf(place: number): number {
-    return (place & PAGE_MASK) * ROW_WORDS;
+  #offsetOf(timer: number): number {
+    return (timer & PAGE_MASK) * ROW_WORDS;
   }
 }

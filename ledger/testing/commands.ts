@@ -16,7 +16,7 @@ import {
   SubBatchFlag,
 } from '../layout.ts';
 import { AccountBit, type AccountFields, Flag, has, type TransferFields } from '../model/fields.ts';
-import type { Results } from '../state/results.ts';
+import type { EntryResults } from '../state/results.ts';
 import { getWords, idWords, packAccounts, packTransfers, putWords } from './records.ts';
 
 /** One sub-batch of a log entry, as a plain object. */
@@ -172,7 +172,7 @@ function sequenceWords(sequence: bigint): { sequenceLo: number; sequenceHi: numb
 }
 
 /** Returns the results of one sub-batch. */
-export function unpackResults({ words, subBatches }: Results, subBatch: number): Result[] {
+export function unpackResults({ words, subBatches }: EntryResults, subBatch: number): Result[] {
   const { offset, count, stride } = subBatches[subBatch]!;
   return Array.from({ length: count }, (_, i) => {
     const at = offset + i * stride;

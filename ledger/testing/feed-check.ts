@@ -85,7 +85,7 @@ export class FeedCheck {
   }
 
   #failedIdRows(): Uint32Array {
-    const burnt = [...this.#ledger.burnt].slice(this.#burnt);
+    const burnt = [...this.#ledger.failedIds].slice(this.#burnt);
     this.#burnt += burnt.length;
     const words = new Uint32Array(burnt.length * FAILED_ID_ROW_WORDS);
     burnt.forEach(([id, at], i) => {

@@ -194,7 +194,7 @@ export class RandomWorld {
     const ledger = this.unit.model;
     const ids = [
       ...[...ledger.pendings.keys()].slice(-8),
-      ...[...ledger.burnt.keys()].slice(-3),
+      ...[...ledger.failedIds.keys()].slice(-3),
       ...this.#sent.slice(-10).map(({ id }) => id),
     ];
     const accounts = [...ledger.accounts.keys()].filter(() => random.oneIn(5)).slice(0, 5);

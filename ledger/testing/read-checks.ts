@@ -20,7 +20,7 @@ export function checkTransfer(
   const known = plain.findResidentTransfer(idWords(id), 0);
   const transfer = ledger.transfers.get(id);
   if (transfer === undefined) {
-    const word = ledger.burnt.has(id) ? 'burnt' : null;
+    const word = ledger.failedIds.has(id) ? 'burnt' : null;
     same(known, word, `what is known of ${id}`);
   } else {
     same(unpackTransfer(known as Uint32Array, 0), transfer, `transfer ${id}`);

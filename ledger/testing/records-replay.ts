@@ -21,7 +21,7 @@ export class RecordsReplay {
       if (kind === RECORD_KIND.account) this.#create(records, body);
       const moves = kind === RECORD_KIND.transfer || kind === RECORD_KIND.remainder;
       if (moves)
-        this.#move(kind, records[at + AuditRecordWord.leg]!, unpackTransfer(records, body));
+        this.#move(kind, records[at + AuditRecordWord.rowKind]!, unpackTransfer(records, body));
     }
   }
 

@@ -29,7 +29,7 @@ const ANY: readonly Spoiler[] = [
   ({ random }) => ({ userData32: random.pick([0, 1, 0xffff_ffff]) }),
   ({ random, accounts }) => ({ debit: random.pick(accounts) }),
   ({ random, accounts }) => ({ credit: random.pick(accounts) }),
-  ({ random, ledger }) => ({ id: random.pick([...ledger.burnt.keys(), 1n]) }),
+  ({ random, ledger }) => ({ id: random.pick([...ledger.failedIds.keys(), 1n]) }),
   (pool) => ({ id: pool.anyStored()?.id ?? 1n }),
 ];
 
@@ -74,8 +74,8 @@ const RESOLVING: readonly Spoiler[] = [
   (pool) => ({ pendingId: pool.anyStored()?.id ?? 1n }),
   ({ random }) => ({ pendingId: 2n ** 80n * BigInt(1 + random.below(1000)) }),
   (pool) =>
-    pool.ledger.burnt.size > 0
-      ? { pendingId: pool.random.pick([...pool.ledger.burnt.keys()]) }
+    pool.ledger.failedIds.size > 0
+      ? { pendingId: pool.random.pick([...pool.ledger.failedIds.keys()]) }
       : null,
   (pool) => sameBut(pool.anyPending()?.record, {}),
   (pool) => sameBut(pool.openPending()?.record, { code: 9 }),

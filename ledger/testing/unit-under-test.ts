@@ -1,4 +1,4 @@
-import { kindOf } from '../crossing-kind.ts';
+import { crossingKindOf } from '../crossing-kind.ts';
 import { asEntryWords, eventCount } from '../entry.ts';
 import {
   EntryBuilder,
@@ -10,7 +10,7 @@ import {
 import { OPEN_ROW_WORDS, OpenRowWord, RECORD_WORDS, ResultWord, RuleVersion } from '../layout.ts';
 import { Machine } from '../machine/machine.ts';
 import { type AccountFields, SECOND_NS, type TransferFields } from '../model/fields.ts';
-import type { Results } from '../state/results.ts';
+import type { EntryResults } from '../state/results.ts';
 import { readSeal } from '../state/seals.ts';
 import type { WriteBatch } from '../write-batch.ts';
 import { AuditCheck } from './audit-check.ts';
@@ -103,13 +103,13 @@ export class UnitUnderTest {
   }
 
   /** Applies the sub-batches as one entry. */
-  commit(...subBatches: Uint32Array[]): Results {
+  commit(...subBatches: Uint32Array[]): EntryResults {
     const builder = new EntryBuilder();
     for (const subBatch of subBatches) builder.add(subBatch);
     return this.applyEntry(asEntryWords(builder.finish(this.#now, this.ruleVersion)));
   }
 
-  applyEntry(payload: Uint32Array): Results {
+  applyEntry(payload: Uint32Array): EntryResults {
     this.log.push(payload);
     const index = this.log.length;
     const { ids, timestamps } = this.plain.missing(payload);
@@ -189,7 +189,7 @@ export class UnitUnderTest {
     return rowsOf(this.plain.openCrossings(), OPEN_ROW_WORDS).map((row) => ({
       farUnit: row[OpenRowWord.farUnit]!,
       sequence: getWords(row, OpenRowWord.sequence, 2),
-      kind: kindOf(row),
+      kind: crossingKindOf(row),
       record: unpackTransfer(row, OpenRowWord.record),
     }));
   }
@@ -218,7 +218,7 @@ export class UnitUnderTest {
     return seal;
   }
 
-  #applyForgetful(index: number, payload: Uint32Array): Results {
+  #applyForgetful(index: number, payload: Uint32Array): EntryResults {
     const { forgetful, books } = this;
     if (forgetful.wantsIds) forgetful.takeIds(books.idsAfter(forgetful.idsFilledTo, 5));
     const { ids, timestamps } = forgetful.missing(payload);
@@ -247,7 +247,7 @@ export class UnitUnderTest {
 }
 
 /** Returns the part of the buffer that holds results. */
-export function resultWords({ words, subBatches }: Results): Uint32Array {
+export function resultWords({ words, subBatches }: EntryResults): Uint32Array {
   const end = subBatches.reduce((sum, { count, stride }) => sum + count * stride, 0);
   return words.subarray(0, end);
 }

@@ -1,4 +1,4 @@
-import { isMember } from '../crossing-kind.ts';
+import { isChainMember } from '../crossing-kind.ts';
 import { RuleVersion } from '../layout.ts';
 import { type AccountFields, Flag, has, type TransferFields } from '../model/fields.ts';
 import { InternalStatus } from '../status.ts';
@@ -8,7 +8,7 @@ import { UNITS } from './slots.ts';
 import { type OpenCrossing, UnitUnderTest } from './unit-under-test.ts';
 
 /** A Decide request that a unit's leader has sent, and that awaits its response. */
-interface Asked {
+interface DecideRequest {
   readonly from: number;
   readonly to: number;
   readonly command: Command & { readonly kind: 'decide' };
@@ -47,12 +47,12 @@ export class Units {
    * Returns the Decide requests that the unit's leader would now send, one per chain or cross-unit
    * transfer.
    */
-  asks(unit: number): Asked[] {
+  asks(unit: number): DecideRequest[] {
     const home = this.of(unit);
     const chains: OpenCrossing[][] = [];
     for (const open of home.openCrossings()) {
       const before = chains.at(-1)?.at(-1);
-      if (before && isMember(before.kind) && has(before.record, Flag.linked))
+      if (before && isChainMember(before.kind) && has(before.record, Flag.linked))
         chains.at(-1)!.push(open);
       else chains.push([open]);
     }
@@ -68,7 +68,7 @@ export class Units {
    * Applies a Decide request in its target unit, and completes it in the requesting unit. Returns
    * null if there is no decision yet.
    */
-  ask({ from, to, command }: Asked): Result[] | null {
+  ask({ from, to, command }: DecideRequest): Result[] | null {
     const results = this.of(to).apply(command);
     const waits: number[] = [InternalStatus.crossing_opened, InternalStatus.in_flight];
     const items = results.flatMap(({ status, booked }, i) =>

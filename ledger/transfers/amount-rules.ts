@@ -140,10 +140,10 @@ export function balanceCredit(amount: Uint32Array, page: Uint32Array, row: numbe
 /**
  * Caps a balancing transfer's amount at the headroom of each side that it balances. Pass NO_ACCOUNT
  * for a side in another unit. Leaves the capped amount in `state.amount`, the record with that
- * amount in `state.stored`, and the requested amount in `state.asked`.
+ * amount in `state.stored`, and the requested amount in `state.wanted`.
  */
 export function limitToBalance(
-  { stored, amount, asked, earmarks }: LedgerState,
+  { stored, amount, wanted, earmarks }: LedgerState,
   words: Uint32Array,
   at: number,
   debit: AccountHandle,
@@ -151,7 +151,7 @@ export function limitToBalance(
 ): void {
   copyRecord(words, at, stored, 0);
   copy(words, at + TransferWord.amount, amount, 0);
-  copy(amount, 0, asked, 0);
+  copy(amount, 0, wanted, 0);
   if (debit !== NO_ACCOUNT && hasFlag(words, at, TransferFlag.balancingDebit)) {
     balanceDebit(amount, earmarks.pageOf(debit, 'debit'), earmarks.offsetOf(debit));
   }

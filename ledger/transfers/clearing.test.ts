@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { doubtStatus } from '../doubt.ts';
 import { RuleVersion, TransferFlag } from '../layout.ts';
+import { provisionalStatus } from '../provisional-refusal.ts';
 import { InternalStatus, TransferStatus } from '../status.ts';
 import { accountOf, type TransferFields, transferOf } from '../testing/records.ts';
 import { accountIn, clearingId, UNITS, unitOfAccount } from '../testing/slots.ts';
@@ -78,7 +78,7 @@ describe('clearing accounts', () => {
     const payments = new Payments();
     for (let i = 0; i < 64; i += 1) expect(payments.pay(1, 2, { amount: MAX })).toBe(S.exists);
     // The unit says so once the other one has confirmed that it has no earlier reason.
-    const full = doubtStatus(1, S.overflows_credits_posted);
+    const full = provisionalStatus(1, S.overflows_credits_posted);
     const transfer = payments.make(1, 2, { amount: MAX });
     expect(payments.ask(transfer)).toBe(full);
     // The second amount is half as large, and leaves half of the rest.

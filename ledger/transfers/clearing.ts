@@ -4,7 +4,7 @@ import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { AccountWord, RuleVersion, TotalRowWord } from '../layout.ts';
 import { rowKindOn } from '../row-kind.ts';
 import { HotWord } from '../state/account-store.ts';
-import { noteAccount } from '../state/events.ts';
+import { recordAccount } from '../state/events.ts';
 import type { LedgerState } from '../state/state.ts';
 import { sum3Overflows } from '../u128.ts';
 
@@ -50,13 +50,13 @@ export function needClearing(
   otherUnit: number,
   clearing: number,
 ): AccountHandle {
-  const known = findClearing(state, ledger, otherUnit, clearing);
-  if (known !== NO_ACCOUNT) return known;
+  const existing = findClearing(state, ledger, otherUnit, clearing);
+  if (existing !== NO_ACCOUNT) return existing;
   const record = state.clearingRecord;
   record[AccountWord.ledger] = ledger;
   record[AccountWord.codeAndFlags] = CLEARING_CODE;
   const handle = state.accounts.create(record, AccountWord.id, state.time.lo, state.time.hi);
-  noteAccount(state, handle);
+  recordAccount(state, handle);
   return handle;
 }
 

@@ -1,9 +1,9 @@
-import { hasOpenFlag, isNewTransfer, kindOf, openFlagsOf } from '../crossing-kind.ts';
-import { isUnnamed } from '../doubt.ts';
+import { crossingKindOf, hasOpenFlag, isNewTransfer, openFlagsOf } from '../crossing-kind.ts';
 import { flagsOf, hasAny, ledgerOf } from '../fields.ts';
-import { type AccountHandle, NO_ACCOUNT, type OpenPlace } from '../handle.ts';
+import { type AccountHandle, NO_ACCOUNT, type OpenSlot } from '../handle.ts';
 import { invariant } from '../invariant.ts';
 import { CrossingKind, OpenFlag, OpenRowWord, TransferFlag, TransferWord } from '../layout.ts';
+import { omitsAccount } from '../provisional-refusal.ts';
 import { resolves } from '../row-kind.ts';
 import { EarmarkWord } from '../state/earmarks.ts';
 import type { LedgerState } from '../state/state.ts';
@@ -19,9 +19,9 @@ const E = EarmarkWord;
  * the pending transfer that it resolves, and earmarks (escrow reservations) on this unit's
  * accounts.
  */
-export function earmark(state: LedgerState, place: OpenPlace): void {
-  const words = state.channels.pool.pageOf(place);
-  const row = state.channels.pool.offsetOf(place);
+export function addEarmark(state: LedgerState, slot: OpenSlot): void {
+  const words = state.channels.pool.pageOf(slot);
+  const row = state.channels.pool.offsetOf(slot);
   const record = row + OpenRowWord.record;
   const openFlags = openFlagsOf(words, row);
   const hasMoney = !hasAny(openFlags, OpenFlag.noMoney);
@@ -31,33 +31,33 @@ export function earmark(state: LedgerState, place: OpenPlace): void {
   const clears =
     (hasDebit || hasCredit) &&
     !isResolution(words, row) &&
-    kindOf(words, row) !== CrossingKind.transfer &&
-    !hasAny(openFlags, OpenFlag.doomed);
+    crossingKindOf(words, row) !== CrossingKind.transfer &&
+    !hasAny(openFlags, OpenFlag.confirming);
   const debit = hasDebit || clears ? needSide(state, words, row, true) : NO_ACCOUNT;
   const credit = hasCredit || clears ? needSide(state, words, row, false) : NO_ACCOUNT;
-  earmarkOn(state, place, debit, credit);
+  addEarmarkOn(state, slot, debit, credit);
 }
 
 /**
  * Takes the id lock and the earmarks (escrow reservations) of the open cross-unit transfer at
  * `slot`, for a caller that has already found both accounts.
  */
-export function earmarkOn(
+export function addEarmarkOn(
   state: LedgerState,
-  place: OpenPlace,
+  slot: OpenSlot,
   debit: AccountHandle,
   credit: AccountHandle,
 ): void {
-  state.channels.pool.setAccounts(place, debit, credit);
-  change(state, place, 1);
+  state.channels.pool.setAccounts(slot, debit, credit);
+  change(state, slot, 1);
 }
 
 /**
  * Releases the id locks and earmarks (escrow reservations) of the decided cross-unit transfer at
  * `slot`.
  */
-export function removeEarmark(state: LedgerState, place: OpenPlace): void {
-  change(state, place, -1);
+export function removeEarmark(state: LedgerState, slot: OpenSlot): void {
+  change(state, slot, -1);
 }
 
 /**
@@ -90,32 +90,34 @@ function needSide(
   return handle;
 }
 
-function change(state: LedgerState, place: OpenPlace, sign: 1 | -1): void {
+function change(state: LedgerState, slot: OpenSlot, sign: 1 | -1): void {
   const { ids, resolving } = state;
   const { pool } = state.channels;
-  const words = pool.pageOf(place);
-  const row = pool.offsetOf(place);
+  const words = pool.pageOf(slot);
+  const row = pool.offsetOf(slot);
   const record = row + OpenRowWord.record;
-  const kind = kindOf(words, row);
+  const kind = crossingKindOf(words, row);
   const hasId = isNewTransfer(kind) || kind === CrossingKind.chain;
   if (hasId && !hasOpenFlag(words, row, OpenFlag.noId)) {
-    if (sign === 1) ids.addOpen(ids.hashOf(words, record + W.id), place);
+    if (sign === 1) ids.addOpen(ids.hashOf(words, record + W.id), slot);
     else ids.removeOpen(words, record + W.id);
-    if (isUnnamed(words, record)) ids.searched[sign === 1 ? 'add' : 'remove'](place);
+    if (omitsAccount(words, record)) ids.searched[sign === 1 ? 'add' : 'remove'](slot);
   }
-  const debit = pool.accountOf(place, true);
-  const credit = pool.accountOf(place, false);
+  const debit = pool.accountOf(slot, true);
+  const credit = pool.accountOf(slot, false);
   if (debit === NO_ACCOUNT && credit === NO_ACCOUNT) return;
   if (isResolution(words, row)) {
-    if (sign === 1) resolving.add(place);
-    else resolving.remove(place);
+    if (sign === 1) resolving.add(slot);
+    else resolving.remove(slot);
   }
   if (debit !== NO_ACCOUNT) changeSide(state, words, row, debit, true, sign);
   if (credit !== NO_ACCOUNT) changeSide(state, words, row, credit, false, sign);
 }
 
 function isResolution(words: Uint32Array, row: number): boolean {
-  return kindOf(words, row) === CrossingKind.expiry || resolves(words, row + OpenRowWord.record);
+  return (
+    crossingKindOf(words, row) === CrossingKind.expiry || resolves(words, row + OpenRowWord.record)
+  );
 }
 
 /**
@@ -135,7 +137,7 @@ function changeSide(
   const at = earmarks.take(handle);
   const counts = earmarks.words;
   const side = isDebit ? DEBIT : CREDIT;
-  const kind = kindOf(words, row);
+  const kind = crossingKindOf(words, row);
   const openFlags = openFlagsOf(words, row);
   const flags = flagsOf(words, record);
   const amount = record + W.amount;
@@ -144,10 +146,10 @@ function changeSide(
   if (kind === CrossingKind.transfer || (kind === CrossingKind.chain && resolves(words, record))) {
     // The amount is pending already, and may be posted or released.
     const pending = kind === CrossingKind.transfer ? amount : row + OpenRowWord.released;
-    earmarks.move(at + E.raisesDebitRoom, sign, words, pending);
-    earmarks.move(at + E.raisesCreditRoom, sign, words, pending);
+    earmarks.move(at + E.raisesDebitHeadroom, sign, words, pending);
+    earmarks.move(at + E.raisesCreditHeadroom, sign, words, pending);
   } else if (kind === CrossingKind.expiry || kind === CrossingKind.resolution) {
-    if (hasAny(openFlags, OpenFlag.untold)) {
+    if (hasAny(openFlags, OpenFlag.undelivered)) {
       earmarks.move(at + side.lowers, sign, words, amount);
       if (hasAny(flags, side.closing)) counts[at + E.closers]! += sign;
     }
@@ -155,7 +157,8 @@ function changeSide(
     counts[at + E.newSides]! += sign;
     earmarks.move(at + side.lowers, sign, words, amount);
     if (!state.accounts.isClearing(handle)) {
-      const mayPost = !hasAny(flags, TransferFlag.pending) && !hasAny(openFlags, OpenFlag.doomed);
+      const mayPost =
+        !hasAny(flags, TransferFlag.pending) && !hasAny(openFlags, OpenFlag.confirming);
       if (mayPost) earmarks.move(at + (isDebit ? CREDIT : DEBIT).raises, sign, words, amount);
       if (hasAny(flags, side.closing)) counts[at + E.closers]! += sign;
       if (hasAny(flags, side.balancing)) {

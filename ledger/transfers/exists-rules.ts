@@ -16,7 +16,7 @@ import {
 import type { AccountHandle } from '../handle.ts';
 import { IdStatus } from '../ids/id-status.ts';
 import { AccountFlag, AccountWord, RuleVersion, TransferFlag, TransferWord } from '../layout.ts';
-import { balances } from '../row-kind.ts';
+import { isBalancing } from '../row-kind.ts';
 import { accountFlagsAt, accountHas, HotWord } from '../state/account-store.ts';
 import type { LedgerState } from '../state/state.ts';
 import { AccountStatus, TransferStatus } from '../status.ts';
@@ -46,7 +46,8 @@ export function existingTransferStatus(
   if (differs(W.creditAccountId)) return S.exists_with_different_credit_account_id;
   // A balancing transfer's amount is an upper bound, so any amount that covers the booked one fits.
   const isBelowBooked = greater(stored, s + W.amount, event, e + W.amount);
-  if (balances(event, e) ? isBelowBooked : differs(W.amount)) return S.exists_with_different_amount;
+  if (isBalancing(event, e) ? isBelowBooked : differs(W.amount))
+    return S.exists_with_different_amount;
   if (differs(W.userData128)) return S.exists_with_different_user_data_128;
   if (!equalU64(event, e + W.userData64, stored, s + W.userData64)) {
     return S.exists_with_different_user_data_64;
@@ -131,8 +132,8 @@ export function existingAccountStatus(
   const row = accounts.offsetOf(handle);
   const differing = flagsOf(event, e) ^ accountFlagsAt(page, row);
   if (hasAny(differing, ~CHANGING_FLAGS)) return AccountStatus.exists_with_different_flags;
-  const isAskedClosed = hasFlag(event, e, AccountFlag.closed);
-  if (ruleVersion >= RuleVersion.closedFirst && isAskedClosed !== wasClosedFirst(page, row)) {
+  const wantsClosed = hasFlag(event, e, AccountFlag.closed);
+  if (ruleVersion >= RuleVersion.closedFirst && wantsClosed !== wasClosedFirst(page, row)) {
     return AccountStatus.exists_with_different_flags;
   }
   if (!accounts.hasUserData128(handle, event, e + W.userData128)) {
@@ -163,7 +164,7 @@ export function wasClosedFirst(page: Uint32Array, row: number): boolean {
  * Returns the status for a transfer id that has no row to compare with: it has failed before, is
  * too old (retired), or is archived.
  */
-export function statusWithoutRow(known: IdStatus): number {
-  if (known === IdStatus.failed) return S.id_already_failed;
-  return known === IdStatus.retired ? S.id_too_old : S.exists_archived;
+export function statusWithoutRow(idStatus: IdStatus): number {
+  if (idStatus === IdStatus.failed) return S.id_already_failed;
+  return idStatus === IdStatus.retired ? S.id_too_old : S.exists_archived;
 }

@@ -5,8 +5,8 @@ import { clearingOf, otherUnitOf, rowKindOf, rowKindOn } from '../row-kind.ts';
 import type { LedgerState } from '../state/state.ts';
 import { CREATED, InternalStatus } from '../status.ts';
 import { readU64 } from '../words.ts';
-import { creditOf, debitOf, release, tellResolution } from './pending-sides.ts';
-import { bookMovement, noteResolved } from './posting.ts';
+import { creditAccountOf, debitAccountOf, notifyFarUnit, releasePending } from './pending-sides.ts';
+import { bookMovement, recordResolved } from './posting.ts';
 import { isPinned } from './undecided.ts';
 
 /**
@@ -14,7 +14,12 @@ import { isPinned } from './undecided.ts';
  * it is resolved, not due or must wait. For a cross-unit transfer it also opens the crossing that
  * informs the credit unit.
  */
-export function expire(state: LedgerState, words: Uint32Array, at: number, event: number): number {
+export function expirePending(
+  state: LedgerState,
+  words: Uint32Array,
+  at: number,
+  event: number,
+): number {
   const { ids, time, deadline, outcome } = state;
   const isFound = ids.locateRow(words, at, event);
   // Only resolved pending transfers are archived.
@@ -34,24 +39,27 @@ export function expire(state: LedgerState, words: Uint32Array, at: number, event
     state.timeouts.pause(words[at]!, words[at + 1]!);
     return InternalStatus.not_expired;
   }
-  const debit = debitOf(state, pending, p);
-  const credit = creditOf(state, pending, p);
+  const debit = debitAccountOf(state, pending, p);
+  const credit = creditAccountOf(state, pending, p);
   const pinned = isPinned(state, debit) ? debit : credit;
   if (isPinned(state, pinned)) {
     state.timeouts.pauseOn(pinned, words[at]!, words[at + 1]!, deadline.lo, deadline.hi);
     return InternalStatus.not_expired;
   }
-  release(state, debit, credit, pending, p, true);
+  releasePending(state, debit, credit, pending, p, true);
   // An expiry's row repeats the pending transfer's record, including its timestamp.
   outcome.takeTimestamp(pending, timestamp);
   const crossed = rowKindOf(pending, p) === RowKind.debitSide;
-  const leg = rowKindOn(crossed ? RowKind.debitSideExpiry : RowKind.expiry, clearingOf(pending, p));
+  const kind = rowKindOn(
+    crossed ? RowKind.debitSideExpiry : RowKind.expiry,
+    clearingOf(pending, p),
+  );
   const farUnit = otherUnitOf(pending, p);
-  ids.resolved.add(bookMovement(state, pending, p, debit, credit, leg, farUnit));
-  noteResolved(state, pending, p, PendingState.expired);
+  ids.resolved.add(bookMovement(state, pending, p, debit, credit, kind, farUnit));
+  recordResolved(state, pending, p, PendingState.expired);
   outcome.debit = debit;
-  const untold = state.isSerializable ? OpenFlag.untold : 0;
-  if (crossed) tellResolution(state, farUnit, CrossingKind.expiry, untold, pending, p, pending, p);
+  const flags = state.isSerializable ? OpenFlag.undelivered : 0;
+  if (crossed) notifyFarUnit(state, farUnit, CrossingKind.expiry, flags, pending, p, pending, p);
   else outcome.credit = credit;
   return CREATED;
 }

@@ -18,7 +18,7 @@ const NOT_OF_BLOCKS = CLOSING | BALANCING | F.imported | F.overdrawing;
  * Whether no client's account can have the id at `at`: it is 0, or in the range of clearing
  * accounts.
  */
-export function isNobodys(words: Uint32Array, at: number): boolean {
+export function isReservedId(words: Uint32Array, at: number): boolean {
   return isZero(words, at) || isHighHalfMax(words, at);
 }
 

@@ -1,5 +1,5 @@
 /**
- * Books a new transfer whose accounts are both in this unit. plain-transfer.ts repeats these rules
+ * Books a new transfer whose accounts are both in this unit. fast-transfer.ts repeats these rules
  * as a fast path, so a new rule or a change of the row format must be made there too.
  */
 
@@ -8,15 +8,21 @@ import { isPending, ledgerOf, timeoutOf } from '../fields.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { invariant } from '../invariant.ts';
 import { RowKind, TransferWord } from '../layout.ts';
-import { balances, isImported, resolves } from '../row-kind.ts';
+import { isBalancing, isImported, resolves } from '../row-kind.ts';
 import type { LedgerState } from '../state/state.ts';
 import { CREATED, TransferStatus } from '../status.ts';
 import { equal } from '../u128.ts';
+import { statusOfAccounts } from './account-rules.ts';
 import { limitToBalance, OK } from './amount-rules.ts';
 import { setBlock } from './block-rules.ts';
 import { importedTransferStatus } from './import-rules.ts';
-import { applyToAccounts, bookTransfer, notePending, noteRequested, rowTime } from './posting.ts';
-import { statusOfSide } from './side-rules.ts';
+import {
+  applyToAccounts,
+  bookTransfer,
+  recordPending,
+  recordRequested,
+  rowTime,
+} from './posting.ts';
 
 const W = TransferWord;
 const S = TransferStatus;
@@ -45,11 +51,11 @@ export function bookHere(
   const imported = isImport ? importedTransferStatus(state, event, eventAt, debit, credit) : OK;
   if (imported !== OK) return imported;
 
-  const isCapped = balances(event, eventAt);
+  const isCapped = isBalancing(event, eventAt);
   if (isCapped) limitToBalance(state, event, eventAt, debit, credit);
   const words = isCapped ? state.stored : event;
   const at = isCapped ? 0 : eventAt;
-  const status = statusOfSide(state, words, at, time.lo, time.hi, debit, credit);
+  const status = statusOfAccounts(state, words, at, time.lo, time.hi, debit, credit);
   if (status !== OK) return status;
 
   chain.save(state, debit);
@@ -58,8 +64,8 @@ export function bookHere(
   if (isImport) outcome.takeTimestamp(words, at + W.timestamp);
   const bookedAt = rowTime(state, isImport);
   bookTransfer(state, words, at, ids.hash, debit, credit, RowKind.both, 0, bookedAt);
-  if (isCapped && !equal(state.amount, 0, state.asked, 0)) noteRequested(state, state.asked, 0);
-  if (isPending(words, at)) notePending(state, timeoutOf(words, at) !== 0);
+  if (isCapped && !equal(state.amount, 0, state.wanted, 0)) recordRequested(state, state.wanted, 0);
+  if (isPending(words, at)) recordPending(state, timeoutOf(words, at) !== 0);
   if (isBlocking(words, at)) setBlock(state);
   outcome.debit = debit;
   outcome.credit = credit;

@@ -10,7 +10,7 @@ import type { LedgerState } from '../state/state.ts';
 import { copy } from '../u128.ts';
 import { liftBlock } from './block-rules.ts';
 import { findClearing } from './clearing.ts';
-import { earmark } from './earmark.ts';
+import { addEarmark } from './earmark.ts';
 import { setClosed, takeFromColumn } from './posting.ts';
 
 const F = TransferFlag;
@@ -19,7 +19,7 @@ const F = TransferFlag;
  * Returns the debit account of the pending transfer's row at `p`: the clearing account, if the
  * debit side is in another unit.
  */
-export function debitOf(state: LedgerState, pending: Uint32Array, p: number): AccountHandle {
+export function debitAccountOf(state: LedgerState, pending: Uint32Array, p: number): AccountHandle {
   return accountOf(state, pending, p, TransferWord.debitAccountId, RowKind.creditSide);
 }
 
@@ -27,7 +27,11 @@ export function debitOf(state: LedgerState, pending: Uint32Array, p: number): Ac
  * Returns the credit account of the pending transfer's row at `p`: the clearing account, if the
  * credit side is in another unit.
  */
-export function creditOf(state: LedgerState, pending: Uint32Array, p: number): AccountHandle {
+export function creditAccountOf(
+  state: LedgerState,
+  pending: Uint32Array,
+  p: number,
+): AccountHandle {
   return accountOf(state, pending, p, TransferWord.creditAccountId, RowKind.debitSide);
 }
 
@@ -36,11 +40,11 @@ function accountOf(
   pending: Uint32Array,
   p: number,
   idWord: number,
-  clearingLeg: number,
+  clearingKind: number,
 ): AccountHandle {
   const ledger = ledgerOf(pending, p);
   const account =
-    rowKindOf(pending, p) === clearingLeg
+    rowKindOf(pending, p) === clearingKind
       ? findClearing(state, ledger, otherUnitOf(pending, p), clearingOf(pending, p))
       : state.accounts.find(pending, p + idWord);
   invariant(account !== NO_ACCOUNT, 'a pending transfer lost an account');
@@ -52,7 +56,7 @@ function accountOf(
  * `reopens` (a void or expiry), it also reopens the accounts that the transfer closed, and lifts
  * its block (freeze).
  */
-export function release(
+export function releasePending(
   state: LedgerState,
   debit: AccountHandle,
   credit: AccountHandle,
@@ -75,7 +79,7 @@ export function release(
  * transfer at `p`, which is already final here. `kind` is a CrossingKind, and `flags` are OpenFlag
  * bits.
  */
-export function tellResolution(
+export function notifyFarUnit(
   state: LedgerState,
   farUnit: number,
   kind: number,
@@ -86,8 +90,8 @@ export function tellResolution(
   p: number,
 ): void {
   const { pool } = state.channels;
-  const place = openCrossing(state, farUnit, kind, flags, record, at, 0);
-  const released = pool.offsetOf(place) + OpenRowWord.released;
-  copy(pending, p + TransferWord.amount, pool.pageOf(place), released);
-  earmark(state, place);
+  const slot = openCrossing(state, farUnit, kind, flags, record, at, 0);
+  const released = pool.offsetOf(slot) + OpenRowWord.released;
+  copy(pending, p + TransferWord.amount, pool.pageOf(slot), released);
+  addEarmark(state, slot);
 }

@@ -127,12 +127,12 @@ export function bookTransfer(
   hash: number,
   debit: AccountHandle,
   credit: AccountHandle,
-  leg: number,
+  kind: number,
   otherUnit: number,
   time: EventTime,
 ): void {
   const serial = state.ids.addRow(hash);
-  bookRow(state, serial, record, recordAt, debit, credit, leg, otherUnit, time);
+  bookRow(state, serial, record, recordAt, debit, credit, kind, otherUnit, time);
 }
 
 /**
@@ -145,12 +145,12 @@ export function bookMovement(
   recordAt: number,
   debit: AccountHandle,
   credit: AccountHandle,
-  leg: number,
+  kind: number,
   otherUnit: number,
   time = state.time,
 ): number {
   const serial = state.ids.rows.append();
-  bookRow(state, serial, record, recordAt, debit, credit, leg, otherUnit, time);
+  bookRow(state, serial, record, recordAt, debit, credit, kind, otherUnit, time);
   return serial;
 }
 
@@ -183,7 +183,7 @@ export function bookRow(
   recordAt: number,
   debit: AccountHandle,
   credit: AccountHandle,
-  leg: number,
+  kind: number,
   otherUnit: number,
   time: EventTime,
 ): void {
@@ -193,18 +193,18 @@ export function bookRow(
   copyRecord(record, recordAt, rows, row);
   rows[row + W.timestamp] = outcome.timestampLo;
   rows[row + W.timestamp + 1] = outcome.timestampHi;
-  rows[row + Row.kind] = packHalves(leg, otherUnit);
+  rows[row + Row.kind] = packHalves(kind, otherUnit);
   rows[row + Row.crc] = 0;
   rows[row + Row.rowTimestamp] = time.lo;
   rows[row + Row.rowTimestamp + 1] = time.hi;
   const debitPage = accounts.pageOf(debit);
   const debitAt = accounts.offsetOf(debit);
   link(debitPage, debitAt, rows, row + Row.previousDebit, time);
-  settle(state, debit, debitPage, debitAt, time);
+  recordChange(state, debit, debitPage, debitAt, time);
   const creditPage = accounts.pageOf(credit);
   const creditAt = accounts.offsetOf(credit);
   link(creditPage, creditAt, rows, row + Row.previousCredit, time);
-  settle(state, credit, creditPage, creditAt, time);
+  recordChange(state, credit, creditPage, creditAt, time);
   state.lastRowLo = time.lo;
   state.lastRowHi = time.hi;
 }
@@ -233,7 +233,7 @@ function link(
  * Marks the account as dirty, and snapshots its balances at every HISTORY_EVERY-th row, or at every
  * row if it has the flag `history`.
  */
-function settle(
+function recordChange(
   state: LedgerState,
   handle: AccountHandle,
   page: Uint32Array,
@@ -265,7 +265,7 @@ export function addHistory(
  * Records that the row booked last is an unresolved pending transfer. If it `expires`, starts its
  * timer for `state.deadline`.
  */
-export function notePending(state: LedgerState, expires: boolean): void {
+export function recordPending(state: LedgerState, expires: boolean): void {
   const { timeouts, deadline, lastRowLo: lo, lastRowHi: hi } = state;
   addPendingRow(state, lo, hi, PendingState.pending, expires);
   if (expires) timeouts.add(lo, hi, deadline.lo, deadline.hi);
@@ -275,7 +275,7 @@ export function notePending(state: LedgerState, expires: boolean): void {
  * Records that the row booked last is this unit's side of a cross-unit pending transfer. Its
  * timeout counts from the record's timestamp, and runs only in the debit unit (`isHome`).
  */
-export function notePendingSide(
+export function recordPendingSide(
   state: LedgerState,
   record: Uint32Array,
   at: number,
@@ -285,14 +285,14 @@ export function notePendingSide(
   const timestamp = at + W.timestamp;
   const expires = timeout !== 0 && isHome;
   if (expires) state.deadline.set(record[timestamp]!, record[timestamp + 1]!, timeout);
-  notePending(state, expires);
+  recordPending(state, expires);
 }
 
 /**
  * Records that the row booked last has moved the pending transfer at `p` to the state `to`, and
  * removes its timer. If the transfer expires in this unit, `state.deadline` must be its deadline.
  */
-export function noteResolved(
+export function recordResolved(
   state: LedgerState,
   pending: Uint32Array,
   p: number,
@@ -332,7 +332,7 @@ function addPendingRow(
  * Records the amount that the client requested for the row booked last (a transfer, or its
  * `reservation`), which booked a different amount.
  */
-export function noteRequested(state: LedgerState, amount: Uint32Array, amountAt: number): void {
+export function recordRequested(state: LedgerState, amount: Uint32Array, amountAt: number): void {
   const { requested } = state;
   const serial = requested.append();
   const words = requested.wordsOf(serial);

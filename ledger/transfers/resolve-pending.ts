@@ -33,20 +33,20 @@ import {
 } from '../layout.ts';
 import { clearingOf, isImported, otherUnitOf, rowKindOf, rowKindOn } from '../row-kind.ts';
 import { HotWord } from '../state/account-store.ts';
-import { noteRemainder } from '../state/events.ts';
+import { recordRemainder } from '../state/events.ts';
 import type { LedgerState } from '../state/state.ts';
 import { CREATED, InternalStatus, TransferStatus } from '../status.ts';
 import { copy, equal, greater, isMax, isZero } from '../u128.ts';
 import { copyRecord, copyU64, isZeroU64 } from '../words.ts';
 import { closedStatus, OK } from './amount-rules.ts';
 import { importedRegressStatus } from './import-rules.ts';
-import { creditOf, debitOf, release, tellResolution } from './pending-sides.ts';
+import { creditAccountOf, debitAccountOf, notifyFarUnit, releasePending } from './pending-sides.ts';
 import {
   addToColumn,
   bookMovement,
   bookTransfer,
-  noteRequested,
-  noteResolved,
+  recordRequested,
+  recordResolved,
   rowTime,
 } from './posting.ts';
 import { mustWait } from './undecided.ts';
@@ -79,11 +79,11 @@ export function resolvePending(
   const hash = ids.hash;
   const fields = statusOfResolutionFields(words, at, flags);
   if (fields !== OK) return fields;
-  const known = ids.locatePending(words, at + W.pendingId, event);
+  const idStatus = ids.locatePending(words, at + W.pendingId, event);
   // A cross-unit transfer with that id is undecided, so the pending transfer may yet come to exist.
-  if (known === IdStatus.open) return InternalStatus.in_flight;
-  if (known === IdStatus.archived) return S.pending_transfer_archived;
-  if (known !== IdStatus.row) return S.pending_transfer_not_found;
+  if (idStatus === IdStatus.open) return InternalStatus.in_flight;
+  if (idStatus === IdStatus.archived) return S.pending_transfer_archived;
+  if (idStatus !== IdStatus.row) return S.pending_transfer_not_found;
   const pending = ids.foundWords;
   const p = ids.foundAt;
   if (isPending(pending, p)) {
@@ -97,14 +97,14 @@ export function resolvePending(
   const { outcome } = state;
   if (hasAny(flags, F.imported)) outcome.takeTimestamp(words, at + W.timestamp);
   bookResolution(state, words, at, hash, pending, p, 0);
-  outcome.debit = debitOf(state, pending, p);
+  outcome.debit = debitAccountOf(state, pending, p);
   if (rowKindOf(pending, p) === RowKind.debitSide) {
-    const asks = state.wantsBalances ? OpenFlag.balances : 0;
+    const openFlags = state.wantsBalances ? OpenFlag.balances : 0;
     const farUnit = otherUnitOf(pending, p);
-    tellResolution(state, farUnit, CrossingKind.resolution, asks, state.stored, 0, pending, p);
+    notifyFarUnit(state, farUnit, CrossingKind.resolution, openFlags, state.stored, 0, pending, p);
     return InternalStatus.crossing_opened;
   }
-  outcome.credit = creditOf(state, pending, p);
+  outcome.credit = creditAccountOf(state, pending, p);
   return CREATED;
 }
 
@@ -120,13 +120,13 @@ function statusAcrossUnits(
   pending: Uint32Array,
   p: number,
 ): number {
-  const leg = rowKindOf(pending, p);
+  const kind = rowKindOf(pending, p);
   const isTooNew = hasAny(flags, F.imported) && state.ruleVersion < RuleVersion.common;
-  if (leg !== RowKind.both && (state.chain.open || isTooNew))
+  if (kind !== RowKind.both && (state.chain.open || isTooNew))
     return InternalStatus.not_across_units;
   // Only the debit unit resolves it. An event that names a debit account and came here named the
   // wrong one, which the later rules report.
-  if (leg === RowKind.creditSide) {
+  if (kind === RowKind.creditSide) {
     return isZero(words, at + W.debitAccountId) ? InternalStatus.wrong_unit : OK;
   }
   return state.resolving.has(pending, p + W.id) ? InternalStatus.in_flight : OK;
@@ -159,8 +159,8 @@ export function statusOfResolution(
   if (status !== OK) return status;
   const late = statusOfTime(state, words, at, flags, pending, p);
   if (late !== OK) return late;
-  const debit = debitOf(state, pending, p);
-  const credit = creditOf(state, pending, p);
+  const debit = debitAccountOf(state, pending, p);
+  const credit = creditAccountOf(state, pending, p);
   if (mustWait(state, flags, debit, credit, state.amount, 0)) return InternalStatus.undecided;
   return isVoid(words, at) ? OK : closedOf(state, debit, credit, pending, p);
 }
@@ -299,29 +299,29 @@ export function bookResolution(
   invariant(!greater(amount, 0, pending, p + W.amount), 'more is posted than was pending');
   const isOther = !equal(amount, 0, words, at + W.amount);
   inherit(state, words, at, pending, p);
-  const debit = debitOf(state, pending, p);
-  const credit = creditOf(state, pending, p);
+  const debit = debitAccountOf(state, pending, p);
+  const credit = creditAccountOf(state, pending, p);
   state.chain.save(state, debit);
   state.chain.save(state, credit);
-  release(state, debit, credit, pending, p, !posts);
+  releasePending(state, debit, credit, pending, p, !posts);
   if (posts) {
     addToColumn(state, debit, HotWord.debitsPosted, amount, 0);
     addToColumn(state, credit, HotWord.creditsPosted, amount, 0);
   }
-  const leg = rowKindOf(pending, p);
-  const flagged = rowKindOn(leg, clearingOf(pending, p)) | kindFlags;
+  const kind = rowKindOf(pending, p);
+  const kindWord = rowKindOn(kind, clearingOf(pending, p)) | kindFlags;
   const other = otherUnitOf(pending, p);
   // The credit side of a cross-unit post or void is not indexed by id, and only the debit unit
   // records the requested amount.
-  if (leg === RowKind.creditSide) bookMovement(state, stored, 0, debit, credit, flagged, other);
+  if (kind === RowKind.creditSide) bookMovement(state, stored, 0, debit, credit, kindWord, other);
   else {
     const time = rowTime(state, isImported(stored));
-    bookTransfer(state, stored, 0, hash, debit, credit, flagged, other, time);
-    if (isOther) noteRequested(state, words, at + W.amount);
+    bookTransfer(state, stored, 0, hash, debit, credit, kindWord, other, time);
+    if (isOther) recordRequested(state, words, at + W.amount);
   }
   ids.resolved.add(ids.rows.end - 1);
-  noteResolved(state, pending, p, posts ? PendingState.posted : PendingState.voided);
-  if (posts) noteRemainder(state, pending, p);
+  recordResolved(state, pending, p, posts ? PendingState.posted : PendingState.voided);
+  if (posts) recordRemainder(state, pending, p);
 }
 
 /**

@@ -9,18 +9,18 @@
  *
  * Open cross-unit transfers give each account's headroom a lower and an upper bound
  * (state/earmarks.ts). An event that fits the lower bound, or exceeds the upper one, is decided.
- * Unfinished earlier events of the same request widen the bounds too (earlier.ts).
+ * Unfinished earlier events of the same request widen the bounds too (dependencies.ts).
  */
 
 import { BLOCKING } from '../block.ts';
 import {
-  Earlier,
+  DependencyKind,
   EXPONENT_MAX,
   exponentIn,
+  hintKindIn,
   joinHints,
-  kindIn,
   ORDINARY_BITS_MAX,
-} from '../earlier.ts';
+} from '../dependencies.ts';
 import { hasAny, highHalf, lowHalf, RESOLVING } from '../fields.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
 import { AccountFlag, TransferFlag, TransferWord } from '../layout.ts';
@@ -65,8 +65,8 @@ export const DEBIT: Side = {
   pending: HotWord.debitsPending,
   posted: HotWord.debitsPosted,
   funds: HotWord.creditsPosted,
-  lowers: E.lowersDebitRoom,
-  raises: E.raisesDebitRoom,
+  lowers: E.lowersDebitHeadroom,
+  raises: E.raisesDebitHeadroom,
   floors: E.debitFloors,
   limit: AccountFlag.debitsMustNotExceedCredits,
   balancing: F.balancingDebit,
@@ -78,8 +78,8 @@ export const CREDIT: Side = {
   pending: HotWord.creditsPending,
   posted: HotWord.creditsPosted,
   funds: HotWord.debitsPosted,
-  lowers: E.lowersCreditRoom,
-  raises: E.raisesCreditRoom,
+  lowers: E.lowersCreditHeadroom,
+  raises: E.raisesCreditHeadroom,
   floors: E.creditFloors,
   limit: AccountFlag.creditsMustNotExceedDebits,
   balancing: F.balancingCredit,
@@ -101,11 +101,11 @@ export function mustWait(
   amount: Uint32Array,
   at: number,
 ): boolean {
-  const { earlier } = state;
+  const { dependencies } = state;
   return (
     state.isSerializable &&
-    (waitsOn(state, debit, DEBIT, lowHalf(earlier), flags, amount, at) ||
-      waitsOn(state, credit, CREDIT, highHalf(earlier), flags, amount, at))
+    (waitsOn(state, debit, DEBIT, lowHalf(dependencies), flags, amount, at) ||
+      waitsOn(state, credit, CREDIT, highHalf(dependencies), flags, amount, at))
   );
 }
 
@@ -134,7 +134,8 @@ export function statusOfMissing(
   isDebit: boolean,
 ): number {
   const id = at + (isDebit ? TransferWord.debitAccountId : TransferWord.creditAccountId);
-  if (state.isSerializable && state.comingAccounts.has(record, id)) return InternalStatus.undecided;
+  if (state.isSerializable && state.claimedAccounts.has(record, id))
+    return InternalStatus.undecided;
   return isDebit ? TransferStatus.debit_account_not_found : TransferStatus.credit_account_not_found;
 }
 
@@ -149,14 +150,14 @@ function waitsOn(
 ): boolean {
   if (handle === NO_ACCOUNT) return false;
   const { accounts, earmarks, priorities } = state;
-  const place = accounts.wordOf(handle, HotWord.earmarks);
+  const slot = accounts.wordOf(handle, HotWord.earmarks);
   const hint = joinHints(hinted, state.deferred.hintOf(handle));
-  if ((place | hint) === 0 || accounts.isClearing(handle)) return false;
-  const priority = earmarks.words[place + E.priority]!;
+  if ((slot | hint) === 0 || accounts.isClearing(handle)) return false;
+  const priority = earmarks.words[slot + E.priority]!;
   const isNewer = priority !== 0 && olderBy(priority, ticketOf(state)) > 0;
   if (isNewer && (state.prepares || hasAny(priority, EXCLUSIVE))) return true;
   const waits =
-    !isPlainlyDecided(state, handle, side, hint, flags, amount, at) &&
+    !isClearlyDecided(state, handle, side, hint, flags, amount, at) &&
     isUndecided(state, handle, side, hint, flags, toBigInt(amount, at));
   // Priority is useless to an event until the earlier events of its request are finished.
   if (waits && hint === 0) priorities.claim(handle, ticketOf(state));
@@ -168,7 +169,7 @@ function waitsOn(
  * Fast check, without BigInt, that an ordinary transfer need not wait for open cross-unit
  * transfers. False means that `isUndecided` must be asked.
  */
-function isPlainlyDecided(
+function isClearlyDecided(
   { accounts, earmarks: { words } }: LedgerState,
   handle: AccountHandle,
   side: Side,
@@ -179,27 +180,27 @@ function isPlainlyDecided(
 ): boolean {
   const page = accounts.pageOf(handle);
   const row = accounts.offsetOf(handle);
-  const place = page[row + HotWord.earmarks]!;
+  const slot = page[row + HotWord.earmarks]!;
   const accountFlags = accountFlagsAt(page, row);
   const unusual =
     (flags & (side.balancing | side.closing | side.blocking | RESOLVING)) |
     (accountFlags & AccountFlag.closed) |
-    (words[place + E.closers]! | words[place + E.sweeps]! | words[place + side.floors]!) |
+    (words[slot + E.closers]! | words[slot + E.sweeps]! | words[slot + side.floors]!) |
     (page[row + side.pending + 3]! | page[row + side.posted + 3]! | amount[at + 3]!) |
-    (words[place + side.lowers + 3]! | words[place + side.lowers + 4]!);
-  if (unusual !== 0 || kindIn(hint) === Earlier.exclusive) return false;
+    (words[slot + side.lowers + 3]! | words[slot + side.lowers + 4]!);
+  if (unusual !== 0 || hintKindIn(hint) === DependencyKind.exclusive) return false;
   const limited = limitedSide(accountFlags);
   if (limited === null) return true;
   const exponent = exponentIn(hint, limited.isDebit);
   if (limited !== side && exponent === 0) return true;
   const [pending, posted] = [row + limited.pending, row + limited.posted];
-  const [funds, lowers] = [row + limited.funds, place + limited.lowers];
+  const [funds, lowers] = [row + limited.funds, slot + limited.lowers];
   const areSmall = isSmall(page, funds) && isSmall(words, lowers) && isSmall(amount, at);
   if (!areSmall || words[lowers + 4] !== 0 || exponent > 52) return false;
   if (!isSmall(page, posted) || !isSmall(page, pending)) return false;
-  const room = smallValue(page, funds) - smallValue(page, posted) - smallValue(page, pending);
+  const headroom = smallValue(page, funds) - smallValue(page, posted) - smallValue(page, pending);
   const needed = (limited === side ? smallValue(amount, at) : 0) + (exponent && 2 ** exponent);
-  return room - smallValue(words, lowers) >= needed;
+  return headroom - smallValue(words, lowers) >= needed;
 }
 
 /**
@@ -219,7 +220,7 @@ function isUndecided(
   const accountFlags = accountFlagsAt(accounts.pageOf(handle), accounts.offsetOf(handle));
   const isResolution = hasAny(flags, RESOLVING);
   const isQuiet = count(E.sides) === 0 && hint === 0;
-  if (kindIn(hint) === Earlier.exclusive || count(E.closers) > 0) return true;
+  if (hintKindIn(hint) === DependencyKind.exclusive || count(E.closers) > 0) return true;
   if (count(E.sweeps) > 0 && amount > 0n) return true;
   // A block must not overtake transfers that have passed this account's checks, and lifting one
   // must not let earlier events in.
@@ -228,14 +229,14 @@ function isUndecided(
   if (hasAny(accountFlags, AccountFlag.closed)) {
     // A void that reopens the account must not let earlier events in.
     if (hasAny(flags, F.voidPendingTransfer)) return !isQuiet;
-    return count(E.sides) > 0 || kindIn(hint) === Earlier.voids;
+    return count(E.sides) > 0 || hintKindIn(hint) === DependencyKind.voids;
   }
   if (hasAny(flags, side.closing) && !isQuiet) return true;
 
   // The event must not add headroom for earlier events that would otherwise be refused.
   const limited = limitedSide(accountFlags);
-  const makesRoom = isResolution || (limited !== side && !hasAny(flags, F.pending));
-  if (limited !== null && makesRoom && exponentIn(hint, limited.isDebit) !== 0) {
+  const addsHeadroom = isResolution || (limited !== side && !hasAny(flags, F.pending));
+  if (limited !== null && addsHeadroom && exponentIn(hint, limited.isDebit) !== 0) {
     if (boundsOf(state, handle, limited, hint).least < 0n) return true;
   }
   if (isResolution) return false;
@@ -244,8 +245,8 @@ function isUndecided(
   if (count(E.sides) > 0 && used + amount >= U128_END) return true;
   if (hint !== 0 && (used + amount) >> BigInt(ORDINARY_BITS_MAX) > 0n) return true;
   if (hasAny(flags, side.balancing)) {
-    const asked = toBigInt(state.asked, 0);
-    if (within(least, asked) !== within(most, asked)) return true;
+    const wanted = toBigInt(state.wanted, 0);
+    if (within(least, wanted) !== within(most, wanted)) return true;
   }
   if (amount === 0n || amount <= least) return false;
   if (limited !== side) return count(side.floors) > 0;
@@ -275,16 +276,17 @@ function boundsOf(
 ): Bounds {
   const page = accounts.pageOf(handle);
   const row = accounts.offsetOf(handle);
-  const place = page[row + HotWord.earmarks]!;
+  const slot = page[row + HotWord.earmarks]!;
   const booked = toBigInt(page, row + side.pending) + toBigInt(page, row + side.posted);
-  const used = booked + toBigInt(words, place + side.lowers, 5);
+  const used = booked + toBigInt(words, slot + side.lowers, 5);
   const funds = toBigInt(page, row + side.funds);
   const exponent = exponentIn(hint, side.isDebit);
-  const earlier =
+  const preceding =
     exponent === EXPONENT_MAX ? U128_END : exponent === 0 ? 0n : 1n << BigInt(exponent);
-  const isRaised = exponentIn(hint, !side.isDebit) !== 0 || kindIn(hint) !== Earlier.plain;
-  const most = isRaised ? U128_END : funds - booked + toBigInt(words, place + side.raises, 5);
-  return { least: funds - used - earlier, most, used };
+  const isRaised =
+    exponentIn(hint, !side.isDebit) !== 0 || hintKindIn(hint) !== DependencyKind.ordinary;
+  const most = isRaised ? U128_END : funds - booked + toBigInt(words, slot + side.raises, 5);
+  return { least: funds - used - preceding, most, used };
 }
 
 /** Returns the side on which the account has a balance limit, or null. It can't have both. */
@@ -294,7 +296,7 @@ function limitedSide(accountFlags: number): Side | null {
 }
 
 /** Returns what a balancing transfer books: `wanted`, capped at `headroom` and at least 0. */
-function within(room: bigint, asked: bigint): bigint {
-  if (room < 0n) return 0n;
-  return room < asked ? room : asked;
+function within(headroom: bigint, wanted: bigint): bigint {
+  if (headroom < 0n) return 0n;
+  return headroom < wanted ? headroom : wanted;
 }

@@ -10,7 +10,7 @@ import { sealEverywhere } from './seal-everywhere.ts';
  */
 const KEYS_MS_MAX = 30_000;
 /** Interval at which the audit secret file is polled for changes. */
-const SECRET_LOOK_MS = 1_000;
+const SECRET_POLL_MS = 1_000;
 
 /**
  * Maintains a local cluster's audit policy (the file of public keys that auditors verify against),
@@ -46,8 +46,8 @@ export class ClusterAudit {
   async start(): Promise<void> {
     await this.writePolicy(this.#addresses());
     if (this.#isStopping) return;
-    const often = { persistent: false, interval: SECRET_LOOK_MS };
-    watchFile(this.#secretFile, often, this.#secretChanged);
+    const polling = { persistent: false, interval: SECRET_POLL_MS };
+    watchFile(this.#secretFile, polling, this.#secretChanged);
   }
 
   /**
@@ -55,14 +55,14 @@ export class ClusterAudit {
    * servers that do not answer are kept.
    */
   async writePolicy(addresses: readonly string[]): Promise<void> {
-    const asked = addresses.map((address) =>
+    const requests = addresses.map((address) =>
       this.#calls.keys(address, KEYS_MS_MAX).catch((error: unknown) => {
         const text = `${this.#policyFile} may lack the keys of ${address}: use 'evenkeel audit policy'`;
         if (!this.#isStopping) this.#log('warn', text, { error: String(error) });
         return [];
       }),
     );
-    const answers = (await Promise.all(asked)).flat();
+    const answers = (await Promise.all(requests)).flat();
     if (answers.length > 0) writePolicy(this.#policyFile, answers);
   }
 

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type AuditCalls, atKeeper } from '../../server/audit/calls.ts';
+import { type AuditCalls, withRedirects } from '../../server/audit/calls.ts';
 
 const PAUSE_MS = 100;
 
@@ -24,7 +24,7 @@ export async function sealEverywhere(
   const seal = async (among: readonly string[], epoch: number): Promise<number> => {
     for (let tried = 0; ; tried += 1) {
       try {
-        return await atKeeper(among[tried % among.length]!, (at) =>
+        return await withRedirects(among[tried % among.length]!, (at) =>
           calls.seal(at, epoch, leftMs()),
         );
       } catch (error) {

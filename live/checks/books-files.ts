@@ -10,7 +10,7 @@ export function booksFilesOf({ folder }: { readonly folder: string }, units: num
 }
 
 /** Locates the SQLite books of a local cluster: its servers, and which units each one has. */
-export interface Books extends Pick<LocalCluster, 'servers' | 'units'> {
+export interface ClusterBooks extends Pick<LocalCluster, 'servers' | 'units'> {
   /** Whether a server has a replica of a unit. If omitted, every server has all units. */
   readonly holds?: (server: number, unit: number) => boolean;
 }
@@ -19,7 +19,7 @@ export interface Books extends Pick<LocalCluster, 'servers' | 'units'> {
  * Recomputes every balance, digest and history of a stopped cluster from the rows of its SQLite
  * books. Returns one message per file whose stored values differ.
  */
-export function verifyFiles({ servers, units, holds }: Books): string[] {
+export function verifyFiles({ servers, units, holds }: ClusterBooks): string[] {
   const files = servers.flatMap((server) =>
     booksFilesOf(server, units).filter((_, i) => holds?.(server.id, i + 1) !== false),
   );

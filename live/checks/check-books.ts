@@ -20,7 +20,7 @@ import type { LocalCluster } from '../cluster/local-cluster.ts';
 import { booksFilesOf } from './books-files.ts';
 
 export interface BooksCheck {
-  readonly copiesEqual: boolean;
+  readonly replicasEqual: boolean;
   readonly debitsEqualCredits: boolean;
   readonly acknowledgedLost: number;
   readonly duplicates: number;
@@ -52,12 +52,16 @@ export function checkBooks(
   cluster: Pick<LocalCluster, 'servers' | 'units'>,
   acknowledged: readonly bigint[],
 ): BooksCheck {
-  const copies = cluster.servers.map((server) => readCopy(booksFilesOf(server, cluster.units)));
-  const lost = copies.map(({ seen }) => acknowledged.filter((id) => !seen.has(id)).length);
-  const doubled = copies.map(({ seen }) => [...seen.values()].filter((times) => times > 1).length);
+  const replicas = cluster.servers.map((server) =>
+    readReplica(booksFilesOf(server, cluster.units)),
+  );
+  const lost = replicas.map(({ seen }) => acknowledged.filter((id) => !seen.has(id)).length);
+  const doubled = replicas.map(
+    ({ seen }) => [...seen.values()].filter((times) => times > 1).length,
+  );
   return {
-    copiesEqual: copies.every((copy) => copy.digest === copies[0]!.digest),
-    debitsEqualCredits: copies.every((copy) => copy.balanced),
+    replicasEqual: replicas.every((replica) => replica.digest === replicas[0]!.digest),
+    debitsEqualCredits: replicas.every((replica) => replica.balanced),
     acknowledgedLost: Math.max(0, ...lost),
     duplicates: Math.max(0, ...doubled),
   };
@@ -74,11 +78,11 @@ interface ReplicaBooks {
   readonly seen: Map<bigint, number>;
 }
 
-function readCopy(files: readonly string[]): ReplicaBooks {
+function readReplica(files: readonly string[]): ReplicaBooks {
   const digest = createHash('sha256');
   const seen = new Map<bigint, number>();
   let balanced = true;
-  let ownDebits = 0n;
+  let externalDebits = 0n;
   for (const file of files) {
     // The readers hide the storage block boundaries, which may differ between replicas.
     const opened = new CheckedFile(file, { open: converting(openToRead) });
@@ -96,7 +100,7 @@ function readCopy(files: readonly string[]): ReplicaBooks {
     }
     const sums = sumAccounts(opened);
     balanced &&= sums.posted === 0n && sums.pending === 0n;
-    ownDebits += sums.own;
+    externalDebits += sums.external;
     for (const { rows } of rowChunks(opened)) {
       digest.update(rows);
       countTransfers(Buffer.from(rows.buffer, rows.byteOffset, rows.byteLength), seen);
@@ -105,7 +109,7 @@ function readCopy(files: readonly string[]): ReplicaBooks {
   }
   // Each unit balances by itself only with its clearing accounts. Without them, only the sum over
   // all units is 0.
-  balanced &&= ownDebits === 0n;
+  balanced &&= externalDebits === 0n;
   return { digest: digest.digest('hex'), balanced, seen };
 }
 
@@ -113,26 +117,26 @@ function readCopy(files: readonly string[]): ReplicaBooks {
  * Returns a unit's debits minus its credits: posted, pending, and posted without the clearing
  * accounts.
  */
-function sumAccounts(file: CheckedFile): { posted: bigint; pending: bigint; own: bigint } {
+function sumAccounts(file: CheckedFile): { posted: bigint; pending: bigint; external: bigint } {
   let posted = 0n;
   let pending = 0n;
-  let own = 0n;
+  let external = 0n;
   for (const row of accountsOf(file)) {
     const debits = u128At(row, AccountWord.debitsPosted) - u128At(row, AccountWord.creditsPosted);
     posted += debits;
     pending += u128At(row, AccountWord.debitsPending) - u128At(row, AccountWord.creditsPending);
-    if (u128At(row, AccountWord.id) >> 64n !== CLEARING_PARTY) own += debits;
+    if (u128At(row, AccountWord.id) >> 64n !== CLEARING_PARTY) external += debits;
   }
-  return { posted, pending, own };
+  return { posted, pending, external };
 }
 
 function countTransfers(rows: Buffer, seen: Map<bigint, number>): void {
   for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS * WORD_BYTES) {
     const row = rows.subarray(at);
-    const leg = row.readUInt32LE(TransferRowWord.kind * 4) & 0xff;
+    const kind = row.readUInt32LE(TransferRowWord.kind * 4) & 0xff;
     // Skip the credit side of a cross-unit transfer, and the higher row kinds, which are not
     // transfers.
-    if (leg >= RowKind.creditSide) continue;
+    if (kind >= RowKind.creditSide) continue;
     const id = u128At(row, 0);
     seen.set(id, (seen.get(id) ?? 0) + 1);
   }

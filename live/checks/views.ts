@@ -1,15 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClientOptions, EvenkeelClient, Topology, TopologyUnit } from '../../client/index.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
-import { copiesOf } from '../../tools/cluster/unit-places.ts';
-import { loneClientsOf } from '../cluster/clients.ts';
+import { replicasOf } from '../../tools/cluster/unit-placements.ts';
+import { pinnedClientsOf } from '../cluster/clients.ts';
 import type { LocalCluster } from '../cluster/local-cluster.ts';
 import type { LocalServer } from '../cluster/local-server.ts';
 
-const LEVEL_MS_MAX = 60_000;
+const CATCH_UP_MS_MAX = 60_000;
 const POLL_MS = 25;
 
-interface Viewed {
+interface PolledServer {
   readonly local: LocalServer;
   readonly client: EvenkeelClient;
   /** The topology that the server last reported. Null before its first response. */
@@ -20,11 +20,11 @@ interface Viewed {
    * The latest poll of this server. Polls are serialized, so that an older response can't overwrite
    * a newer one.
    */
-  looking: Promise<void>;
+  polling: Promise<void>;
 }
 
 /** A server, with the ids of the units that it leads. */
-export interface Leading {
+export interface ServerLeadership {
   readonly id: number;
   readonly zone: string;
   readonly leads: readonly number[];
@@ -34,9 +34,9 @@ export interface Leading {
  * Polls each server of a local cluster for its view of the topology (roles, terms and log indexes),
  * and caches the latest response.
  */
-export class Views {
+export class ServerViews {
   readonly #cluster: LocalCluster;
-  readonly #servers: readonly Viewed[];
+  readonly #servers: readonly PolledServer[];
   readonly #onView: (view: Topology, pid: number) => void;
   #isStopping = false;
 
@@ -46,7 +46,7 @@ export class Views {
    */
   constructor(
     cluster: LocalCluster,
-    patience: Omit<ClientOptions, 'addresses'> = {},
+    timeouts: Omit<ClientOptions, 'addresses'> = {},
     onView: (view: Topology, pid: number) => void = () => {},
   ) {
     this.#cluster = cluster;
@@ -54,13 +54,13 @@ export class Views {
     cluster.once('stopping', () => {
       this.#isStopping = true;
     });
-    const clients = loneClientsOf(cluster, patience);
+    const clients = pinnedClientsOf(cluster, timeouts);
     this.#servers = cluster.servers.map((local, i) => ({
       local,
       client: clients[i]!,
       view: null,
       pid: null,
-      looking: Promise.resolve(),
+      polling: Promise.resolve(),
     }));
   }
 
@@ -69,9 +69,9 @@ export class Views {
    * response.
    */
   poll(everyMs: number): void {
-    const poll = async (server: Viewed) => {
+    const poll = async (server: PolledServer) => {
       while (!this.#isStopping) {
-        await this.#look(server);
+        await this.#refresh(server);
         await sleep(everyMs);
       }
     };
@@ -79,8 +79,8 @@ export class Views {
   }
 
   /** Polls every running server once, and returns the latest topology reported by each. */
-  async look(): Promise<Topology[]> {
-    await Promise.all(this.#servers.map((server) => this.#look(server)));
+  async refresh(): Promise<Topology[]> {
+    await Promise.all(this.#servers.map((server) => this.#refresh(server)));
     return this.all;
   }
 
@@ -111,7 +111,7 @@ export class Views {
   }
 
   /** All servers with the units that they lead, those with the most units first. */
-  get leading(): Leading[] {
+  get leading(): ServerLeadership[] {
     const units = Array.from({ length: this.#cluster.units }, (_, i) => i + 1);
     const leaders = units.map((unit) => this.leaderOf(unit));
     return this.#servers
@@ -127,13 +127,13 @@ export class Views {
    * Resolves when all replicas of every unit have applied and written back the same log entry.
    * Returns the elapsed time in ms. Throws `not_level` after `withinMs`.
    */
-  async untilLevel(withinMs = LEVEL_MS_MAX): Promise<number> {
+  async untilCaughtUp(withinMs = CATCH_UP_MS_MAX): Promise<number> {
     const startMs = performance.now();
     for (;;) {
-      const views = await this.look();
+      const views = await this.refresh();
       this.throwIfStopped();
       const tookMs = performance.now() - startMs;
-      if (views.length === this.#servers.length && areLevel(views)) return tookMs;
+      if (views.length === this.#servers.length && areCaughtUp(views)) return tookMs;
       if (tookMs > withinMs) {
         const shown = JSON.stringify(views.map(({ zone, units }) => ({ zone, units })));
         const text = `the zones have not caught up after ${withinMs / 1_000} s: ${shown}`;
@@ -151,8 +151,8 @@ export class Views {
     if (this.#isStopping) throw new Error('the cluster is stopped');
   }
 
-  #look(server: Viewed): Promise<void> {
-    const look = async () => {
+  #refresh(server: PolledServer): Promise<void> {
+    const refresh = async () => {
       const { pid } = server.local;
       if (pid === null) return;
       const view = await server.client.topology().catch(() => null);
@@ -161,8 +161,8 @@ export class Views {
       server.pid = pid;
       this.#onView(view, pid);
     };
-    server.looking = server.looking.then(look);
-    return server.looking;
+    server.polling = server.polling.then(refresh);
+    return server.polling;
   }
 }
 
@@ -170,14 +170,14 @@ export class Views {
  * Whether all replicas of every unit have committed, applied and written back the same log entry,
  * with equal execution digests.
  */
-export function areLevel(views: readonly Topology[]): boolean {
+export function areCaughtUp(views: readonly Topology[]): boolean {
   return (views[0]?.units ?? []).every(({ id }) => {
-    const copies = copiesOf(views, id).map(({ unit }) => unit);
-    const isLevel = (unit: TopologyUnit) =>
-      unit.appliedIndex === copies[0]!.appliedIndex &&
+    const replicas = replicasOf(views, id).map(({ unit }) => unit);
+    const isCaughtUp = (unit: TopologyUnit) =>
+      unit.appliedIndex === replicas[0]!.appliedIndex &&
       unit.commitIndex === unit.appliedIndex &&
-      unit.executionDigest === copies[0]!.executionDigest &&
+      unit.executionDigest === replicas[0]!.executionDigest &&
       unit.booksIndex === unit.appliedIndex;
-    return copies.length > 0 && copies.every(isLevel);
+    return replicas.length > 0 && replicas.every(isCaughtUp);
   });
 }

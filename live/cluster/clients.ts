@@ -9,9 +9,9 @@ type Settings = Omit<ClientOptions, 'addresses'>;
  * server and fails over to the others.
  */
 export function addressesFrom({ servers }: Pick<LocalCluster, 'servers'>, id: number): string[] {
-  const own = servers.filter((server) => server.id === id);
+  const preferred = servers.filter((server) => server.id === id);
   const others = servers.filter((server) => server.id !== id);
-  return [...own, ...others].map(({ address }) => address);
+  return [...preferred, ...others].map(({ address }) => address);
 }
 
 /**
@@ -20,20 +20,20 @@ export function addressesFrom({ servers }: Pick<LocalCluster, 'servers'>, id: nu
  */
 export function clientsOf(cluster: LocalCluster, settings: Settings = {}): EvenkeelClient[] {
   const lists = cluster.servers.map(({ id }) => addressesFrom(cluster, id));
-  return connect(cluster, lists, settings);
+  return connectClients(cluster, lists, settings);
 }
 
 /**
  * Creates one client per server, without failover to other servers. The clients close when the
  * cluster stops.
  */
-export function loneClientsOf(cluster: LocalCluster, settings: Settings = {}): EvenkeelClient[] {
+export function pinnedClientsOf(cluster: LocalCluster, settings: Settings = {}): EvenkeelClient[] {
   const lists = cluster.servers.map(({ address }) => [address]);
-  return connect(cluster, lists, settings);
+  return connectClients(cluster, lists, settings);
 }
 
 /** Creates one client per list of addresses. The clients close when the cluster stops. */
-export function connect(
+export function connectClients(
   cluster: LocalCluster,
   lists: readonly GroupedOptions['addresses'][],
   settings: Settings,
@@ -56,7 +56,7 @@ export class RestartableClient {
    * The client instances that have switched to the successor cluster after a disaster promotion.
    */
   readonly followers = new Set<EvenkeelClient>();
-  onFollowed: () => void = () => {};
+  onSwitched: () => void = () => {};
   readonly #all: EvenkeelClient[] = [];
 
   constructor(addresses: readonly string[], settings: Settings = {}) {
@@ -77,7 +77,7 @@ export class RestartableClient {
     const onEvent = ({ kind }: ClientEvent): void => {
       if (kind !== 'succeeded') return;
       this.followers.add(client);
-      this.onFollowed();
+      this.onSwitched();
     };
     const client = new EvenkeelClient({
       ...this.#settings,

@@ -40,7 +40,7 @@ export interface LocalClusterPlanOptions {
   readonly spareUnits?: number;
   readonly zones: 1 | 3;
   /** Zones and servers to use instead of the default layout. */
-  readonly places?: Pick<Topology, 'zones' | 'servers'>;
+  readonly layout?: Pick<Topology, 'zones' | 'servers'>;
   /** Number of servers in each zone. The default is 1 per zone. */
   readonly serversPerZone?: readonly number[];
   /**
@@ -112,7 +112,7 @@ export async function planCluster(options: LocalClusterPlanOptions): Promise<Ser
   const { units, firstPort, drill = false, tls = true, administrators = [] } = options;
   const root = resolve(options.dataDir);
   const certs = certsFolderOf(root);
-  const { zones, servers } = options.places ?? usualPlaces(options);
+  const { zones, servers } = options.layout ?? defaultLayout(options);
   const zoneOfServers = servers.map(({ zone }) => zone);
   const cluster = clusterIn(root, options, zoneOfServers);
   // A promoted server's configuration must not be overwritten.
@@ -179,15 +179,15 @@ export async function planCluster(options: LocalClusterPlanOptions): Promise<Ser
   return plans;
 }
 
-function usualPlaces(options: LocalClusterPlanOptions): Pick<Topology, 'zones' | 'servers'> {
+function defaultLayout(options: LocalClusterPlanOptions): Pick<Topology, 'zones' | 'servers'> {
   const zones = ZONES.slice(0, options.zones).map((zone, i) => ({
     ...zone,
     leaderWeight: options.leaderWeights?.[i] ?? zone.leaderWeight,
   }));
-  const places = zones.flatMap(({ name }, i) =>
+  const layout = zones.flatMap(({ name }, i) =>
     new Array<string>(options.serversPerZone?.[i] ?? 1).fill(name),
   );
-  return { zones, servers: places.map((zone, i) => ({ id: i + 1, zone })) };
+  return { zones, servers: layout.map((zone, i) => ({ id: i + 1, zone })) };
 }
 
 /** Returns the URL of a server's web console. The server must have one. */

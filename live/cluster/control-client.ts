@@ -7,7 +7,7 @@ const TIMEOUT_MS = 2_000;
  * Sends one command to the drill control socket of a server on this machine, and returns the
  * `status` of the reply. Throws if the command fails or times out.
  */
-export async function control(port: number, command: ControlCommand): Promise<unknown> {
+export async function sendControl(port: number, command: ControlCommand): Promise<unknown> {
   const reply = await new Promise<ControlReply>((resolve, reject) => {
     const socket = connect(port, '127.0.0.1');
     const fail = (why: string) => {

@@ -5,7 +5,7 @@ import { AuditCalls } from '../../server/audit/calls.ts';
 import { PACED_MS_MAX } from '../../server/audit/log/seal-pace.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import type { LogLine } from '../../server/core/log-line.ts';
-import type { LaneStats } from '../../server/node/peers/outgoing-lane.ts';
+import type { StreamStats } from '../../server/node/peers/outgoing-stream.ts';
 import type { ControlStatus } from '../../server/node/process/control.ts';
 import { assertNotRestoring } from '../../server/system/files/restoring.ts';
 import { isSilent, type LinkRule, linkOf } from '../../server/system/net/emulation.ts';
@@ -59,7 +59,7 @@ interface LocalClusterEvents extends Pick<LocalServerEvents, 'exit' | 'restarted
   stopping: [];
 }
 
-const TELL_MS = 1_000;
+const PROGRESS_MS = 1_000;
 /**
  * Maximum time for a server to learn that the supervising process has been granted the auditor
  * role.
@@ -158,7 +158,7 @@ export class LocalCluster extends EventEmitter<LocalClusterEvents> {
    */
   async startJoiners(zones: readonly NewZone[]): Promise<LocalServer[]> {
     const plans = await planJoiners(this.#newest, zones);
-    this.#mustBe('running');
+    this.#assertPhase('running');
     this.#newest = plans.at(-1)!;
     return plans.map((plan) => {
       const server = this.#adopt(plan);
@@ -200,23 +200,23 @@ export class LocalCluster extends EventEmitter<LocalClusterEvents> {
     if (this.#phase !== 'new') throw new Error('a cluster is started once');
     this.#phase = 'starting';
     await checkPorts(this.servers.map(({ plan }) => plan));
-    const telling = setInterval(() => this.#onWait(this.#waitsFor()), TELL_MS);
+    const reporting = setInterval(() => this.#onWait(this.#waitsFor()), PROGRESS_MS);
     try {
-      this.#mustBe('starting');
+      this.#assertPhase('starting');
       for (const server of this.servers) {
         server.restarts = 'after a kill';
         server.start();
       }
       const ready = this.servers.map((server) => server.ready());
-      await (majoritySuffices ? this.#mostOf(ready) : Promise.all(ready));
-      this.#mustBe('starting');
+      await (majoritySuffices ? this.#awaitMajority(ready) : Promise.all(ready));
+      this.#assertPhase('starting');
       this.#onWait(this.#waitsFor());
     } catch (cause) {
       await this.stop();
       const message = `start_failed: ${(cause as Error).message}`;
       throw new EvenkeelError('start_failed', message, { cause });
     } finally {
-      clearInterval(telling);
+      clearInterval(reporting);
     }
     this.#phase = 'running';
     // A server may have died after it became ready, while the others were still starting.
@@ -253,7 +253,7 @@ export class LocalCluster extends EventEmitter<LocalClusterEvents> {
   }
 
   /** Waits for all servers that can start. Throws as soon as too few are left for a majority. */
-  async #mostOf(ready: readonly Promise<void>[]): Promise<void> {
+  async #awaitMajority(ready: readonly Promise<void>[]): Promise<void> {
     let failed = 0;
     const allowed = ready.map((one) =>
       one.catch((error: Error) => {
@@ -283,9 +283,9 @@ export class LocalCluster extends EventEmitter<LocalClusterEvents> {
   /** Restarts a server's process, and resolves when the server is ready, which needs a quorum. */
   async restart(id: number): Promise<void> {
     const server = this.server(id);
-    this.#mustBe('running');
+    this.#assertPhase('running');
     await server.end();
-    this.#mustBe('running');
+    this.#assertPhase('running');
     server.restart();
     await server.ready();
   }
@@ -348,11 +348,11 @@ export class LocalCluster extends EventEmitter<LocalClusterEvents> {
 
   /** Returns the message counters of every link whose sender is responsive. */
   async linkCounts(): Promise<LinkCount[]> {
-    const asked = this.#answering.map(async (server) => {
+    const requests = this.#answering.map(async (server) => {
       const { id, pid } = server;
       const { peers = [] } = (await server.status()) ?? {};
       return peers.map(({ id: to, lanes }) => {
-        const sum = (of: (lane: LaneStats) => number) =>
+        const sum = (of: (lane: StreamStats) => number) =>
           lanes.reduce((all, lane) => all + of(lane), 0);
         return {
           from: id,
@@ -364,7 +364,7 @@ export class LocalCluster extends EventEmitter<LocalClusterEvents> {
         };
       });
     });
-    return (await Promise.all(asked)).flat();
+    return (await Promise.all(requests)).flat();
   }
 
   /** Returns the control status of every responsive server, in the order of `servers`. */
@@ -377,7 +377,7 @@ export class LocalCluster extends EventEmitter<LocalClusterEvents> {
     return this.servers.filter(({ isAnswering }) => isAnswering);
   }
 
-  #mustBe(phase: 'starting' | 'running'): void {
+  #assertPhase(phase: 'starting' | 'running'): void {
     if (this.#phase !== phase) throw new Error(`the cluster is ${this.#phase}`);
   }
 }

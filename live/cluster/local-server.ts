@@ -8,7 +8,7 @@ import { readJsonFile } from '../../server/system/text/text-file.ts';
 import { configFileOf, writeConfig } from '../../tools/local/cluster-folder.ts';
 import { EXIT_SUPERSEDED } from '../../tools/terminal/exit.ts';
 import type { ServerPlan } from './cluster-plan.ts';
-import { control } from './control-client.ts';
+import { sendControl } from './control-client.ts';
 import { type ChildExit, describeExit, SupervisedChild } from './supervised-child.ts';
 
 export type LocalServerState =
@@ -25,7 +25,7 @@ export type LocalServerState =
 /**
  * Restart policy of a local server: after which kinds of exit it automatically gets a new process.
  */
-export type Restarts = 'after any end' | 'after a kill' | 'never';
+export type RestartPolicy = 'after any end' | 'after a kill' | 'never';
 
 interface LocalServerOptions {
   /** Command line that runs a server, without its flags. */
@@ -82,11 +82,11 @@ export class LocalServer extends EventEmitter<LocalServerEvents> {
    */
   isSuperseded = false;
   readonly #options: LocalServerOptions;
-  #restarts: Restarts = 'never';
+  #restarts: RestartPolicy = 'never';
   #child: SupervisedChild | null = null;
   #state: LocalServerState = 'down';
   /** Whether the current process was deliberately signalled to end. */
-  #isAsked = false;
+  #isExitExpected = false;
   /** Whether automatic restart is suppressed when the current process ends. */
   #isHeld = false;
   /** Whether the process is suspended: true from SIGSTOP to SIGCONT. */
@@ -152,7 +152,7 @@ export class LocalServer extends EventEmitter<LocalServerEvents> {
    * Sets the restart policy. With 'after any end', a server that currently has no process is
    * restarted.
    */
-  set restarts(restarts: Restarts) {
+  set restarts(restarts: RestartPolicy) {
     this.#restarts = restarts;
     if (restarts === 'after any end' && this.#child === null) this.#restartSoon();
   }
@@ -185,7 +185,7 @@ export class LocalServer extends EventEmitter<LocalServerEvents> {
     this.#child = child;
     this.#state = 'starting';
     this.#isPaused = false;
-    this.#isAsked = false;
+    this.#isExitExpected = false;
     this.#isHeld = false;
     log('info', 'server started', { server: this.id, zone: this.zone, pid: child.pid });
     if (this.pid !== null) this.emit('started', this.pid);
@@ -229,7 +229,7 @@ export class LocalServer extends EventEmitter<LocalServerEvents> {
   kill(signal: NodeJS.Signals, hold: boolean): void {
     if (this.#child === null) throw new Error(`server ${this.id} has no process`);
     if (signal !== 'SIGSTOP' && signal !== 'SIGCONT') {
-      this.#isAsked = true;
+      this.#isExitExpected = true;
       this.#isHeld = hold;
       if (this.#state === 'ready') this.#state = 'stopping';
     }
@@ -253,7 +253,7 @@ export class LocalServer extends EventEmitter<LocalServerEvents> {
       this.#state = 'down';
       return;
     }
-    this.#isAsked = true;
+    this.#isExitExpected = true;
     this.#state = 'stopping';
     child.kill('SIGTERM');
     child.kill('SIGCONT'); // A suspended process would not handle SIGTERM.
@@ -297,12 +297,13 @@ export class LocalServer extends EventEmitter<LocalServerEvents> {
    */
   status(): Promise<ControlStatus | null> {
     return this.#whileItRuns(
-      async () => (await control(this.plan.controlPort, { command: 'status' })) as ControlStatus,
+      async () =>
+        (await sendControl(this.plan.controlPort, { command: 'status' })) as ControlStatus,
     );
   }
 
   #exited(exit: ChildExit): void {
-    const asked = this.#isAsked;
+    const asked = this.#isExitExpected;
     const level = asked ? 'info' : 'error';
     const fields = { server: this.id, zone: this.zone, asked };
     this.#options.log(level, `server ${describeExit(exit)}`, fields);
@@ -311,8 +312,8 @@ export class LocalServer extends EventEmitter<LocalServerEvents> {
     this.#state = 'down';
     this.isSuperseded = exit.code === EXIT_SUPERSEDED;
     this.emit('exit', { id: this.id, asked, ...exit });
-    const comesBack = this.#restarts === 'after any end' || this.#wasKilled(exit);
-    if (comesBack && !this.#isHeld) this.#restartSoon();
+    const willRestart = this.#restarts === 'after any end' || this.#wasKilled(exit);
+    if (willRestart && !this.#isHeld) this.#restartSoon();
   }
 
   /** Whether the process was killed from outside, and the restart policy allows another attempt. */
@@ -330,7 +331,7 @@ export class LocalServer extends EventEmitter<LocalServerEvents> {
   }
 
   async #sendLinks(rules: readonly LinkRule[]): Promise<void> {
-    await control(this.plan.controlPort, { command: 'setLinks', rules: [...rules] });
+    await sendControl(this.plan.controlPort, { command: 'setLinks', rules: [...rules] });
   }
 
   /**
@@ -354,10 +355,10 @@ export class LocalServer extends EventEmitter<LocalServerEvents> {
    * Runs a control request. Returns null instead of throwing if it fails because the process has
    * ended or been paused.
    */
-  async #whileItRuns<T>(ask: () => Promise<T>): Promise<T | null> {
+  async #whileItRuns<T>(request: () => Promise<T>): Promise<T | null> {
     const child = this.#child;
     try {
-      return await ask();
+      return await request();
     } catch (error) {
       await sleep(EXIT_MS_MAX);
       if (this.#child !== child || !this.isAnswering) return null;

@@ -9,7 +9,7 @@ const TAIL_LINES = 12;
  * the script's stdin. A server normally stops by itself when its own stdin closes. One that hangs
  * or is suspended by SIGSTOP can't, and is killed after 5 s.
  */
-const GUARD = `trap "" INT; read _; i=0
+const WATCHDOG = `trap "" INT; read _; i=0
 while kill -0 "$1" 2>/dev/null; do
   i=$((i+1)); if [ $i -gt 50 ]; then kill -9 "$1"; break; fi; sleep 0.1
 done`;
@@ -36,7 +36,7 @@ export class SupervisedChild {
     const [file, ...args] = command as [string, ...string[]];
     const logFd = openSync(logFile, 'a');
     const logStart = fstatSync(logFd).size;
-    const child = spawn(file, args, { stdio: ['pipe', 'pipe', logFd], env: ownEnvironment() });
+    const child = spawn(file, args, { stdio: ['pipe', 'pipe', logFd], env: childEnvironment() });
     this.#child = child;
     const exit = Promise.withResolvers<ChildExit>();
     const ready = Promise.withResolvers<void>();
@@ -56,11 +56,11 @@ export class SupervisedChild {
       return; // A watchdog for pid 0 would kill the whole process group.
     }
     this.pid = child.pid;
-    const guard = spawn('/bin/sh', ['-c', GUARD, 'sh', String(child.pid)], {
+    const watchdog = spawn('/bin/sh', ['-c', WATCHDOG, 'sh', String(child.pid)], {
       stdio: ['pipe', 'ignore', 'ignore'],
     });
-    guard.on('error', () => {}); // Without a shell, a hung server outlives a killed parent.
-    guard.stdin?.on('error', () => {});
+    watchdog.on('error', () => {}); // Without a shell, a hung server outlives a killed parent.
+    watchdog.stdin?.on('error', () => {});
     child.on('error', () => {}); // A signal may be sent after the child has exited.
     readLines(child, (line) => {
       const { ready: isReady, waitsFor } = reportIn(line);
@@ -70,7 +70,7 @@ export class SupervisedChild {
     });
     // 'close' comes after the last line of output, unlike 'exit'.
     child.on('close', (code, signal) => {
-      guard.kill('SIGKILL');
+      watchdog.kill('SIGKILL');
       closeSync(logFd);
       ready.reject(
         new Error(
@@ -103,7 +103,7 @@ export function describeExit({ code, signal }: ChildExit): string {
  * which would override the child's configuration file. The stall limit is passed on, because it
  * depends on the machine and not on the cluster.
  */
-export function ownEnvironment(): NodeJS.ProcessEnv {
+export function childEnvironment(): NodeJS.ProcessEnv {
   const kept = Object.entries(process.env).filter(
     ([name]) => !name.startsWith('EVENKEEL_') || name === 'EVENKEEL_CONSENSUS_STALL_MS',
   );
@@ -123,15 +123,15 @@ function readLines(child: ChildProcess, onLine: (line: string) => void): void {
   });
 }
 
-interface Report {
+interface StartupReport {
   readonly ready?: unknown;
   readonly waitsFor?: unknown;
 }
 
-function reportIn(line: string): Report {
+function reportIn(line: string): StartupReport {
   if (!line.startsWith('{')) return {};
   try {
-    return JSON.parse(line) as Report;
+    return JSON.parse(line) as StartupReport;
   } catch {
     return {};
   }

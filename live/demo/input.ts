@@ -10,7 +10,7 @@ import { compareBalances, expectedBalances } from '../../tools/migrate/replay/ba
 const GENERATED_ROWS = 80_000;
 const GENERATED_SEED = 1;
 
-export interface Expectation {
+export interface ExpectedBalances {
   /**
    * Number of rows whose recorded balance equals the running sum of their account's amounts in the
    * input file.
@@ -26,10 +26,13 @@ export interface DemoInput {
    * The balance statistics that a correct ledger must produce, computed by adding up the file's
    * amounts.
    */
-  readonly expected: Expectation;
+  readonly expected: ExpectedBalances;
 }
 
-export async function readInput(path: string | undefined, encoding?: string): Promise<DemoInput> {
+export async function readDemoInput(
+  path: string | undefined,
+  encoding?: string,
+): Promise<DemoInput> {
   const book =
     path === undefined ? generated() : await readBook(path, { encoding, note: console.error });
   const { balancesExact, balanceOffMax } = compareBalances(book.rows, expectedBalances(book.rows));

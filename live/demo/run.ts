@@ -3,22 +3,22 @@ import type { EvenkeelClient } from '../../client/index.ts';
 import type { BookRow } from '../../tools/migrate/book/book.ts';
 import { compareBalances } from '../../tools/migrate/replay/balances.ts';
 import { bookThrough, openAccounts } from '../../tools/migrate/replay/open.ts';
-import type { Clock, Rate } from '../../tools/migrate/replay/pacer.ts';
+import type { Clock, ReplayRate } from '../../tools/migrate/replay/pacer.ts';
 import { replayBook } from '../../tools/migrate/replay/replay-book.ts';
-import { AnswerLog } from '../../tools/migrate/replay/window.ts';
+import { ThroughputLog } from '../../tools/migrate/replay/window.ts';
 import type { Progress } from '../../tools/terminal/progress.ts';
 import { checkBooks } from '../checks/check-books.ts';
-import { Views } from '../checks/views.ts';
+import { ServerViews } from '../checks/views.ts';
 import { clientsOf } from '../cluster/clients.ts';
 import { consoleUrlOf } from '../cluster/cluster-plan.ts';
 import type { LocalCluster } from '../cluster/local-cluster.ts';
 import { withCluster } from '../cluster/with-cluster.ts';
-import type { Expectation } from './input.ts';
+import type { ExpectedBalances } from './input.ts';
 
 export interface DemoOptions {
   readonly rows: readonly BookRow[];
-  readonly expected: Expectation;
-  readonly rate: Rate;
+  readonly expected: ExpectedBalances;
+  readonly rate: ReplayRate;
   readonly dataDir: string;
   /** The command that starts a server. */
   readonly command: readonly string[];
@@ -92,12 +92,12 @@ export function runDemo(options: DemoOptions): Promise<DemoOutcome> {
     await cluster.start();
     progress.note(`watch it in the console: ${consoleUrlOf(cluster.server(CONSOLE_SERVER).plan)}`);
     const clients = clientsOf(cluster);
-    const views = new Views(cluster);
+    const views = new ServerViews(cluster);
     progress.step('opening accounts');
     await openAccounts(clients[0]!, rows);
     const replayed = await replayThroughLoss(options, cluster, clients, views);
     progress.step('waiting until the lost zone has caught up');
-    await views.untilLevel();
+    await views.untilCaughtUp();
     await cluster.stop();
     progress.step('comparing the books of all zones');
     return summarize(options, replayed, cluster);
@@ -107,7 +107,7 @@ export function runDemo(options: DemoOptions): Promise<DemoOutcome> {
 interface Replayed {
   readonly balances: readonly bigint[];
   readonly acknowledged: readonly bigint[];
-  readonly log: AnswerLog;
+  readonly log: ThroughputLog;
   readonly killedMs: number;
   readonly restartedMs: number;
   readonly endMs: number;
@@ -117,15 +117,15 @@ async function replayThroughLoss(
   options: DemoOptions,
   cluster: LocalCluster,
   clients: readonly EvenkeelClient[],
-  views: Views,
+  views: ServerViews,
 ): Promise<Replayed> {
   const { rows, rate, progress, signal } = options;
-  const log = new AnswerLog();
+  const log = new ThroughputLog();
   const killAt = Math.ceil(rows.length * KILL_AT);
   const restartAt = Math.max(killAt + 1, Math.ceil(rows.length * RESTART_AT));
   const loss = { server: 0, killedMs: 0, restartedMs: 0, work: Promise.resolve() };
   const lose = async (): Promise<void> => {
-    await views.look();
+    await views.refresh();
     const { id, zone } = views.leading.find((server) => server.id !== CONSOLE_SERVER)!;
     loss.server = id;
     cluster.kill(id, 'SIGKILL', { hold: true });
@@ -179,7 +179,7 @@ function summarize(options: DemoOptions, replayed: Replayed, cluster: LocalClust
     acknowledged: replayed.acknowledged.length,
     acknowledged_lost: books.acknowledgedLost,
     duplicates: books.duplicates,
-    zones_equal: books.copiesEqual,
+    zones_equal: books.replicasEqual,
     transfers_per_second: {
       before: rounded(windows.before.perSecond),
       during: rounded(windows.during.perSecond),
@@ -193,7 +193,7 @@ function summarize(options: DemoOptions, replayed: Replayed, cluster: LocalClust
     result.balance_off_max === expected.balanceOffMax &&
     books.acknowledgedLost === 0 &&
     books.duplicates === 0 &&
-    books.copiesEqual &&
+    books.replicasEqual &&
     books.debitsEqualCredits;
   return { report: { ...result, ok }, debitsEqualCredits: books.debitsEqualCredits };
 }

@@ -1,10 +1,10 @@
 import { BooksReader } from '../../server/books/read/reader.ts';
 import type { CheckedBooks, CheckResult } from '../../sim/check/index.ts';
 import { unitsUpTo } from '../../sim/plan/cluster.ts';
-import { type Books, booksFilesOf, verifyFiles } from '../checks/books-files.ts';
+import { booksFilesOf, type ClusterBooks, verifyFiles } from '../checks/books-files.ts';
 
 /** Name, in drill reports, of the check that recomputes all SQLite books from their rows. */
-export const VERIFIED = 'books true to their own rows';
+export const RECOMPUTED = 'books true to their own rows';
 
 /**
  * Opens the SQLite books of every real server, and presents them in the form that the simulator's
@@ -14,7 +14,7 @@ export class LiveBooks {
   readonly world: CheckedBooks['world'];
   readonly #readers: readonly BooksReader[];
 
-  constructor({ servers, units, holds }: Books) {
+  constructor({ servers, units, holds }: ClusterBooks) {
     const readers: BooksReader[] = [];
     this.#readers = readers;
     const hosts = servers.map((server) => ({
@@ -63,11 +63,11 @@ export class LiveBooks {
  * Runs the check that recomputes the stopped cluster's SQLite books from their rows, and returns
  * its findings.
  */
-export function verified(cluster: Books): CheckResult {
-  const findings = verifyFiles(cluster).map((text) => ({ check: VERIFIED, text }));
+export function checkRecomputed(cluster: ClusterBooks): CheckResult {
+  const findings = verifyFiles(cluster).map((text) => ({ check: RECOMPUTED, text }));
   const { servers, units, holds } = cluster;
   const held = servers.flatMap(({ id }) =>
     unitsUpTo(units).filter((unit) => holds?.(id, unit) !== false),
   );
-  return { findings, made: held.length };
+  return { findings, checked: held.length };
 }

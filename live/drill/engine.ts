@@ -4,30 +4,30 @@ import type { Finding } from '../../sim/check/checker.ts';
 import {
   type CheckResult,
   LIVENESS,
-  noGoingBack,
   oneLeader,
-  Watch,
+  SafetyWatch,
+  termsMonotonic,
 } from '../../sim/check/index.ts';
 import { farServerOf, rolesOf } from '../../sim/drills/roles.ts';
-import { clusterOf, type Stage } from '../../sim/plan/cluster.ts';
+import { type ClusterSpec, clusterOf } from '../../sim/plan/cluster.ts';
 import { pairsOfZones, roundTripOf } from '../../sim/world/topologies.ts';
-import { Views } from '../checks/views.ts';
+import { ServerViews } from '../checks/views.ts';
 import { clientsOf } from '../cluster/clients.ts';
 import type { LocalCluster } from '../cluster/local-cluster.ts';
 import type { LocalServer } from '../cluster/local-server.ts';
 import { type WithClusterOptions, withCluster } from '../cluster/with-cluster.ts';
 import { LiveFaults } from './faults.ts';
+import { watchView } from './leadership.ts';
 import { LiveLoad, type LoadSetup } from './load.ts';
-import { Operator } from './operator.ts';
+import { ZoneDrainer } from './operator.ts';
 import { LivePromotion } from './promotion.ts';
-import { watchView } from './standing.ts';
 
 export const NO_SERVER_BREAKS = 'no server breaks';
 
 /** The part of a drill plan that describes the cluster, the accounts and the clients. */
-export interface Setup extends LoadSetup, Stage {
+export interface DrillSetup extends LoadSetup, ClusterSpec {
   /** Options, such as timeouts, of the clients that poll the servers' state. */
-  readonly viewing?: Omit<ClientOptions, 'addresses'>;
+  readonly pollOptions?: Omit<ClientOptions, 'addresses'>;
 }
 
 export type EngineOptions = Pick<WithClusterOptions, 'dataDir' | 'command' | 'signal' | 'onWait'>;
@@ -37,9 +37,9 @@ export type EngineOptions = Pick<WithClusterOptions, 'dataDir' | 'command' | 'si
  * servers however `work` ends.
  */
 export function withEngine<T>(
-  setup: Setup,
+  setup: DrillSetup,
   options: EngineOptions,
-  work: (engine: Engine) => Promise<T>,
+  work: (engine: DrillEngine) => Promise<T>,
 ): Promise<T> {
   const { zones, servers, roundTrips, consensus, copies = servers.length } = clusterOf(setup);
   const links = pairsOfZones(zones).map(([a, b]) => {
@@ -51,12 +51,12 @@ export function withEngine<T>(
     units: setup.units,
     spareUnits: setup.spareUnits ?? 0,
     zones: 3,
-    places: { zones, servers },
+    layout: { zones, servers },
     overrides: { links, copies: copies === 5 ? 5 : 3, ...(consensus && { consensus }) },
     drill: true,
   };
   return withCluster(cluster, async (created) => {
-    const engine = new Engine(setup, created, [...options.command.slice(0, -1), 'promote']);
+    const engine = new DrillEngine(setup, created, [...options.command.slice(0, -1), 'promote']);
     await created.start();
     return work(engine);
   });
@@ -66,42 +66,42 @@ export function withEngine<T>(
  * Holds the load generator, the fault injector and the findings of a drill on real processes.
  * `drill live` runs one timed plan on it, and `bench failover` runs a series of rounds.
  */
-export class Engine {
-  readonly setup: Setup;
+export class DrillEngine {
+  readonly setup: DrillSetup;
   /** The placement of units and leaders that is expected when no fault is active. */
   readonly resting: Topology;
   readonly cluster: LocalCluster;
-  readonly views: Views;
+  readonly views: ServerViews;
   readonly load: LiveLoad;
-  readonly operator: Operator;
+  readonly operator: ZoneDrainer;
   readonly faults: LiveFaults;
   readonly promotion: LivePromotion;
   readonly findings: Finding[] = [];
   readonly checksMade: Record<string, number> = {};
-  readonly #watch = new Watch();
+  readonly #watch = new SafetyWatch();
   #startMs = performance.now();
 
-  constructor(setup: Setup, cluster: LocalCluster, promoteCommand: readonly string[]) {
+  constructor(setup: DrillSetup, cluster: LocalCluster, promoteCommand: readonly string[]) {
     const client = clientsOf(cluster)[0]!;
     const nowMs = () => this.nowMs();
     const { topology, farCity } = rolesOf(setup);
     this.resting = topology;
     this.setup = setup;
     this.cluster = cluster;
-    this.views = new Views(cluster, setup.viewing, (view, pid) => {
+    this.views = new ServerViews(cluster, setup.pollOptions, (view, pid) => {
       // A promoted server's terms and commit indexes belong to a new cluster, and can't be
       // compared.
       if (view.serverId !== this.promotion.successor?.id) watchView(this.#watch, view, pid);
     });
     this.load = new LiveLoad(cluster, setup, client, nowMs);
-    this.operator = new Operator(client);
+    this.operator = new ZoneDrainer(client);
     this.promotion = new LivePromotion({
       cluster,
       farServer: farServerOf(topology, farCity)!,
       command: promoteCommand,
       nowMs,
       onPromoted: (promised) => {
-        this.load.succeeded(promised);
+        this.load.onPromoted(promised);
         return this.faults.setLinks();
       },
       // Emulated partitions separate only servers, so the remote city's client may have failed over
@@ -160,17 +160,17 @@ export class Engine {
    * Checks the states that servers have reported so far: at most one leader per term, and no term
    * or commit index that goes backwards.
    */
-  checkSeen(): void {
-    for (const checker of [oneLeader, noGoingBack])
-      this.made(checker.name, checker.check({ watch: this.#watch }));
+  checkReported(): void {
+    for (const checker of [oneLeader, termsMonotonic])
+      this.recordCheck(checker.name, checker.check({ watch: this.#watch }));
   }
 
   /**
    * Records the result of the check `name`: its findings, and the number of comparisons that it
    * made.
    */
-  made(name: string, { findings, made }: CheckResult): void {
+  recordCheck(name: string, { findings, checked: recordCheck }: CheckResult): void {
     this.findings.push(...findings);
-    this.checksMade[name] = made;
+    this.checksMade[name] = recordCheck;
   }
 }

@@ -2,19 +2,19 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Topology } from '../../server/core/topology.ts';
 import type { LinkRule } from '../../server/system/net/emulation.ts';
 import type { ActiveFault } from '../../sim/plan/apply/active.ts';
-import type { Fault, Promote } from '../../sim/plan/faults.ts';
-import { isOrder } from '../../sim/plan/faults.ts';
-import type { FaultSeen, TimedFault } from '../../sim/plan/plan.ts';
+import type { Fault, PromoteFault } from '../../sim/plan/faults.ts';
+import { isAdminOp } from '../../sim/plan/faults.ts';
+import type { FaultRecord, TimedFault } from '../../sim/plan/plan.ts';
 import { linksOf, serversOf, unitsLedBy } from '../../sim/plan/targets.ts';
 import { faultText } from '../../sim/plan/text.ts';
-import type { Views } from '../checks/views.ts';
+import type { ServerViews } from '../checks/views.ts';
 import type { LinkCount, LocalCluster } from '../cluster/local-cluster.ts';
 import { until } from '../until.ts';
-import { metBetween, rulesOf } from './links.ts';
-import type { Operator } from './operator.ts';
-import { Processes } from './processes.ts';
+import { leadershipOf } from './leadership.ts';
+import { effectsBetween, linkRulesOf } from './links.ts';
+import type { ZoneDrainer } from './operator.ts';
+import { ProcessFaults } from './processes.ts';
 import type { LivePromotion } from './promotion.ts';
-import { standingOf } from './standing.ts';
 
 /**
  * Fault starts and ends within this interval are applied together, as when the network fails just
@@ -25,12 +25,12 @@ const TOGETHER_MS = 5;
  * Lead time with which leaders and link counters are polled before a fault starts or ends, so that
  * the polling doesn't delay it.
  */
-const LOOK_MS = 50;
+const POLL_AHEAD_MS = 50;
 const COUNT_MS = 500;
 /** Timeout for a drained zone to hand over all its leaderships. */
 const DRAIN_MS_MAX = 30_000;
 
-interface Begun extends ActiveFault {
+interface StartedFault extends ActiveFault {
   /**
    * When the fault began, on the drill's clock. For a process fault it is the time of the signal,
    * which is sent after the links are set.
@@ -43,10 +43,10 @@ interface Begun extends ActiveFault {
   /**
    * Number of times that the fault had an effect, such as a process killed or a message dropped.
    */
-  met: number;
+  effects: number;
 }
 
-interface Step {
+interface FaultEdge {
   readonly atMs: number;
   readonly fault: TimedFault;
   readonly begins: boolean;
@@ -55,8 +55,8 @@ interface Step {
 export interface LiveFaultsOptions {
   readonly cluster: LocalCluster;
   readonly topology: Topology;
-  readonly views: Views;
-  readonly operator: Operator;
+  readonly views: ServerViews;
+  readonly operator: ZoneDrainer;
   readonly promotion: LivePromotion;
   /** Returns the time since the load started. */
   nowMs(): number;
@@ -67,20 +67,20 @@ export interface LiveFaultsOptions {
 
 /**
  * Injects a drill plan's faults into real processes and the emulated links between them. As in the
- * simulator (sim/plan/apply/apply.ts), the state of each process and link is recomputed from all
+ * simulator (sim/plan/apply/injector.ts), the state of each process and link is recomputed from all
  * active faults whenever one starts or ends.
  */
 export class LiveFaults {
   readonly #options: LiveFaultsOptions;
-  readonly #processes: Processes;
-  readonly #begun: Begun[] = [];
-  #active: readonly Begun[] = [];
+  readonly #processes: ProcessFaults;
+  readonly #begun: StartedFault[] = [];
+  #active: readonly StartedFault[] = [];
   #rules = '[]';
   #promoting: Promise<void> = Promise.resolve();
 
   constructor(options: LiveFaultsOptions) {
     this.#options = options;
-    this.#processes = new Processes(options.cluster, (text) => options.onFailure(text));
+    this.#processes = new ProcessFaults(options.cluster, (text) => options.onFailure(text));
   }
 
   /**
@@ -88,17 +88,17 @@ export class LiveFaults {
    * end, or when `signal` is aborted.
    */
   async run(faults: readonly TimedFault[], signal: AbortSignal): Promise<void> {
-    const steps = stepsOf(faults);
-    const begun = new Map<TimedFault, Begun>();
+    const steps = edgesOf(faults);
+    const begun = new Map<TimedFault, StartedFault>();
     for (let at = 0; at < steps.length && !signal.aborted; ) {
       const { atMs } = steps[at]!;
       const together = steps.slice(at).filter((step) => step.atMs <= atMs + TOGETHER_MS);
       at += together.length;
-      await this.#until(atMs - LOOK_MS, signal);
+      await this.#until(atMs - POLL_AHEAD_MS, signal);
       // The `promote` command has read the links only once, so a partition must not end before the
       // command does.
       if (this.#isConfirming) await this.#promoting;
-      const [counts] = await Promise.all([this.#counts(faults), this.#options.views.look()]);
+      const [counts] = await Promise.all([this.#counts(faults), this.#options.views.refresh()]);
       await this.#until(atMs, signal);
       if (signal.aborted) return;
       const beginning = together.filter(({ begins }) => begins).map(({ fault }) => fault);
@@ -106,7 +106,7 @@ export class LiveFaults {
       for (const { fault, begins } of together) if (!begins) this.#end(begun.get(fault)!, counts);
       // Set the links first, so that peers don't see the exit of a process whose network has
       // already failed.
-      await this.#derive();
+      await this.#reconcile();
       for (const fault of beginning) void this.#act(begun.get(fault)!);
     }
   }
@@ -116,10 +116,10 @@ export class LiveFaults {
    * last until `heal`. When they end, a killed server is restarted, but its readiness is not
    * awaited.
    */
-  async strike(faults: readonly Fault[], forMs: number | null): Promise<FaultSeen[]> {
+  async inject(faults: readonly Fault[], forMs: number | null): Promise<FaultRecord[]> {
     const before = await this.#counts(faults.map((what) => ({ what })));
     const begun = faults.map((what) => this.#begin(what, before));
-    await this.#derive();
+    await this.#reconcile();
     await Promise.all(begun.map((fault) => this.#act(fault)));
     for (const { what, servers } of begun) if (what.kind === 'drain') await this.#drained(servers);
     if (forMs !== null) {
@@ -144,11 +144,11 @@ export class LiveFaults {
 
   get #linkRules(): LinkRule[] {
     const { servers } = this.#options.cluster;
-    return rulesOf(servers, servers[0]!.plan.config.links ?? [], this.#active);
+    return linkRulesOf(servers, servers[0]!.plan.config.links ?? [], this.#active);
   }
 
   /** Reports of the faults that have started so far, in order of their start. */
-  get seen(): FaultSeen[] {
+  get seen(): FaultRecord[] {
     return this.#begun.map(seenOf);
   }
 
@@ -162,17 +162,17 @@ export class LiveFaults {
     );
   }
 
-  async #endAll(faults: readonly Begun[]): Promise<void> {
+  async #endAll(faults: readonly StartedFault[]): Promise<void> {
     const counts = await this.#counts(faults);
     for (const fault of faults) this.#end(fault, counts);
-    await this.#derive();
+    await this.#reconcile();
   }
 
   /** Waits until every unit and the cluster registry has a leader that is not among `servers`. */
   async #drained(servers: readonly number[]): Promise<void> {
     const { views } = this.#options;
     await until(`server ${servers.join(', ')} to lead nothing`, DRAIN_MS_MAX, async () => {
-      const [view] = await views.look();
+      const [view] = await views.refresh();
       if (view === undefined) return false;
       const leaders = [
         view.registryLeaderServerId,
@@ -187,36 +187,36 @@ export class LiveFaults {
     if (waitMs > 0) await sleep(waitMs, null, { signal }).catch(() => {});
   }
 
-  #begin(what: Fault, countsBefore: readonly LinkCount[]): Begun {
-    const standing = standingOf(this.#options.topology, this.#options.views);
-    const servers = serversAt(what, (target) => serversOf(standing, target));
-    const fault: Begun = {
+  #begin(what: Fault, countsBefore: readonly LinkCount[]): StartedFault {
+    const roles = leadershipOf(this.#options.topology, this.#options.views);
+    const servers = serversAt(what, (target) => serversOf(roles, target));
+    const fault: StartedFault = {
       what,
       servers,
-      links: 'from' in what ? linksOf(standing, what) : [],
+      links: 'from' in what ? linksOf(roles, what) : [],
       atMs: this.#options.nowMs(),
-      unitsHit: unitsLedBy(standing, servers),
+      unitsHit: unitsLedBy(roles, servers),
       countsBefore,
       drainsBefore: this.#drainsOf(what),
       endedMs: null,
-      met: 0,
+      effects: 0,
     };
     this.#begun.push(fault);
     this.#active = [...this.#active, fault];
     return fault;
   }
 
-  #end(fault: Begun, counts: readonly LinkCount[]): void {
+  #end(fault: StartedFault, counts: readonly LinkCount[]): void {
     this.#count(fault, counts);
     fault.endedMs = this.#options.nowMs();
     this.#active = this.#active.filter((other) => other !== fault);
   }
 
-  #count(fault: Begun, counts: readonly LinkCount[]): void {
-    if (fault.links.length > 0) fault.met += metBetween(fault, fault.countsBefore, counts);
+  #count(fault: StartedFault, counts: readonly LinkCount[]): void {
+    if (fault.links.length > 0) fault.effects += effectsBetween(fault, fault.countsBefore, counts);
     // Draining a zone that leads nothing doesn't count as an effect.
     if (fault.what.kind === 'drain' && fault.unitsHit.length > 0)
-      fault.met += this.#drainsOf(fault.what) - fault.drainsBefore;
+      fault.effects += this.#drainsOf(fault.what) - fault.drainsBefore;
   }
 
   #drainsOf(what: Fault): number {
@@ -227,7 +227,7 @@ export class LiveFaults {
    * Sends a fault's signals, or starts its disaster promotion. Resolves when the signalled
    * processes have ended or are suspended.
    */
-  async #act(fault: Begun): Promise<void> {
+  async #act(fault: StartedFault): Promise<void> {
     const { what, servers } = fault;
     if (what.kind === 'promote') this.#promoting = this.#promote(fault, what);
     if (!('at' in what)) return;
@@ -236,21 +236,21 @@ export class LiveFaults {
       if (what.kind !== 'pause')
         return this.#processes.end(id, what.kind === 'crash' ? 'SIGKILL' : 'SIGTERM');
       const paused = await this.#processes.pause(id);
-      return what.swallows === true ? this.#processes.swallow(id) : paused;
+      return what.swallows === true ? this.#processes.dropConnects(id) : paused;
     };
     await Promise.all(
       servers.map(async (id) => {
-        if (await hit(id)) fault.met += 1;
+        if (await hit(id)) fault.effects += 1;
       }),
     );
     if ('swallows' in what) this.#options.restartClients(servers);
   }
 
-  async #promote(fault: Begun, order: Promote): Promise<void> {
+  async #promote(fault: StartedFault, order: PromoteFault): Promise<void> {
     await this.#countSoFar();
     const counting = setInterval(() => void this.#countSoFar(), COUNT_MS);
     try {
-      fault.met += Number(await this.#options.promotion.run(order));
+      fault.effects += Number(await this.#options.promotion.run(order));
     } catch (error) {
       this.#options.onFailure(`the promotion has failed: ${(error as Error).message}`);
     } finally {
@@ -263,19 +263,21 @@ export class LiveFaults {
    * process, and a disaster promotion may end the last process that has any.
    */
   async #countSoFar(): Promise<void> {
-    const unmet = this.#active.filter(({ links, met }) => links.length > 0 && met === 0);
+    const unmet = this.#active.filter(({ links, effects }) => links.length > 0 && effects === 0);
     const counts = await this.#counts(unmet).catch(() => []);
     for (const fault of unmet) this.#count(fault, counts);
   }
 
   /** Brings links, processes and zone drains into the state that the active faults require. */
-  async #derive(): Promise<void> {
+  async #reconcile(): Promise<void> {
     const { operator } = this.#options;
     const text = JSON.stringify(this.#linkRules);
     if (text !== this.#rules) await this.setLinks();
     this.#rules = text;
-    this.#processes.derive(this.#active);
-    operator.want(this.#active.flatMap(({ what }) => (what.kind === 'drain' ? [what.zone] : [])));
+    this.#processes.reconcile(this.#active);
+    operator.setDrained(
+      this.#active.flatMap(({ what }) => (what.kind === 'drain' ? [what.zone] : [])),
+    );
   }
 
   /**
@@ -287,12 +289,12 @@ export class LiveFaults {
   }
 }
 
-function seenOf({ atMs, endedMs, what, servers, met, unitsHit }: Begun): FaultSeen {
-  return { atMs, endedMs, text: faultText(what, servers), bit: met > 0, unitsHit };
+function seenOf({ atMs, endedMs, what, servers, effects, unitsHit }: StartedFault): FaultRecord {
+  return { atMs, endedMs, text: faultText(what, servers), bit: effects > 0, unitsHit };
 }
 
-function stepsOf(faults: readonly TimedFault[]): Step[] {
-  const steps = faults.flatMap((fault): Step[] => {
+function edgesOf(faults: readonly TimedFault[]): FaultEdge[] {
+  const steps = faults.flatMap((fault): FaultEdge[] => {
     const { atMs, forMs } = fault;
     const begin = { atMs, fault, begins: true };
     return forMs === null ? [begin] : [begin, { atMs: atMs + forMs, fault, begins: false }];
@@ -305,7 +307,7 @@ function serversAt(
   of: (target: Parameters<typeof serversOf>[1]) => number[],
 ): number[] {
   if ('at' in what) return of(what.at);
-  if (isOrder(what) || what.kind === 'promote' || what.kind === 'archive') return [];
+  if (isAdminOp(what) || what.kind === 'promote' || what.kind === 'archive') return [];
   if (what.kind === 'drain') return of({ zone: what.zone });
   return [...new Set([...of(what.from), ...of(what.to)])].sort((a, b) => a - b);
 }

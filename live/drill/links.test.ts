@@ -3,7 +3,7 @@ import { cityLinks, linkOf } from '../../server/system/net/emulation.ts';
 import type { ActiveFault } from '../../sim/plan/apply/active.ts';
 import type { Fault } from '../../sim/plan/faults.ts';
 import { TOPOLOGIES, ZONES } from '../../sim/world/topologies.ts';
-import { metBetween, rulesOf } from './links.ts';
+import { effectsBetween, linkRulesOf } from './links.ts';
 
 const SERVERS = TOPOLOGIES['1-1-1'];
 
@@ -13,22 +13,22 @@ function at(what: Fault, ...links: [number, number][]): ActiveFault {
 
 function link(active: readonly ActiveFault[], from: number, to: number) {
   const place = (id: number) => SERVERS.find((server) => server.id === id)!;
-  return linkOf(rulesOf(SERVERS, cityLinks(ZONES), active), place(from), place(to));
+  return linkOf(linkRulesOf(SERVERS, cityLinks(ZONES), active), place(from), place(to));
 }
 
 const direction = { from: { server: 1 }, to: { server: 3 }, oneWay: true } as const;
 
 describe('links of a live drill', () => {
   it('are unchanged without a fault', () => {
-    expect(rulesOf(SERVERS, cityLinks(ZONES), [at({ kind: 'crash', at: { server: 1 } })])).toEqual(
-      [],
-    );
+    expect(
+      linkRulesOf(SERVERS, cityLinks(ZONES), [at({ kind: 'crash', at: { server: 1 } })]),
+    ).toEqual([]);
   });
 
   it("add a fault's delay to their own, only in the fault's direction", () => {
     const delay = at({ kind: 'delay', ms: 60, jitterMs: 40, ...direction }, [1, 3]);
     expect(link([delay], 1, 3)).toMatchObject({ delayMs: 68, jitterMs: 40, cut: false });
-    expect(rulesOf(SERVERS, cityLinks(ZONES), [delay])).toHaveLength(1);
+    expect(linkRulesOf(SERVERS, cityLinks(ZONES), [delay])).toHaveLength(1);
   });
 
   it('combine all faults that affect them', () => {
@@ -59,19 +59,21 @@ describe('the effects of a link fault', () => {
 
   it('are what its links have counted since it began', () => {
     const [before, after] = [[{ ...count, vanished: 2 }], [{ ...count, vanished: 5, pushed: 9 }]];
-    expect(metBetween(cut, before, after)).toBe(3);
-    expect(metBetween(at({ kind: 'loss', share: 1, ...direction }, [1, 3]), before, after)).toBe(0);
-    expect(metBetween(at({ kind: 'clog', ...direction }, [1, 3]), before, after)).toBe(9);
+    expect(effectsBetween(cut, before, after)).toBe(3);
+    expect(
+      effectsBetween(at({ kind: 'loss', share: 1, ...direction }, [1, 3]), before, after),
+    ).toBe(0);
+    expect(effectsBetween(at({ kind: 'clog', ...direction }, [1, 3]), before, after)).toBe(9);
   });
 
   it('count from 0 if the sender has restarted, and are 0 if it is down', () => {
-    expect(metBetween(cut, [{ ...count, vanished: 2 }], [{ ...count, pid: 8, vanished: 1 }])).toBe(
-      1,
-    );
-    expect(metBetween(cut, [{ ...count, vanished: 2 }], [])).toBe(0);
+    expect(
+      effectsBetween(cut, [{ ...count, vanished: 2 }], [{ ...count, pid: 8, vanished: 1 }]),
+    ).toBe(1);
+    expect(effectsBetween(cut, [{ ...count, vanished: 2 }], [])).toBe(0);
   });
 
   it('exclude other links', () => {
-    expect(metBetween(cut, [], [{ ...count, to: 2, vanished: 4 }])).toBe(0);
+    expect(effectsBetween(cut, [], [{ ...count, to: 2, vanished: 4 }])).toBe(0);
   });
 });

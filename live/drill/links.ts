@@ -1,4 +1,9 @@
-import { type Link, type LinkRule, linkOf, type Place } from '../../server/system/net/emulation.ts';
+import {
+  type EmulatedLink,
+  type LinkRule,
+  type LinkServer,
+  linkOf,
+} from '../../server/system/net/emulation.ts';
 import type { ActiveFault } from '../../sim/plan/apply/active.ts';
 import type { Fault } from '../../sim/plan/faults.ts';
 import type { LinkCount } from '../cluster/local-cluster.ts';
@@ -7,9 +12,9 @@ import type { LinkCount } from '../cluster/local-cluster.ts';
  * Returns a network emulation rule for each link direction that an active fault affects: the
  * `healthy` link combined with all of its faults.
  */
-export function rulesOf(
-  servers: readonly Place[],
-  sound: readonly LinkRule[],
+export function linkRulesOf(
+  servers: readonly LinkServer[],
+  healthy: readonly LinkRule[],
   active: readonly ActiveFault[],
 ): LinkRule[] {
   return servers.flatMap((from) =>
@@ -18,7 +23,7 @@ export function rulesOf(
         links.some((link) => link.from === from.id && link.to === to.id),
       );
       if (here.length === 0) return [];
-      const link = here.reduce((so, { what }) => withFault(so, what), linkOf(sound, from, to));
+      const link = here.reduce((so, { what }) => withFault(so, what), linkOf(healthy, from, to));
       return [{ from: from.id, to: to.id, ...link }];
     }),
   );
@@ -28,7 +33,7 @@ export function rulesOf(
  * Applies a fault to a link, as the simulator does in sim/plan/apply/links.ts: delays add up,
  * losses are independent, and the lowest bandwidth wins.
  */
-function withFault(link: Link, what: Fault): Link {
+function withFault(link: EmulatedLink, what: Fault): EmulatedLink {
   switch (what.kind) {
     case 'cut':
       return { ...link, cut: true };
@@ -43,8 +48,8 @@ function withFault(link: Link, what: Fault): Link {
     case 'loss':
       return { ...link, lossShare: 1 - (1 - link.lossShare) * (1 - what.share) };
     case 'bandwidth': {
-      const own = link.bandwidthBytesPerSecond || Number.POSITIVE_INFINITY;
-      return { ...link, bandwidthBytesPerSecond: Math.min(own, what.bytesPerMs * 1_000) };
+      const limit = link.bandwidthBytesPerSecond || Number.POSITIVE_INFINITY;
+      return { ...link, bandwidthBytesPerSecond: Math.min(limit, what.bytesPerMs * 1_000) };
     }
     default:
       return link;
@@ -55,7 +60,7 @@ function withFault(link: Link, what: Fault): Link {
  * Returns an accessor for the link counter that shows whether a fault of this kind has affected
  * messages.
  */
-export function metOf({ kind }: Fault): (count: LinkCount) => number {
+export function counterOf({ kind }: Fault): (count: LinkCount) => number {
   switch (kind) {
     case 'cut':
       return ({ vanished }) => vanished;
@@ -70,18 +75,18 @@ export function metOf({ kind }: Fault): (count: LinkCount) => number {
  * Returns the number of messages that a link fault affected between two samples of the link
  * counters. A sender that restarted in between has counted from 0.
  */
-export function metBetween(
+export function effectsBetween(
   fault: ActiveFault,
   before: readonly LinkCount[],
   after: readonly LinkCount[],
 ): number {
-  const met = metOf(fault.what);
+  const counter = counterOf(fault.what);
   let sum = 0;
   for (const { from, to } of fault.links) {
     const find = (counts: readonly LinkCount[]) =>
       counts.find((count) => count.from === from && count.to === to);
     const [then, now] = [find(before), find(after)];
-    if (now !== undefined) sum += met(now) - (then?.pid === now.pid ? met(then) : 0);
+    if (now !== undefined) sum += counter(now) - (then?.pid === now.pid ? counter(then) : 0);
   }
   return sum;
 }

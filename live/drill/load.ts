@@ -9,23 +9,23 @@ import {
 } from '../../client/index.ts';
 import { TransferStatus } from '../../ledger/status.ts';
 import { idsIn } from '../../sim/check/transactions.ts';
-import { Accounts, CODE, LEDGER } from '../../sim/load/accounts.ts';
+import { CODE, LEDGER, LoadAccounts } from '../../sim/load/accounts.ts';
 import type { Arrivals } from '../../sim/load/arrivals.ts';
 import { STATEMENT_ROWS } from '../../sim/load/calls.ts';
 import { nearestFirst } from '../../sim/load/load.ts';
 import type { RequestSource } from '../../sim/load/mix.ts';
-import type { Reading } from '../../sim/load/readings.ts';
+import type { PromotionNotice } from '../../sim/load/promotion-cutover.ts';
+import type { LoadReadResult } from '../../sim/load/read-results.ts';
 import { Outcome } from '../../sim/load/request-log.ts';
-import { type NewRequest, NO_STATUS, RequestKind, Requests } from '../../sim/load/requests.ts';
-import type { Promised } from '../../sim/load/succession.ts';
-import { Wire } from '../../sim/load/wire.ts';
-import type { LoadPlan, Plan } from '../../sim/plan/plan.ts';
+import { type NewRequest, NO_STATUS, RequestKind, RequestTable } from '../../sim/load/requests.ts';
+import { WireEncoder } from '../../sim/load/wire.ts';
+import type { LoadPlan, RunPlan } from '../../sim/plan/plan.ts';
 import { Random } from '../../sim/world/random.ts';
-import type { Told } from '../checks/told.ts';
+import type { ClientResults } from '../checks/client-results.ts';
 import { RestartableClient } from '../cluster/clients.ts';
 import type { LocalCluster } from '../cluster/local-cluster.ts';
-import { isAnswered } from './answers.ts';
-import { Resending } from './resending.ts';
+import { isAnswered } from './idempotency.ts';
+import { Resender } from './resender.ts';
 import { accountsOf, seenAccount, seenTransfer, transfersOf } from './wire.ts';
 
 const STATUSES: Readonly<Record<string, number>> = TransferStatus;
@@ -40,7 +40,7 @@ const WARM_UP_SECONDS = 10;
 const WARM_UP_ACCOUNTS = 64;
 const WARM_UP_IN_FLIGHT = 32;
 
-export interface LoadSetup extends Pick<Plan, 'seed' | 'units' | 'spareUnits'> {
+export interface LoadSetup extends Pick<RunPlan, 'seed' | 'units' | 'spareUnits'> {
   readonly load: Pick<LoadPlan, 'accounts' | 'contended' | 'patienceMs'>;
 }
 
@@ -62,21 +62,21 @@ interface LoadClient {
  * times. There is one client per server, which fails over to the next nearest server.
  */
 export class LiveLoad {
-  readonly requests = new Requests();
-  readonly readings: Reading[] = [];
-  readonly accounts: Accounts;
-  readonly wire: Wire;
+  readonly requests = new RequestTable();
+  readonly readings: LoadReadResult[] = [];
+  readonly accounts: LoadAccounts;
+  readonly wire: WireEncoder;
   /**
    * Resends the requests that a disaster promotion may have lost. Null until a server is promoted.
    */
-  resending: Resending | null = null;
+  resending: Resender | null = null;
   readonly #cluster: LocalCluster;
-  readonly #patienceMs: number | undefined;
+  readonly #retryWindowMs: number | undefined;
   /**
    * A client with the default retry window, even if the load's clients have a shorter one. It
    * creates accounts and resolves unknown outcomes.
    */
-  readonly #patient: EvenkeelClient;
+  readonly #setupClient: EvenkeelClient;
   /** Picks the client for each request that doesn't name one. */
   readonly #random: Random;
   readonly #nowMs: () => number;
@@ -87,15 +87,15 @@ export class LiveLoad {
   constructor(
     cluster: LocalCluster,
     { load, seed, units, spareUnits }: LoadSetup,
-    patient: EvenkeelClient,
+    setupClient: EvenkeelClient,
     nowMs: () => number,
   ) {
-    this.accounts = new Accounts(load.accounts, units, load.contended, spareUnits);
-    this.wire = new Wire(this.requests, this.accounts, 0, seed);
+    this.accounts = new LoadAccounts(load.accounts, units, load.contended, spareUnits);
+    this.wire = new WireEncoder(this.requests, this.accounts, 0, seed);
     this.#random = new Random(seed, 'clients');
     this.#cluster = cluster;
-    this.#patienceMs = load.patienceMs;
-    this.#patient = patient;
+    this.#retryWindowMs = load.patienceMs;
+    this.#setupClient = setupClient;
     this.#nowMs = nowMs;
     this.replaceClients();
   }
@@ -111,7 +111,7 @@ export class LiveLoad {
   }
 
   async #create(accounts: readonly NewAccount[]): Promise<void> {
-    const refused = (await this.#patient.createAccounts(accounts)).find(({ ok }) => !ok);
+    const refused = (await this.#setupClient.createAccounts(accounts)).find(({ ok }) => !ok);
     if (refused !== undefined) throw new Error(`an account was refused: ${refused.status}`);
   }
 
@@ -126,7 +126,7 @@ export class LiveLoad {
     );
     await this.#create(ids.map((own) => ({ id: own, ledger: LEDGER, code: CODE })));
     let left = Math.min(WARM_UP_TRANSFERS, WARM_UP_SECONDS * perSecond);
-    const ask = async (client: EvenkeelClient) => {
+    const send = async (client: EvenkeelClient) => {
       for (; left > 0; left -= 1) {
         const debitAccountId = ids[left % ids.length]!;
         const creditAccountId = ids[(left + 1) % ids.length]!;
@@ -136,7 +136,7 @@ export class LiveLoad {
       }
     };
     const all = new Array(WARM_UP_IN_FLIGHT).fill(this.#clients).flat() as LoadClient[];
-    await Promise.all(all.map(({ client }) => ask(client.current)));
+    await Promise.all(all.map(({ client }) => send(client.current)));
   }
 
   /** Sends requests at their arrival times, until the arrivals end or `stop` is called. */
@@ -156,7 +156,7 @@ export class LiveLoad {
    */
   replaceClients(): void {
     this.close();
-    this.#clients = clientsOf(this.#cluster, this.#patienceMs);
+    this.#clients = clientsOf(this.#cluster, this.#retryWindowMs);
   }
 
   /**
@@ -175,13 +175,13 @@ export class LiveLoad {
    * Prepares to resend what a disaster promotion may have lost. Call it after the server is
    * promoted and before it starts.
    */
-  succeeded(promised: Promised): void {
+  onPromoted(promised: PromotionNotice): void {
     const send = (request: NewRequest) => this.#add(request, this.#nowMs());
-    const resending = new Resending(this.requests, promised, this.#clients.length, send);
+    const resending = new Resender(this.requests, promised, this.#clients.length, send);
     this.resending = resending;
     for (const [number, { client }] of this.#clients.entries()) {
-      client.onFollowed = () => {
-        if (client.followers.has(client.current)) resending.followed(number);
+      client.onSwitched = () => {
+        if (client.followers.has(client.current)) resending.onSwitched(number);
       };
     }
   }
@@ -217,15 +217,15 @@ export class LiveLoad {
     const { requests } = this;
     const rows = this.rows(from).filter((row) => !isAnswered(requests.outcome[row]!));
     const errors: string[] = [];
-    const ask = async (row: number): Promise<void> => {
+    const send = async (row: number): Promise<void> => {
       try {
-        const outcome = await this.#ask(row, this.#patient);
+        const outcome = await this.#send(row, this.#setupClient);
         requests.outcome[row] = outcome;
       } catch (error) {
         errors.push(`${this.#transfers(row)[0]?.id} can't be settled: ${(error as Error).message}`);
       }
     };
-    await Promise.all(rows.map(ask));
+    await Promise.all(rows.map(send));
     return { resolved: rows.length - errors.length, errors };
   }
 
@@ -246,13 +246,13 @@ export class LiveLoad {
    * Records in `results` the answered requests from index `from` on, which must be simple single
    * transfers. Returns their transfer ids.
    */
-  tell(told: Told, from: number): bigint[] {
+  recordInto(results: ClientResults, from: number): bigint[] {
     const { outcome, timestampLo, timestampHi } = this.requests;
     const answered = this.rows(from).filter((row) => isAnswered(outcome[row]!));
     return answered.map((row) => {
       const transfer = this.#transfers(row)[0]!;
       const timestamp = (BigInt(timestampHi[row]!) << 32n) | BigInt(timestampLo[row]!);
-      told.note(transfer, { ok: outcome[row] === Outcome.ok, timestamp });
+      results.record(transfer, { ok: outcome[row] === Outcome.ok, timestamp });
       return transfer.id;
     });
   }
@@ -264,22 +264,22 @@ export class LiveLoad {
     const row = this.requests.add(request, dueMs, unit, number, zone);
     this.#unanswered += 1;
     const { current } = client;
-    this.#ask(row, current).then(
+    this.#send(row, current).then(
       (outcome) => {
         this.#settle(row, outcome);
         if (outcome === Outcome.ok) onBooked?.(row);
-        if (!client.followers.has(current)) this.resending?.answeredByFormer(number, row);
+        if (!client.followers.has(current)) this.resending?.onPredecessorAnswer(number, row);
       },
       (error: ClientError) => {
         // A request that was in flight when the run ended stays unanswered.
         if (error.code === 'closed') return;
         const mayBeDone = error.code === 'outcome_unknown';
-        this.#settle(row, mayBeDone ? Outcome.failed : Outcome.undone);
+        this.#settle(row, mayBeDone ? Outcome.failed : Outcome.unapplied);
       },
     );
   }
 
-  async #ask(row: number, client: EvenkeelClient): Promise<number> {
+  async #send(row: number, client: EvenkeelClient): Promise<number> {
     const { requests } = this;
     const options: CallOptions = {
       onSent: () => requests.sent(row, this.#nowMs()),
@@ -294,18 +294,22 @@ export class LiveLoad {
       transfers.length > 1
         ? await client.createTransfers(transfers, options)
         : [await client.transfer(transfers[0]!, options)];
-    return this.#told(row, results);
+    return this.#record(row, results);
   }
 
-  async #read(row: number, client: EvenkeelClient, call: CallOptions): Promise<Partial<Reading>> {
+  async #read(
+    row: number,
+    client: EvenkeelClient,
+    call: CallOptions,
+  ): Promise<Partial<LoadReadResult>> {
     const { requests } = this;
     const options = { ...call, consistent: requests.isConsistent(row) };
-    if (requests.kind[row] === RequestKind.find) {
+    if (requests.kind[row] === RequestKind.getTransfers) {
       const found = await client.lookupTransfers(idsIn(this.wire.ids(requests.of[row]!)), options);
       return { transfers: found.map(seenTransfer) };
     }
     const ids = requests.accountsRead(row).map((account) => BigInt(this.accounts.idOf(account)));
-    if (requests.kind[row] === RequestKind.look) {
+    if (requests.kind[row] === RequestKind.getAccount) {
       const found = await client.lookupAccounts(ids, options);
       return { accounts: found.map((account) => seenAccount(account, null)) };
     }
@@ -325,7 +329,7 @@ export class LiveLoad {
    * chain it stores the status of the transfer that caused the failure, and for a booked chain that
    * of the first transfer.
    */
-  #told(row: number, results: readonly TransferResult[]): number {
+  #record(row: number, results: readonly TransferResult[]): number {
     const [first] = results;
     const own = results.find(({ status }) => status !== 'linked_event_failed');
     const { status, timestamp } = first!.ok ? first! : (own ?? first!);

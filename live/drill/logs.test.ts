@@ -1,14 +1,20 @@
 import { describe, expect, it } from 'vitest';
-import { recorded, type Said } from './logs.ts';
+import { replayEvents, type ServerEvent } from './logs.ts';
 
-const said = (epochMs: number, server: number, text: string, term = 0, level = 'info'): Said => ({
+const said = (
+  epochMs: number,
+  server: number,
+  text: string,
+  term = 0,
+  level = 'info',
+): ServerEvent => ({
   server,
   epochMs,
   line: { level, text, term },
 });
 
 describe('replayed server logs', () => {
-  const lines: Said[] = [
+  const lines: ServerEvent[] = [
     said(1_700, 3, 'unhealthy: disk stalled', 0, 'warn'),
     said(1_500, 2, 'unit 1: leading', 5),
     { server: 1, epochMs: 1_400, line: null },
@@ -16,7 +22,7 @@ describe('replayed server logs', () => {
     said(800, 1, 'older than the load', 0, 'warn'),
     said(2_100, 2, 'unit 1: no longer leading'),
   ];
-  const recorder = recorded(lines, 1, { startMs: 1_000, endMs: 2_000 });
+  const recorder = replayEvents(lines, 1, { startMs: 1_000, endMs: 2_000 });
 
   it('show who led, from the start of the load to the end of the run', () => {
     expect(recorder.leaders).toEqual([

@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Recorder } from '../../sim/run/recorder.ts';
+import { RunRecorder } from '../../sim/run/recorder.ts';
 import type { LocalCluster } from '../cluster/local-cluster.ts';
 
 /**
  * A line from a server's log file, or the exit or promotion of its process. Times are comparable,
  * because all processes share this machine's clock.
  */
-export interface Said {
+export interface ServerEvent {
   readonly server: number;
   readonly epochMs: number;
   /** The log line, or null if the event is a process exit or a promotion. */
@@ -25,11 +25,11 @@ const LEVELS: Readonly<Record<number, string>> = {
 };
 
 /** Reads the log files of all servers. The events are not sorted by time. */
-export function readLogs(cluster: LocalCluster): Said[] {
+export function readLogs(cluster: LocalCluster): ServerEvent[] {
   return cluster.servers.flatMap(({ id, folder }) =>
     readFileSync(join(folder, 'server.log'), 'utf8')
       .split('\n')
-      .flatMap((text) => saidIn(id, text)),
+      .flatMap((text) => parseLogLine(id, text)),
   );
 }
 
@@ -37,7 +37,7 @@ export function readLogs(cluster: LocalCluster): Said[] {
  * Parses one JSON log line into a list of one event. Returns none for other text, such as the stack
  * trace of an uncaught error.
  */
-function saidIn(server: number, text: string): Said[] {
+function parseLogLine(server: number, text: string): ServerEvent[] {
   let row: { time?: unknown; level?: unknown; msg?: unknown; term?: unknown };
   try {
     row = JSON.parse(text) as typeof row;
@@ -55,34 +55,34 @@ function saidIn(server: number, text: string): Said[] {
 }
 
 /**
- * Replays server events in time order into the simulator's `Recorder`, which starts recording at
+ * Replays server events in time order into the simulator's `RunRecorder`, which starts recording at
  * `startMs`. Events after `endMs` are ignored.
  */
-export function recorded(
-  said: readonly Said[],
+export function replayEvents(
+  events: readonly ServerEvent[],
   units: number,
   { startMs, endMs }: { readonly startMs: number; readonly endMs: number },
-): Recorder {
-  let now: Said | null = null;
-  const recorder = new Recorder({
+): RunRecorder {
+  let now: ServerEvent | null = null;
+  const recorder = new RunRecorder({
     units,
     nowMs: () => now?.epochMs ?? startMs,
     termOf: () => now?.line?.term ?? 0,
   });
-  const inOrder = said.filter(({ epochMs }) => epochMs <= endMs).toSorted(byTime);
-  const hear = (one: Said) => {
+  const inOrder = events.filter(({ epochMs }) => epochMs <= endMs).toSorted(byTime);
+  const replay = (one: ServerEvent) => {
     now = one;
     if (one.isPromoted) recorder.promoted(one.server);
     else if (one.line === null) recorder.processEnded(one.server);
-    else recorder.said(one.server, one.line.level, one.line.text);
+    else recorder.logged(one.server, one.line.level, one.line.text);
   };
-  for (const one of inOrder.filter(({ epochMs }) => epochMs < startMs)) hear(one);
+  for (const one of inOrder.filter(({ epochMs }) => epochMs < startMs)) replay(one);
   now = null;
   recorder.start();
-  for (const one of inOrder.filter(({ epochMs }) => epochMs >= startMs)) hear(one);
+  for (const one of inOrder.filter(({ epochMs }) => epochMs >= startMs)) replay(one);
   return recorder;
 }
 
-function byTime(a: Said, b: Said): number {
+function byTime(a: ServerEvent, b: ServerEvent): number {
   return a.epochMs - b.epochMs;
 }

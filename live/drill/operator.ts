@@ -2,13 +2,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { EvenkeelClient } from '../../client/index.ts';
 
 /** Delay before a failed request to drain or restore a zone is retried. */
-const AGAIN_MS = 500;
+const RETRY_MS = 500;
 
 /**
  * Plays the operator in a drill: drains and restores zones, retrying until exactly the wanted zones
  * are drained.
  */
-export class Operator {
+export class ZoneDrainer {
   readonly client: EvenkeelClient;
   #wanted: readonly string[] = [];
   readonly #drained = new Set<string>();
@@ -24,7 +24,7 @@ export class Operator {
   /**
    * Sets the zones that should be drained, and drains or restores zones in the background to match.
    */
-  want(zones: readonly string[]): void {
+  setDrained(zones: readonly string[]): void {
     this.#wanted = zones;
     this.#work = this.#work.then(() => this.#step());
   }
@@ -52,7 +52,7 @@ export class Operator {
           this.#drained.delete(zone);
         }
       } catch {
-        await sleep(AGAIN_MS);
+        await sleep(RETRY_MS);
       }
     }
   }

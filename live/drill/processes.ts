@@ -1,10 +1,10 @@
 import { type ActiveFault, activeAt } from '../../sim/plan/apply/active.ts';
 import type { LocalCluster } from '../cluster/local-cluster.ts';
-import { type FullQueue, fillQueue } from '../faults/full-queue.ts';
+import { type FullQueue, fillAcceptQueue } from '../faults/full-queue.ts';
 import { endProcess, pauseProcess } from '../faults/processes.ts';
 
 /** Kills, pauses, resumes and restarts server processes as a drill's active faults require. */
-export class Processes {
+export class ProcessFaults {
   readonly #cluster: LocalCluster;
   readonly #down = new Set<number>();
   readonly #paused = new Set<number>();
@@ -38,15 +38,15 @@ export class Processes {
    * Fills a paused server's TCP accept queue, so that connection attempts are silently dropped
    * until it resumes. Resolves to whether that worked.
    */
-  async swallow(id: number): Promise<boolean> {
-    const queue = await fillQueue(this.#cluster.server(id).address);
+  async dropConnects(id: number): Promise<boolean> {
+    const queue = await fillAcceptQueue(this.#cluster.server(id).address);
     if (!this.#paused.has(id) || this.#queues.has(id)) queue.release();
     else this.#queues.set(id, queue);
     return queue.isFull;
   }
 
   /** Restarts and resumes the servers that no active fault keeps down or paused. */
-  derive(active: readonly ActiveFault[]): void {
+  reconcile(active: readonly ActiveFault[]): void {
     for (const { id } of this.#cluster.servers) {
       const isAt = (kind: 'crash' | 'stop' | 'pause') => activeAt(active, id, kind).length > 0;
       if (isAt('crash') || isAt('stop')) this.#down.add(id);

@@ -1,12 +1,12 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
-import type { Promised } from '../../sim/load/succession.ts';
-import type { Promote } from '../../sim/plan/faults.ts';
+import type { PromotionNotice } from '../../sim/load/promotion-cutover.ts';
+import type { PromoteFault } from '../../sim/plan/faults.ts';
 import { configFileOf } from '../../tools/local/cluster-folder.ts';
 import type { LocalCluster } from '../cluster/local-cluster.ts';
 import type { LocalServer } from '../cluster/local-server.ts';
-import { ownEnvironment } from '../cluster/supervised-child.ts';
+import { childEnvironment } from '../cluster/supervised-child.ts';
 import { endProcess } from '../faults/processes.ts';
 
 /** Text that `promote --when-alone` logs after a promotion was refused. */
@@ -16,7 +16,7 @@ const WENT_ON_ALONE = 'may go on alone';
 const ERROR_CODE = /\b[a-z]+(?:_[a-z]+)+(?=: )/;
 
 /** The fields of the output of `promote --json` that a drill needs. */
-interface Printed {
+interface PromoteOutput {
   readonly confirmation: string;
   readonly resendFrom: string;
   readonly isLossless: boolean;
@@ -32,7 +32,7 @@ export interface LivePromotionOptions {
   readonly command: readonly string[];
   readonly nowMs: () => number;
   /** Called when the promoted server's files are written, before its process starts. */
-  readonly onPromoted: (promised: Promised) => Promise<void>;
+  readonly onPromoted: (promised: PromotionNotice) => Promise<void>;
   readonly onServing: (successor: LocalServer) => void;
 }
 
@@ -47,7 +47,7 @@ export class LivePromotion {
   refusal: Refusal | null = null;
   readonly #options: LivePromotionOptions;
   readonly #givingUp = new AbortController();
-  #isUnderWay = false;
+  #isRunning = false;
 
   constructor(options: LivePromotionOptions) {
     this.#options = options;
@@ -60,7 +60,7 @@ export class LivePromotion {
 
   /** Whether an exit of this server's process is an expected result of the disaster promotion. */
   explainsExitOf(server: LocalServer): boolean {
-    return server === this.#far ? this.#isUnderWay : server.isSuperseded;
+    return server === this.#far ? this.#isRunning : server.isSuperseded;
   }
 
   /**
@@ -75,10 +75,10 @@ export class LivePromotion {
    * Attempts the disaster promotion, and resolves when the remote server is running again. Returns
    * true if it was promoted or refused, and false if `--when-alone` never triggered.
    */
-  async run(order: Promote): Promise<boolean> {
+  async run(order: PromoteFault): Promise<boolean> {
     const { cluster, nowMs, onPromoted, onServing } = this.#options;
     const far = this.#far;
-    this.#isUnderWay = true;
+    this.#isRunning = true;
     // From here on, only the command may write the configuration.
     far.restarts = 'never';
     far.writeLinks();
@@ -92,7 +92,7 @@ export class LivePromotion {
       await onPromoted({ resendFrom: BigInt(outcome.resendFrom), isLossless: outcome.isLossless });
       this.promotedMs = Math.floor(nowMs());
     }
-    this.#isUnderWay = false;
+    this.#isRunning = false;
     if (far.pid === null) {
       const started = cluster.restart(far.id);
       await Promise.race([once(far, 'restarted'), started]);
@@ -105,34 +105,34 @@ export class LivePromotion {
     return outcome !== null;
   }
 
-  async #confirm({ crash, acceptLoss }: Promote): Promise<Printed | Refusal> {
+  async #confirm({ crash, acceptLoss }: PromoteFault): Promise<PromoteOutput | Refusal> {
     await endProcess(this.#options.cluster, this.#far.id, crash ? 'SIGKILL' : 'SIGTERM');
     const flags = acceptLoss ? ['--accept-loss'] : [];
-    const report = await this.#ask(flags);
+    const report = await this.#runOnce(flags);
     if (typeof report === 'string') return report;
-    return this.#ask([...flags, '--confirm', report.confirmation, '--reason', 'a drill']);
+    return this.#runOnce([...flags, '--confirm', report.confirmation, '--reason', 'a drill']);
   }
 
-  async #ask(flags: readonly string[]): Promise<Printed | Refusal> {
-    const { printed, said } = await this.#command(flags, () => false);
-    return printed ?? refusalIn(said);
+  async #runOnce(flags: readonly string[]): Promise<PromoteOutput | Refusal> {
+    const { printed, lines } = await this.#command(flags, () => false);
+    return printed ?? refusalIn(lines);
   }
 
   /**
    * Runs `promote --when-alone`, which promotes the server once it has been isolated for `aloneMs`.
    * Returns its report or refusal, or null if it never triggered.
    */
-  async #watch(aloneMs: number): Promise<Printed | Refusal | null> {
+  async #watch(aloneMs: number): Promise<PromoteOutput | Refusal | null> {
     if (this.#givingUp.signal.aborted) return null;
     // The drill restarts the server itself, so the command is stopped after its first attempt.
     const isLast = (line: string) => line.startsWith('{"ok":true') || line.includes(NOT_PROMOTED);
     const flags = ['--when-alone', `${aloneMs}ms`];
-    const { printed, said, isEnded } = await this.#command(flags, isLast, this.#givingUp.signal);
+    const { printed, lines, isEnded } = await this.#command(flags, isLast, this.#givingUp.signal);
     if (printed !== null) return printed;
-    const failure = said.find((line) => line.includes(NOT_PROMOTED));
+    const failure = lines.find((line) => line.includes(NOT_PROMOTED));
     if (failure !== undefined || !isEnded)
-      return refusalIn(failure === undefined ? said : [failure]);
-    return said.some((line) => line.includes(WENT_ON_ALONE)) ? 'city_went_on_alone' : null;
+      return refusalIn(failure === undefined ? lines : [failure]);
+    return lines.some((line) => line.includes(WENT_ON_ALONE)) ? 'city_went_on_alone' : null;
   }
 
   /**
@@ -143,29 +143,29 @@ export class LivePromotion {
     flags: readonly string[],
     isLast: (line: string) => boolean,
     signal?: AbortSignal,
-  ): Promise<{ printed: Printed | null; said: string[]; isEnded: boolean }> {
+  ): Promise<{ printed: PromoteOutput | null; lines: string[]; isEnded: boolean }> {
     const [file, ...words] = this.#options.command as [string, ...string[]];
     const args = [...words, '--config', configFileOf(this.#far.folder), '--json', ...flags];
-    const child = spawn(file, args, { stdio: ['ignore', 'pipe', 'pipe'], env: ownEnvironment() });
+    const child = spawn(file, args, { stdio: ['ignore', 'pipe', 'pipe'], env: childEnvironment() });
     // A second SIGTERM would end the command without cleanup.
     const end = (): void => void (child.killed || child.kill('SIGTERM'));
     signal?.addEventListener('abort', end);
-    const said: string[] = [];
+    const lines: string[] = [];
     for (const input of [child.stdout, child.stderr]) {
       createInterface({ input }).on('line', (line) => {
-        said.push(line);
+        lines.push(line);
         if (isLast(line)) end();
       });
     }
     await once(child, 'close');
-    const report = said.find((line) => line.startsWith('{"ok":true'));
-    const printed = report === undefined ? null : (JSON.parse(report) as Printed);
-    return { printed, said, isEnded: child.killed };
+    const report = lines.find((line) => line.startsWith('{"ok":true'));
+    const printed = report === undefined ? null : (JSON.parse(report) as PromoteOutput);
+    return { printed, lines, isEnded: child.killed };
   }
 }
 
-function refusalIn(said: readonly string[]): Refusal {
-  const code = ERROR_CODE.exec(said.join('\n'))?.[0];
-  if (code === undefined) throw new Error(`promote has failed: ${said.join('\n')}`);
+function refusalIn(lines: readonly string[]): Refusal {
+  const code = ERROR_CODE.exec(lines.join('\n'))?.[0];
+  if (code === undefined) throw new Error(`promote has failed: ${lines.join('\n')}`);
   return code;
 }

@@ -10,32 +10,32 @@ import {
   LIVENESS,
   moneyProofs,
 } from '../../sim/check/index.ts';
-import { lossOf } from '../../sim/check/loss.ts';
+import { measureLoss } from '../../sim/check/promotion-loss.ts';
 import { SteadyArrivals } from '../../sim/load/arrivals.ts';
 import { mixOf } from '../../sim/load/mix.ts';
-import { clusterOf, restingOf, unplaced } from '../../sim/plan/cluster.ts';
-import { isAboutCities, type Plan } from '../../sim/plan/plan.ts';
-import type { CitiesSeen, RunRecord } from '../../sim/run/record.ts';
+import { clusterOf, initialTopology, unplaced } from '../../sim/plan/cluster.ts';
+import { isAboutCities, type RunPlan } from '../../sim/plan/plan.ts';
+import type { PromotionSummary, RunRecord } from '../../sim/run/record.ts';
 import { Random } from '../../sim/world/random.ts';
-import { unitPlaces } from '../../tools/cluster/unit-places.ts';
+import { unitPlacements } from '../../tools/cluster/unit-placements.ts';
 import type { Progress } from '../../tools/terminal/progress.ts';
 import { until } from '../until.ts';
-import { SAME_ANSWER, sameAnswers } from './answers.ts';
-import { LiveBooks, VERIFIED, verified } from './books.ts';
-import { type Engine, type EngineOptions, NO_SERVER_BREAKS, withEngine } from './engine.ts';
-import { readLogs, recorded, type Said } from './logs.ts';
-import { settle, unitsAway } from './settle.ts';
+import { checkRecomputed, LiveBooks, RECOMPUTED } from './books.ts';
+import { type DrillEngine, type EngineOptions, NO_SERVER_BREAKS, withEngine } from './engine.ts';
+import { checkIdempotency, SAME_ANSWER } from './idempotency.ts';
+import { readLogs, replayEvents, type ServerEvent } from './logs.ts';
+import { settle, unsettledUnits } from './settle.ts';
 
-const HOME_MS_MAX = 600_000;
+const LEADERS_MS_MAX = 600_000;
 const POLL_MS = 50;
 /** Pause between polls of each server's state. */
-const LOOK_MS = 100;
+const VIEW_POLL_MS = 100;
 /**
  * Timeout for a poll of a server's state. A server that doesn't answer in time keeps its last
  * reported state.
  */
 const ANSWER_MS_MAX = 400;
-const IMPATIENT = {
+const POLL_TIMEOUTS = {
   retryWindowMs: ANSWER_MS_MAX,
   stallTimeoutMs: ANSWER_MS_MAX,
   silenceTimeoutMs: ANSWER_MS_MAX,
@@ -65,27 +65,27 @@ export interface LiveOptions extends Omit<EngineOptions, 'onWait'> {
  * run.
  */
 export function runLive(
-  given: Plan,
+  given: RunPlan,
   { progress, arbiter, ...options }: LiveOptions,
 ): Promise<RunRecord> {
   // A new cluster of three servers has the default layout without ever recording a placement.
   const plan = { ...given, topology: unplaced(given.topology) };
   progress.step(`${plan.drill}: starting ${clusterOf(plan).servers.length} servers`);
   const onWait = (text: string) => progress.update(text);
-  return withEngine({ ...plan, viewing: IMPATIENT }, { ...options, onWait }, (engine) =>
+  return withEngine({ ...plan, pollOptions: POLL_TIMEOUTS }, { ...options, onWait }, (engine) =>
     new LiveRun(plan, engine, progress).record(arbiter),
   );
 }
 
 class LiveRun {
-  readonly #plan: Plan;
-  readonly #engine: Engine;
+  readonly #plan: RunPlan;
+  readonly #engine: DrillEngine;
   readonly #progress: Progress;
   readonly #healing = new AbortController();
-  readonly #ended: Said[] = [];
+  readonly #ended: ServerEvent[] = [];
   #startEpochMs = Number.NaN;
 
-  constructor(plan: Plan, engine: Engine, progress: Progress) {
+  constructor(plan: RunPlan, engine: DrillEngine, progress: Progress) {
     this.#plan = plan;
     this.#engine = engine;
     this.#progress = progress;
@@ -101,23 +101,23 @@ class LiveRun {
     this.#progress.step(
       'settling: waiting until all servers run, all requests are answered, leaders are back in their zones and books agree',
     );
-    await this.#leaveFormer();
-    this.#engine.made(LIVENESS, await settle(this.#engine));
+    await this.#awaitSwitchover();
+    this.#engine.recordCheck(LIVENESS, await settle(this.#engine));
     this.#progress.step('comparing all that was acknowledged with the books of every server');
     const proofs = await this.#checkBooks();
-    this.#checkSeen();
+    this.#checkReported();
     const endedMs = this.#engine.nowMs();
     this.#progress.step('stopping, and recomputing the books from their rows');
     const books = this.#books;
     await this.#engine.cluster.stop();
-    this.#engine.made(VERIFIED, verified(books));
+    this.#engine.recordCheck(RECOMPUTED, checkRecomputed(books));
     this.#progress.done();
     return this.#recordOf(endedMs, proofs);
   }
 
   get #books(): ConstructorParameters<typeof LiveBooks>[0] {
     const { members, views } = this.#engine;
-    const places = views.all.length === 0 ? [] : unitPlaces(views.all);
+    const places = views.all.length === 0 ? [] : unitPlacements(views.all);
     const holds = (id: number, unit: number): boolean =>
       members.length === 1 || (places[unit - 1]?.holders.includes(id) ?? true);
     return { servers: members, units: this.#plan.units, holds };
@@ -131,14 +131,14 @@ class LiveRun {
     } = this.#plan;
     const { load, views } = this.#engine;
     const { survives, ...founded } = this.#plan;
-    views.poll(LOOK_MS);
-    await this.#home(restingOf(founded));
+    views.poll(VIEW_POLL_MS);
+    await this.#awaitLeaders(initialTopology(founded));
     if (survives !== undefined) await this.#surviveCity(arbiter);
     await load.createAccounts();
     this.#progress.step('warming up');
     await load.warmUp(perSecond);
     // On a busy machine, leaders may have moved during the warm-up.
-    await this.#home();
+    await this.#awaitLeaders();
     await sleep(2 * QUIET_MS);
     this.#engine.resetClock();
     this.#startEpochMs = Date.now();
@@ -165,7 +165,7 @@ class LiveRun {
    * After a disaster promotion, waits until the predecessor cluster's servers have stopped and all
    * clients have switched. Then discards the reads that may show lost transfers.
    */
-  async #leaveFormer(): Promise<void> {
+  async #awaitSwitchover(): Promise<void> {
     const { load, findings } = this.#engine;
     const { resending, readings, requests } = load;
     if (resending === null) return;
@@ -176,15 +176,15 @@ class LiveRun {
       BigInt(this.#startEpochMs + Math.ceil(requests.answeredMs[row]!) + 1) * 1_000_000n;
     let kept = 0;
     for (const reading of readings)
-      if (resending.counts(reading, answeredNs(reading.row))) readings[kept++] = reading;
+      if (resending.isCheckable(reading, answeredNs(reading.row))) readings[kept++] = reading;
     readings.length = kept;
   }
 
-  #cities(run: CheckedBooks): CitiesSeen {
+  #cities(run: CheckedBooks): PromotionSummary {
     const { promotion, load, unfenced } = this.#engine;
     const { promotedMs, refusal } = promotion;
     const { lost, rpoMs, refusedAgain, twoBanksMs } =
-      promotedMs === null ? NO_LOSS : lossOf(run, promotedMs);
+      promotedMs === null ? NO_LOSS : measureLoss(run, promotedMs);
     const sentAgain = load.resending?.sentAgain ?? 0;
     return { promotedMs, refusal, lost, rpoMs, sentAgain, refusedAgain, twoBanksMs, unfenced };
   }
@@ -193,9 +193,9 @@ class LiveRun {
    * Waits until every unit is led by its preferred server. On timeout it throws `unavailable`,
    * because a slow start is not a finding of the drill.
    */
-  async #home(resting = this.#engine.resting): Promise<void> {
-    for (const startMs = performance.now(); performance.now() < startMs + HOME_MS_MAX; ) {
-      const away = unitsAway(resting, this.#engine.views);
+  async #awaitLeaders(resting = this.#engine.resting): Promise<void> {
+    for (const startMs = performance.now(); performance.now() < startMs + LEADERS_MS_MAX; ) {
+      const away = unsettledUnits(resting, this.#engine.views);
       if (away.length === 0) return;
       this.#healing.signal.throwIfAborted();
       const led = this.#plan.units - away.length;
@@ -205,7 +205,7 @@ class LiveRun {
     }
     throw new EvenkeelError(
       'unavailable',
-      `not all leaders were in their zones after ${HOME_MS_MAX / 60_000} minutes, before any fault; the timeouts in consensus must be well above the round trips`,
+      `not all leaders were in their zones after ${LEADERS_MS_MAX / 60_000} minutes, before any fault; the timeouts in consensus must be well above the round trips`,
     );
   }
 
@@ -243,7 +243,7 @@ class LiveRun {
         const acknowledged = acknowledgedProof(world, this.#engine.load);
         const money = moneyProofs(world);
         if (books.isQuiet || attempt === ATTEMPTS_MAX) {
-          for (const result of results) this.#engine.made(result.name, result);
+          for (const result of results) this.#engine.recordCheck(result.name, result);
           return {
             acknowledged,
             money,
@@ -272,25 +272,25 @@ class LiveRun {
     };
   }
 
-  #checkSeen(): void {
-    this.#engine.checkSeen();
+  #checkReported(): void {
+    this.#engine.checkReported();
     if (this.#plan.load.repeats > 0)
-      this.#engine.made(SAME_ANSWER, sameAnswers(this.#engine.load.requests));
+      this.#engine.recordCheck(SAME_ANSWER, checkIdempotency(this.#engine.load.requests));
     this.#engine.checksMade[NO_SERVER_BREAKS] = this.#engine.cluster.servers.length;
   }
 
   #recordOf(endedMs: number, proofs: Proofs): RunRecord {
     const span = { startMs: this.#startEpochMs, endMs: this.#startEpochMs + endedMs };
-    const said = [...readLogs(this.#engine.cluster), ...this.#ended];
+    const events = [...readLogs(this.#engine.cluster), ...this.#ended];
     const { successor, promotedMs } = this.#engine.promotion;
     if (successor !== null && promotedMs !== null)
-      said.push({
+      events.push({
         server: successor.id,
         epochMs: span.startMs + promotedMs,
         line: null,
         isPromoted: true,
       });
-    const recorder = recorded(said, this.#plan.units, span);
+    const recorder = replayEvents(events, this.#plan.units, span);
     return {
       mode: 'live',
       plan: this.#plan,

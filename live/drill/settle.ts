@@ -2,9 +2,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { placementOf, preferredLeader, type Topology } from '../../server/core/topology.ts';
 import { type CheckResult, LIVENESS } from '../../sim/check/index.ts';
 import { unitsUpTo } from '../../sim/plan/cluster.ts';
-import { type UnitPlace, unitPlaces } from '../../tools/cluster/unit-places.ts';
-import { areLevel, type Views } from '../checks/views.ts';
-import type { Engine } from './engine.ts';
+import { type UnitPlacement, unitPlacements } from '../../tools/cluster/unit-placements.ts';
+import { areCaughtUp, type ServerViews } from '../checks/views.ts';
+import type { DrillEngine } from './engine.ts';
 
 const POLL_MS = 50;
 /**
@@ -29,20 +29,23 @@ const HOME_SECONDS_A_UNIT = 0.5;
 
 const GOALS = ['ready', 'restored', 'led', 'answered', 'home', 'equal'] as const;
 /** A condition that the cluster must reach after a drill's faults have healed. */
-export type Goal = (typeof GOALS)[number] | 'fenced' | 'followed';
+export type SettleGoal = (typeof GOALS)[number] | 'fenced' | 'followed';
 
 /**
  * Liveness check after a drill: once the load has ended and the faults are healed, waits for each
  * of `goals` in turn, and returns a finding for each that times out. 'led', 'home' and 'equal' need
  * `views.poll` to be running.
  */
-export async function settle(run: Engine, goals: readonly Goal[] = GOALS): Promise<CheckResult> {
+export async function settle(
+  run: DrillEngine,
+  goals: readonly SettleGoal[] = GOALS,
+): Promise<CheckResult> {
   const { setup: plan, members, load, views } = run;
   const units = Array.from({ length: plan.units }, (_, i) => i + 1);
   const { length: servers } = members;
   const homeSeconds = HOME_SECONDS + HOME_SECONDS_A_UNIT * plan.units;
   let answeredMs = Number.POSITIVE_INFINITY;
-  const steps: Record<Goal, { what: string; seconds: number; done: () => boolean }> = {
+  const steps: Record<SettleGoal, { what: string; seconds: number; done: () => boolean }> = {
     fenced: {
       what: 'all former servers stopped',
       seconds: FENCED_SECONDS,
@@ -51,7 +54,7 @@ export async function settle(run: Engine, goals: readonly Goal[] = GOALS): Promi
     followed: {
       what: 'all clients at the successor',
       seconds: ANSWERED_SECONDS,
-      done: () => load.resending?.haveAllFollowed !== false,
+      done: () => load.resending?.haveAllSwitched !== false,
     },
     ready: {
       what: 'all servers ready',
@@ -76,7 +79,8 @@ export async function settle(run: Engine, goals: readonly Goal[] = GOALS): Promi
     home: {
       what: 'all leaders home',
       seconds: homeSeconds,
-      done: () => run.promotion.successor !== null || unitsAway(run.resting, views).length === 0,
+      done: () =>
+        run.promotion.successor !== null || unsettledUnits(run.resting, views).length === 0,
     },
     equal: {
       what: 'all books equal',
@@ -84,7 +88,7 @@ export async function settle(run: Engine, goals: readonly Goal[] = GOALS): Promi
       done: () =>
         run.nowMs() > answeredMs + EXPIRED_MS &&
         views.all.length === servers &&
-        areLevel(views.all),
+        areCaughtUp(views.all),
     },
   };
   const findings: { check: string; text: string }[] = [];
@@ -98,18 +102,18 @@ export async function settle(run: Engine, goals: readonly Goal[] = GOALS): Promi
     if (!done()) findings.push({ check: LIVENESS, text: `not within ${seconds} s: ${what}` });
     if (goal === 'answered') answeredMs = run.nowMs();
   }
-  return { findings, made: goals.length };
+  return { findings, checked: goals.length };
 }
 
 /**
  * Returns the units that are not in their `resting` state: not yet placed, still moving,
  * leaderless, or led by a server other than the preferred one.
  */
-export function unitsAway(resting: Topology, views: Views): number[] {
+export function unsettledUnits(resting: Topology, views: ServerViews): number[] {
   if (views.all.length === 0) return unitsUpTo(resting.units);
-  const isHome = ({ id, isPlaced, isMoving, servers }: UnitPlace): boolean => {
+  const isHome = ({ id, isPlaced, isMoving, servers }: UnitPlacement): boolean => {
     if (isMoving || isPlaced !== (placementOf(resting, id) !== undefined)) return false;
     return views.leaderOf(id) === (isPlaced ? servers[0] : preferredLeader(resting, id));
   };
-  return unitPlaces(views.all).flatMap((place) => (isHome(place) ? [] : [place.id]));
+  return unitPlacements(views.all).flatMap((place) => (isHome(place) ? [] : [place.id]));
 }

@@ -1,7 +1,7 @@
 import type { Account, NewAccount, NewTransfer, Transfer } from '../../client/index.ts';
 import { u128At } from '../../ledger/books/settle-cut.ts';
 import { AccountWord, PendingState, RECORD_WORDS, TransferWord } from '../../ledger/layout.ts';
-import type { SeenAccount, SeenTransfer } from '../../sim/load/readings.ts';
+import type { SeenAccount, SeenTransfer } from '../../sim/load/read-results.ts';
 
 /** Converts the simulator's packed account records into the client's `NewAccount` objects. */
 export function accountsOf(words: Uint32Array): NewAccount[] {

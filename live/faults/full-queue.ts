@@ -17,9 +17,9 @@ export interface FullQueue {
  * Fills the TCP accept queue of a suspended process. Further connection attempts then get no reply,
  * as from a machine that is powered off or firewalled.
  */
-export async function fillQueue(address: string): Promise<FullQueue> {
+export async function fillAcceptQueue(address: string): Promise<FullQueue> {
   const { hostname: host, port } = new URL(`http://${address}`);
-  let standing = 0;
+  let connected = 0;
   let hasFailed = false;
   const sockets = Array.from({ length: CONNECTIONS }, () => {
     const socket = connect({ host, port: Number(port) });
@@ -27,18 +27,18 @@ export async function fillQueue(address: string): Promise<FullQueue> {
       hasFailed = true;
     });
     return socket.on('connect', () => {
-      standing += 1;
+      connected += 1;
     });
   });
   for (
     let before = 0;
-    (standing === 0 && !hasFailed) || standing !== before;
+    (connected === 0 && !hasFailed) || connected !== before;
     await sleep(STILL_MS)
   ) {
-    before = standing;
+    before = connected;
   }
   return {
-    isFull: standing > 0 && standing < CONNECTIONS,
+    isFull: connected > 0 && connected < CONNECTIONS,
     release: () => {
       for (const socket of sockets) socket.destroy();
     },

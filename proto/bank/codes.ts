@@ -213,7 +213,7 @@ export const TransferCode = {
   depositClosed: 32,
   /**
    * Transfer of 0 that begins a change of an instalment loan's terms. `repriced` begins a
-   * backdated rate, `imported` an import and `cancelled` a cancellation (instalments/steps.ts).
+   * backdated rate, `imported` an import and `cancelled` a cancellation (instalments/events.ts).
    */
   change: 33,
   repriced: 34,

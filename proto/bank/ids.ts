@@ -20,12 +20,12 @@ export const SPREAD_PARTY = 2n ** 64n - 2n;
  * Tag in bits 16 to 31 of the bank's usual account ids. It keeps them apart from the small ids that
  * users choose.
  */
-const MARK = 0xba4b;
+const TAG = 0xba4b;
 /**
  * Tag in bits 16 to 31 of a fallback (spare) account id. A writer of another ledger can take the
  * predictable usual ids, so a fallback id has 32 unguessable bits in place of the ledger number.
  */
-const SPARE_MARK = 0xba4c;
+const SPARE_TAG = 0xba4c;
 
 /**
  * Id suffixes (lowest 16 bits) of the accounts that belong to a customer, rather than to the
@@ -70,7 +70,7 @@ const LATER_ENDS: ReadonlySet<number> = new Set(
  * << 16 | code`.
  */
 function lowHalf(ledger: number, code: number): bigint {
-  return (BigInt(ledger) << 32n) | BigInt(lowestWord(MARK, code));
+  return (BigInt(ledger) << 32n) | BigInt(lowestWord(TAG, code));
 }
 
 export function ownAccountId(ledger: number, code: number): bigint {
@@ -87,7 +87,7 @@ export function borrowerAccountId(ledger: number, party: bigint, code: number): 
  * institution's secret.
  */
 export function spareAccountId(usualId: bigint, key: number): bigint {
-  const lowest = (BigInt(key) << 32n) | BigInt(lowestWord(SPARE_MARK, endOf(usualId)));
+  const lowest = (BigInt(key) << 32n) | BigInt(lowestWord(SPARE_TAG, endOf(usualId)));
   return ((usualId >> 64n) << 64n) | lowest;
 }
 
@@ -112,7 +112,7 @@ export function hasBankId(id: bigint, ledger: number, code: number): boolean {
  * suffix from `IdEnd` have such ids.
  */
 export function hasIdEnd(id: bigint, end: number): boolean {
-  return lowestWordOf(id) === lowestWord(SPARE_MARK, end);
+  return lowestWordOf(id) === lowestWord(SPARE_TAG, end);
 }
 
 export function hasOwnId(id: bigint, ledger: number, code: number): boolean {
@@ -159,7 +159,7 @@ export function isReservedId(id: bigint): boolean {
  * program should book.
  */
 export function isReservedWord(word: number): boolean {
-  return isMarked(word) && RESERVED_ENDS.has(word & 0xffff);
+  return hasBankTag(word) && RESERVED_ENDS.has(word & 0xffff);
 }
 
 /**
@@ -167,7 +167,7 @@ export function isReservedWord(word: number): boolean {
  * for a running loan.
  */
 export function isLaterWord(word: number): boolean {
-  return isMarked(word) && LATER_ENDS.has(word & 0xffff);
+  return hasBankTag(word) && LATER_ENDS.has(word & 0xffff);
 }
 
 /**
@@ -187,8 +187,8 @@ export function endOf(id: bigint): number {
  * Whether an id with these lowest 32 bits carries one of the bank's tags, and so may be the bank's.
  * A cheap filter that the server runs on every transfer.
  */
-export function isMarked(word: number): boolean {
-  return word >>> 16 === MARK || word >>> 16 === SPARE_MARK;
+export function hasBankTag(word: number): boolean {
+  return word >>> 16 === TAG || word >>> 16 === SPARE_TAG;
 }
 
 /**
@@ -196,11 +196,11 @@ export function isMarked(word: number): boolean {
  * bits are `end`.
  */
 export function lowestWordsOf(end: number): [usual: number, spare: number] {
-  return [lowestWord(MARK, end), lowestWord(SPARE_MARK, end)];
+  return [lowestWord(TAG, end), lowestWord(SPARE_TAG, end)];
 }
 
-function lowestWord(mark: number, end: number): number {
-  return mark * 0x1_0000 + end;
+function lowestWord(tag: number, end: number): number {
+  return tag * 0x1_0000 + end;
 }
 
 function lowestWordOf(id: bigint): number {

@@ -14,15 +14,15 @@ function hear(pauses: PauseHistory<string>, silencesMs: readonly number[], fromM
 it('adds no time for a peer with only a few long pauses', () => {
   const pauses = new PauseHistory<string>();
   const nowMs = hear(pauses, [50, 50, 4_000, 50, 2_000, 50, 900, 50, 700, 90, 60]);
-  expect(pauses.patienceMs('it', nowMs)).toBe(0);
-  expect(pauses.patienceMs('another', nowMs)).toBe(0);
+  expect(pauses.extraWaitMs('it', nowMs)).toBe(0);
+  expect(pauses.extraWaitMs('another', nowMs)).toBe(0);
 });
 
 it('adds time for a peer that often pauses, up to a limit, and forgets old pauses', () => {
   const pauses = new PauseHistory<string>();
   const nowMs = hear(pauses, [250, 50, 400, 300, 50, 200, 900, 350]);
-  expect(pauses.patienceMs('it', nowMs)).toBe(500);
-  expect(pauses.patienceMs('it', nowMs + 60_000)).toBe(0);
+  expect(pauses.extraWaitMs('it', nowMs)).toBe(500);
+  expect(pauses.extraWaitMs('it', nowMs + 60_000)).toBe(0);
   const laterMs = hear(pauses, [2_500, 2_500, 2_500, 2_500, 2_500], nowMs);
-  expect(pauses.patienceMs('it', laterMs)).toBe(ADAPTIVE_TIMEOUT_MS_MAX);
+  expect(pauses.extraWaitMs('it', laterMs)).toBe(ADAPTIVE_TIMEOUT_MS_MAX);
 });

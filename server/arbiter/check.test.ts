@@ -29,7 +29,7 @@ async function setUp() {
   const check = new ArbiterCheck({ read, create }, 'c', 2, () => {});
   const problemAfter = async (ms: number, newest = BOTH): Promise<string | null> => {
     vi.advanceTimersByTime(ms);
-    await check.look({ setting: SETTING, newest });
+    await check.poll({ setting: SETTING, newest });
     return check.problem;
   };
   expect(await problemAfter(0)).toBeNull();
@@ -54,7 +54,7 @@ it('reports a lost record until the arbiter is changed, and does not write it ag
   store.objects.clear();
   expect(await problemAfter(CHECK_MS)).toContain('lost record 1');
   expect(store.objects.has(NAME)).toBe(false);
-  await check.look({ setting: { ...SETTING, generation: 3 }, newest: null });
+  await check.poll({ setting: { ...SETTING, generation: 3 }, newest: null });
   expect(check.problem).toBeNull();
 });
 

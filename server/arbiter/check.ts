@@ -1,9 +1,9 @@
 import type { ArbiterView } from '../core/arbiter/arbiter.ts';
-import { type ArbiterRecord, Records } from '../core/arbiter/records.ts';
+import { type ArbiterRecord, ArbiterRecords } from '../core/arbiter/records.ts';
 import type { LogLine } from '../core/log-line.ts';
 import type { ArbiterSetting } from '../core/topology.ts';
 import { UNCONDITIONAL } from './fitness.ts';
-import { bucketOf, type Objects } from './objects.ts';
+import { type ArbiterStore, bucketOf } from './objects.ts';
 
 export const CHECK_MS = 30_000;
 export const RECHECK_MS = 5_000;
@@ -18,14 +18,14 @@ export const RECHECK_MS = 5_000;
 export class ArbiterCheck {
   /** The error message of the last check, or null if it passed or none has run. */
   problem: string | null = null;
-  readonly #objects: Objects;
+  readonly #objects: ArbiterStore;
   readonly #clusterId: string;
   readonly #self: number;
   readonly #log: LogLine;
   #setting: ArbiterSetting | undefined;
   #dueMs = 0;
 
-  constructor(objects: Objects, clusterId: string, self: number, log: LogLine) {
+  constructor(objects: ArbiterStore, clusterId: string, self: number, log: LogLine) {
     this.#objects = objects;
     this.#clusterId = clusterId;
     this.#self = self;
@@ -35,7 +35,7 @@ export class ArbiterCheck {
   /**
    * Checks the bucket if a check is due, and updates `problem`. Call it regularly. Never rejects.
    */
-  async look(view: Pick<ArbiterView, 'setting' | 'newest'> | null): Promise<void> {
+  async poll(view: Pick<ArbiterView, 'setting' | 'newest'> | null): Promise<void> {
     // Once a promotion is recorded, the bucket is not needed any more.
     const setting = view?.newest?.says === 'promoted' ? undefined : view?.setting;
     if (setting !== this.#setting) [this.#setting, this.problem, this.#dueMs] = [setting, null, 0];
@@ -43,7 +43,7 @@ export class ArbiterCheck {
     this.#dueMs = Number.POSITIVE_INFINITY;
     let problem: string | null = null;
     try {
-      if (view?.newest) await this.#assertKept(setting, view.newest);
+      if (view?.newest) await this.#assertStored(setting, view.newest);
       await this.#assertWritable(setting.url);
     } catch (error) {
       problem = (error as Error).message;
@@ -58,8 +58,8 @@ export class ArbiterCheck {
     this.#dueMs = performance.now() + (problem === null ? CHECK_MS : RECHECK_MS);
   }
 
-  async #assertKept(setting: ArbiterSetting, { number, says }: ArbiterRecord): Promise<void> {
-    const records = new Records(bucketOf(this.#objects), this.#clusterId, setting);
+  async #assertStored(setting: ArbiterSetting, { number, says }: ArbiterRecord): Promise<void> {
+    const records = new ArbiterRecords(bucketOf(this.#objects), this.#clusterId, setting);
     const found = await new Promise<ArbiterRecord | null>((resolve, reject) =>
       records.read(number, (error, record) => (error === null ? resolve(record) : reject(error))),
     );

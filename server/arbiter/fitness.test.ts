@@ -1,12 +1,12 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { assertFit, probe } from './fitness.ts';
-import type { Objects } from './objects.ts';
+import { assertFit, probeBucket } from './fitness.ts';
+import type { ArbiterStore } from './objects.ts';
 
 const URL = 's3://bank/retail';
 
 /** A `racy` store looks for the name, and writes it a moment later. */
-function storeOf(kind: 'sound' | 'racy' | 'unconditional' = 'sound'): Objects {
+function storeOf(kind: 'sound' | 'racy' | 'unconditional' = 'sound'): ArbiterStore {
   const objects = new Map<string, string>();
   return {
     read: async (_, name) => objects.get(name) ?? null,
@@ -19,9 +19,11 @@ function storeOf(kind: 'sound' | 'racy' | 'unconditional' = 'sound'): Objects {
   };
 }
 
-function check(...stores: Objects[]): Promise<void> {
+function check(...stores: ArbiterStore[]): Promise<void> {
   const servers = stores.map((_, i) => ({ id: i + 1, address: `${i}` }));
-  return assertFit(URL, servers, (address, id) => probe(stores[Number(address)]!, URL, 'c', id));
+  return assertFit(URL, servers, (address, id) =>
+    probeBucket(stores[Number(address)]!, URL, 'c', id),
+  );
 }
 
 it('takes a bucket that lets one writer create each name', async () => {

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { EvenkeelError } from '../core/error.ts';
-import type { Objects } from './objects.ts';
+import type { ArbiterStore } from './objects.ts';
 
 /**
  * Number of object names that the servers race to create in a probe, each server with RACERS
@@ -14,7 +14,7 @@ export const UNCONDITIONAL =
   'it lets two writers create one name, so both cities could go on; use a store that honours If-None-Match on PutObject';
 
 /** One server's result of testing a bucket's conditional writes. */
-export interface Probed {
+export interface BucketProbe {
   /**
    * For each object name in the race, the number of this server's creates that succeeded. An
    * overwrite counts as one more.
@@ -28,12 +28,12 @@ export interface Probed {
  * Tests that a bucket supports create-if-absent, by racing to create the same object names. All
  * servers run this at once, with the same `probeId`.
  */
-export async function probe(
-  objects: Objects,
+export async function probeBucket(
+  objects: ArbiterStore,
   url: string,
   clusterId: string,
   probeId: string,
-): Promise<Probed> {
+): Promise<BucketProbe> {
   const nameOf = (part: number | string): string => `${clusterId}/probes/${probeId}-${part}`;
   const race = async (name: string): Promise<number> => {
     const creates = Array.from({ length: RACERS }, () => objects.create(url, name, 'first\n'));
@@ -65,7 +65,7 @@ export async function probe(
 export async function assertFit(
   url: string,
   servers: readonly { readonly id: number; readonly address: string }[],
-  ask: (address: string, probeId: string) => Promise<Probed>,
+  ask: (address: string, probeId: string) => Promise<BucketProbe>,
 ): Promise<void> {
   const probeId = randomUUID();
   const answers = await Promise.all(

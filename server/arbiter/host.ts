@@ -4,11 +4,11 @@ import type { ArbiterHost } from '../core/arbiter/records.ts';
 import { HEARD_MS } from '../core/limits.ts';
 import type { LogLine } from '../core/log-line.ts';
 import type { Server } from '../core/server/server.ts';
-import { bucketOf, type Objects } from './objects.ts';
+import { type ArbiterStore, bucketOf } from './objects.ts';
 
-export interface HostOptions {
+export interface ArbiterHostOptions {
   readonly self: number;
-  readonly objects: Objects;
+  readonly objects: ArbiterStore;
   /** Runs a callback as an input to the server core, and schedules an event-loop iteration. */
   readonly input: (run: () => void) => void;
   /** Stops this server for good, because another server was promoted to a successor cluster. */
@@ -22,7 +22,13 @@ export interface HostOptions {
  * may keep running: every commit still needs it, and the resumed promotion starts from the data
  * that it has then.
  */
-export function arbiterHost({ self, objects, input, supersede, log }: HostOptions): ArbiterHost {
+export function arbiterHost({
+  self,
+  objects,
+  input,
+  supersede,
+  log,
+}: ArbiterHostOptions): ArbiterHost {
   return {
     ...bucketOf(objects, input),
     promoted: ({ far, number }) => {

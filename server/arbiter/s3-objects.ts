@@ -1,7 +1,7 @@
 import { s3Settings } from '../system/store/s3-settings.ts';
 import { S3Store } from '../system/store/s3-store.ts';
 import { shortLine } from '../system/text/plain-text.ts';
-import type { Objects } from './objects.ts';
+import type { ArbiterStore } from './objects.ts';
 
 const READ_MS_MAX = 3_000;
 /**
@@ -21,16 +21,16 @@ const STORES_MAX = 4;
  * Accesses the arbiter's bucket over S3, with the endpoint and credentials from this process's
  * environment. The S3 client is large, so this file is imported only where there is an arbiter.
  */
-export class S3Objects implements Objects {
+export class S3Objects implements ArbiterStore {
   readonly #stores = new Map<string, Promise<S3Store>>();
 
   async read(url: string, name: string): Promise<string | null> {
-    const bytes = await this.#ask(url, READ_MS_MAX, (store) => store.get(name, RECORD_BYTES_MAX));
+    const bytes = await this.#send(url, READ_MS_MAX, (store) => store.get(name, RECORD_BYTES_MAX));
     return bytes?.toString() ?? null;
   }
 
   create(url: string, name: string, text: string): Promise<boolean> {
-    return this.#ask(url, CREATE_MS_MAX, (store) => store.create(name, Buffer.from(text)));
+    return this.#send(url, CREATE_MS_MAX, (store) => store.create(name, Buffer.from(text)));
   }
 
   /**
@@ -50,7 +50,7 @@ export class S3Objects implements Objects {
    * Runs a request with a timeout of `msMax`. A failed request is retried once, because an idle
    * connection may just have been closed.
    */
-  async #ask<T>(url: string, msMax: number, request: (store: S3Store) => Promise<T>): Promise<T> {
+  async #send<T>(url: string, msMax: number, request: (store: S3Store) => Promise<T>): Promise<T> {
     const attempt = async (): Promise<T> => request(await this.#storeAt(url));
     const late = Promise.withResolvers<never>();
     let isLate = false;
@@ -76,8 +76,8 @@ export class S3Objects implements Objects {
   }
 
   #storeAt(url: string): Promise<S3Store> {
-    const known = this.#stores.get(url);
-    if (known !== undefined) return known;
+    const existing = this.#stores.get(url);
+    if (existing !== undefined) return existing;
     if (this.#stores.size >= STORES_MAX) this.close([...this.#stores.keys()].slice(-1));
     const [bucket, ...prefix] = url.slice('s3://'.length).split('/');
     const store = s3Settings().then(({ client, put }) => {

@@ -6,7 +6,7 @@
 import { closeSync, existsSync, fchownSync, openSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { EvenkeelError } from '../core/error.ts';
-import { lock } from '../system/files/data-folder.ts';
+import { lockFolder } from '../system/files/data-folder.ts';
 
 const STOP_LOCK_FILE = 'promote-lock';
 /**
@@ -27,7 +27,7 @@ export function requestStop(dataDir: string): () => void {
     if (process.getuid?.() === 0) fchownSync(fd, uid, gid);
     closeSync(fd);
   }
-  return lock(dataDir, STOP_LOCK_FILE, LOCK_WAIT_MS_MAX);
+  return lockFolder(dataDir, STOP_LOCK_FILE, LOCK_WAIT_MS_MAX);
 }
 
 /**
@@ -37,7 +37,7 @@ export function requestStop(dataDir: string): () => void {
 export function assertNoStopRequest(dataDir: string): void {
   if (!existsSync(join(dataDir, STOP_LOCK_FILE))) return;
   try {
-    lock(dataDir, STOP_LOCK_FILE)();
+    lockFolder(dataDir, STOP_LOCK_FILE)();
   } catch (cause) {
     if ((cause as EvenkeelError).code !== 'data_folder_locked') return;
     const text = `promotion_under_way: 'evenkeel promote --when-alone' is working on ${dataDir}; start the server again when it has finished`;

@@ -1,6 +1,6 @@
 import { Worker } from 'node:worker_threads';
 import { ARBITER_WORKER } from '../../package/files.ts';
-import type { Objects } from './objects.ts';
+import type { ArbiterStore } from './objects.ts';
 
 /**
  * The worker thread ends after this time without a request, for example after the arbiter was
@@ -9,7 +9,7 @@ import type { Objects } from './objects.ts';
 const IDLE_MS_MAX = 60_000;
 
 /** A bucket operation for the worker thread: a create if it has `text`, otherwise a read. */
-export interface Request {
+export interface BucketRequest {
   readonly id: number;
   readonly url: string;
   readonly name: string;
@@ -17,7 +17,7 @@ export interface Request {
 }
 
 /** The worker thread's result or error message for the request with this `id`. */
-export type Answer =
+export type BucketResponse =
   | { readonly id: number; readonly result: string | boolean | null }
   | { readonly id: number; readonly problem: string };
 
@@ -26,17 +26,17 @@ export type Answer =
  * the S3 client on the main thread would block it long enough for the server to lose its Raft
  * leaderships.
  */
-export class ArbiterThread implements Objects {
+export class ArbiterThread implements ArbiterStore {
   readonly #waiting = new Map<number, PromiseWithResolvers<unknown>>();
   #running: { readonly worker: Worker; readonly idle: NodeJS.Timeout } | null = null;
   #lastId = 0;
 
   read(url: string, name: string): Promise<string | null> {
-    return this.#ask({ url, name }) as Promise<string | null>;
+    return this.#send({ url, name }) as Promise<string | null>;
   }
 
   create(url: string, name: string, text: string): Promise<boolean> {
-    return this.#ask({ url, name, text }) as Promise<boolean>;
+    return this.#send({ url, name, text }) as Promise<boolean>;
   }
 
   /** Ends the thread, and rejects the requests in flight. The next request starts a new thread. */
@@ -48,7 +48,7 @@ export class ArbiterThread implements Objects {
     this.#waiting.clear();
   }
 
-  #ask(request: Omit<Request, 'id'>): Promise<unknown> {
+  #send(request: Omit<BucketRequest, 'id'>): Promise<unknown> {
     this.#running ??= {
       worker: this.#start(),
       idle: setTimeout(() => this.close(), IDLE_MS_MAX).unref(),
@@ -57,13 +57,13 @@ export class ArbiterThread implements Objects {
     this.#lastId += 1;
     const waiting = Promise.withResolvers<unknown>();
     this.#waiting.set(this.#lastId, waiting);
-    this.#running.worker.postMessage({ id: this.#lastId, ...request } satisfies Request);
+    this.#running.worker.postMessage({ id: this.#lastId, ...request } satisfies BucketRequest);
     return waiting.promise;
   }
 
   #start(): Worker {
     const worker = new Worker(ARBITER_WORKER, { name: 'arbiter' });
-    worker.on('message', (answer: Answer) => {
+    worker.on('message', (answer: BucketResponse) => {
       const waiting = this.#waiting.get(answer.id);
       this.#waiting.delete(answer.id);
       if ('problem' in answer) waiting?.reject(new Error(answer.problem));

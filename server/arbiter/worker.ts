@@ -1,14 +1,14 @@
 import { parentPort } from 'node:worker_threads';
 import { S3Objects } from './s3-objects.ts';
-import type { Answer, Request } from './thread.ts';
+import type { BucketRequest, BucketResponse } from './thread.ts';
 
 const objects = new S3Objects();
 const port = parentPort!;
 
-port.on('message', ({ id, url, name, text }: Request) => {
+port.on('message', ({ id, url, name, text }: BucketRequest) => {
   const asked = text === undefined ? objects.read(url, name) : objects.create(url, name, text);
   asked.then(
-    (result) => port.postMessage({ id, result } satisfies Answer),
-    ({ message }: Error) => port.postMessage({ id, problem: message } satisfies Answer),
+    (result) => port.postMessage({ id, result } satisfies BucketResponse),
+    ({ message }: Error) => port.postMessage({ id, problem: message } satisfies BucketResponse),
   );
 });

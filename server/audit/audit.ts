@@ -10,14 +10,14 @@ import { ElsewhereError } from '../system/net/elsewhere.ts';
 import type { AuditCalls } from './calls.ts';
 import { Exports } from './export/exports.ts';
 import { LedgersFile } from './export/ledgers-file.ts';
-import type { LogsPlace } from './export/open-logs.ts';
+import type { LogsLocation } from './export/open-logs.ts';
 import type { LogProgress } from './log/progress.ts';
 import { EPOCHS_LOG } from './log/store.ts';
 import { keepsLog } from './log-places.ts';
 import { MissedCheckpoints } from './missed-checkpoints.ts';
 import { OtherKeys } from './other-keys.ts';
 import { rotateKeys } from './rotate-keys.ts';
-import { Rounds } from './rounds.ts';
+import { SigningRounds } from './rounds.ts';
 import { SealHeads } from './seal-heads.ts';
 import type { Cosignature, LogHead } from './signing/cosignature.ts';
 import { AuditThread } from './thread/audit-thread.ts';
@@ -74,20 +74,20 @@ export class Audit {
   readonly otherKeys: OtherKeys;
   readonly exports: Exports;
   readonly #core: Core;
-  readonly #place: LogsPlace;
+  readonly #place: LogsLocation;
   readonly #log: LogLine;
   readonly #lagMax: number;
   readonly #others: () => readonly ServerRow[];
   readonly #repairs: Repairs;
-  readonly #rounds: Rounds;
+  readonly #rounds: SigningRounds;
   readonly #missed: MissedCheckpoints;
   readonly #heads: SealHeads;
   readonly #calls: AuditCalls;
   readonly #sealTimer: NodeJS.Timeout;
   /** By unit: the books' index when the audit thread was last notified. */
-  readonly #told: number[] = [];
+  readonly #notified: number[] = [];
   /** By unit: the epoch for which `sealHeads` last forced a write-back of the books. */
-  readonly #folded: number[] = [];
+  readonly #writtenEpoch: number[] = [];
   readonly #ledgers: LedgersFile;
   /** By log number: since when the log has had leaves that no checkpoint covers. */
   readonly #unsigned = new Map<number, Unsigned>();
@@ -129,7 +129,7 @@ export class Audit {
     this.#others = () =>
       serversOf(config, core.registry.topology).filter(({ id }) => id !== server);
     const holds = (id: number, number: number) => keepsLog(core.registry.topology, id, number);
-    this.#rounds = new Rounds({
+    this.#rounds = new SigningRounds({
       zone,
       checkpointMs: audit.checkpointMs,
       thread: this.thread,
@@ -143,7 +143,7 @@ export class Audit {
         const heard = core.health.peers.find((peer) => peer.server === id)?.heardMsAgo ?? Infinity;
         // A remote server's cosignature protects against losing the city only if that server can be
         // promoted.
-        const far = this.#keepers.filter((one) => cityOf(one) !== cityOf(server));
+        const far = this.#fullReplicas.filter((one) => cityOf(one) !== cityOf(server));
         const isFar = far.length > 0 ? far.includes(id) : cityOf(id) !== cityOf(server);
         return isFar && heard < HEARD_MS;
       },
@@ -184,7 +184,7 @@ export class Audit {
       assertEpochs: () => this.#assertEpochs(),
     });
     this.#sealTimer = setInterval(() => this.#sealIfDue(), audit.sealMs);
-    this.#tellHeld();
+    this.#syncHeld();
   }
 
   get progress(): readonly LogProgress[] {
@@ -218,7 +218,7 @@ export class Audit {
   checkpoint(log: number): Promise<string | null> {
     if (log > this.#place.units || this.#heldLogs().includes(log))
       return this.thread.ask('checkpoint', log);
-    if (log === EPOCHS_LOG) throw this.#notKeeper('is not a full replica (keeper)');
+    if (log === EPOCHS_LOG) throw this.#notReady('is not a full replica (keeper)');
     throw new ElsewhereError(
       'no_copy',
       `this server has no replica of unit ${log}`,
@@ -232,10 +232,10 @@ export class Audit {
    * `unavailable` on a timeout or if this server is partitioned, and `not_keeper` if its log of
    * epochs is not ready.
    */
-  async seal(asked: number): Promise<number> {
+  async seal(requested: number): Promise<number> {
     this.#assertEpochs();
     const untilMs = performance.now() + COVER_MS_MAX;
-    const epoch = asked === 0 ? await this.#takeEpoch() : asked;
+    const epoch = requested === 0 ? await this.#takeEpoch() : requested;
     for (const unit of this.#core.units) unit.writeBackNow();
     this.#heads.hurry();
     while (!(await this.#covers(epoch))) {
@@ -292,10 +292,10 @@ export class Audit {
    */
   async sealHeads(epochs: readonly number[]): Promise<KnownHeads & { readonly hasNews: boolean }> {
     for (const unit of this.#core.units) {
-      if (this.#folded[unit.unit] !== unit.machine.epoch) unit.writeBackNow();
-      this.#folded[unit.unit] = unit.machine.epoch;
+      if (this.#writtenEpoch[unit.unit] !== unit.machine.epoch) unit.writeBackNow();
+      this.#writtenEpoch[unit.unit] = unit.machine.epoch;
     }
-    return { ...(await this.thread.ask('knownHeads', epochs)), hasNews: this.#hasNews };
+    return { ...(await this.thread.ask('knownHeads', epochs)), hasNews: this.#hasUnsealed };
   }
 
   /** Stops all audit work. Once it resolves, the audit thread no longer reads the books. */
@@ -351,7 +351,7 @@ export class Audit {
     return Math.max(0, ...this.#core.units.map(({ machine }) => machine.epoch));
   }
 
-  get #hasNews(): boolean {
+  get #hasUnsealed(): boolean {
     return this.progress.some(({ size, sealedSize }) => size > sealedSize);
   }
 
@@ -373,10 +373,10 @@ export class Audit {
   /** Whether units are placed on specific servers, so that a server may not have all units. */
   get #isPlaced(): boolean {
     const { placements = [] } = this.#core.registry.topology?.layout ?? {};
-    return placements.length > 0 || this.#keepers.length > 0;
+    return placements.length > 0 || this.#fullReplicas.length > 0;
   }
 
-  get #keepers(): readonly number[] {
+  get #fullReplicas(): readonly number[] {
     return this.#core.registry.topology?.layout?.keepers ?? [];
   }
 
@@ -395,13 +395,13 @@ export class Audit {
         (this.corruptions > 0 && this.#others().length > 0) ||
         this.#core.units.some(({ unit }) => !this.#repairs.isUsable(unit));
       if ((this.#isPlaced || isRepaired) && this.#catchingUp.length > 0)
-        throw this.#notKeeper('is a full replica that has not caught up yet');
-    } else if (!this.#isPlaced) throw this.#notKeeper('does not have all units yet');
+        throw this.#notReady('is a full replica that has not caught up yet');
+    } else if (!this.#isPlaced) throw this.#notReady('does not have all units yet');
     else if (this.#newestEpoch - this.#epochs.size > EPOCHS_BEHIND_MAX)
-      throw this.#notKeeper('is still fetching the log of epochs');
+      throw this.#notReady('is still fetching the log of epochs');
   }
 
-  #notKeeper(why: string): ElsewhereError {
+  #notReady(why: string): ElsewhereError {
     return new ElsewhereError('not_keeper', `this server ${why}`, this.#keeping(EPOCHS_LOG));
   }
 
@@ -409,20 +409,22 @@ export class Audit {
     return [EPOCHS_LOG, ...this.#core.units.map(({ unit }) => unit)];
   }
 
-  #tellHeld(): void {
+  #syncHeld(): void {
     if (this.#heldLogs().join() !== this.#held) void this.followHoldings();
-    this.#repairs.tellBooks();
+    this.#repairs.notifyBooks();
   }
 
   /** Notifies the audit thread of new commits in the books. Call it at least once per heartbeat. */
-  tellNews(): void {
-    this.#tellHeld();
+  notifyCommits(): void {
+    this.#syncHeld();
     const { topology } = this.#core.registry;
     if (topology !== null) this.#ledgers.keep(topology.ledgers);
-    const news = this.#core.units.filter(({ unit, books }) => books.index() !== this.#told[unit]);
+    const news = this.#core.units.filter(
+      ({ unit, books }) => books.index() !== this.#notified[unit],
+    );
     if (news.length === 0) return;
-    for (const { unit, books } of news) this.#told[unit] = books.index();
-    this.thread.news(news.map(({ unit }) => unit));
+    for (const { unit, books } of news) this.#notified[unit] = books.index();
+    this.thread.notify(news.map(({ unit }) => unit));
   }
 
   #progressed(): void {
@@ -448,7 +450,7 @@ export class Audit {
   #sealIfDue(): void {
     if (this.#isSealing || !this.#core.registry.group.serving) return;
     this.#isSealing = true;
-    Promise.resolve(this.#hasNews || (!this.#holdsAll && this.#heads.askAll()))
+    Promise.resolve(this.#hasUnsealed || (!this.#holdsAll && this.#heads.askAll()))
       .then((hasNews) => (hasNews ? this.#takeEpoch() : 0))
       .catch((error: unknown) => this.#log('warn', 'no seal', { error: String(error) }))
       .finally(() => {

@@ -3,14 +3,14 @@ import type { BundlePart, BundleRequest } from '../../ledger/audit/bundle/reques
 import type { BackupRequest } from '../../ledger/backup/cut.ts';
 import { Audit } from '../../proto/evenkeel/v1/audit_pb.ts';
 import { parseServers, Trailer } from '../../proto/trailers.ts';
-import { type Calls, ServerCalls } from '../system/net/server-calls.ts';
+import { type GrpcCalls, ServerCalls } from '../system/net/server-calls.ts';
 import { messageOf } from './export/request.ts';
 import type { Cosignature, LogHead } from './signing/cosignature.ts';
 import type { ServerKeys } from './signing/signatures.ts';
 import type { KnownHeads } from './thread/messages.ts';
 
 const { method } = Audit;
-const PASSING = [status.UNAVAILABLE, status.RESOURCE_EXHAUSTED];
+const TRANSIENT = [status.UNAVAILABLE, status.RESOURCE_EXHAUSTED];
 
 /**
  * Returns the server addresses to which a refusal redirects its caller, or null for any other
@@ -26,7 +26,7 @@ function sentTo(error: unknown): readonly string[] | null {
  * Calls `ask` with `address`. While the result is UNAVAILABLE or RESOURCE_EXHAUSTED, tries each
  * server to which a refusal has redirected, once.
  */
-export async function atKeeper<T>(
+export async function withRedirects<T>(
   address: string,
   ask: (address: string) => Promise<T>,
 ): Promise<T> {
@@ -37,7 +37,7 @@ export async function atKeeper<T>(
     try {
       return await ask(next);
     } catch (error) {
-      if (!PASSING.includes((error as ServiceError).code)) throw error;
+      if (!TRANSIENT.includes((error as ServiceError).code)) throw error;
       for (const other of sentTo(error) ?? []) tried.add(other);
       last = error;
     }
@@ -47,9 +47,9 @@ export async function atKeeper<T>(
 
 /** Client for the Audit gRPC service of other servers. */
 export class AuditCalls {
-  readonly #calls: Calls;
+  readonly #calls: GrpcCalls;
 
-  constructor(calls: Calls = new ServerCalls()) {
+  constructor(calls: GrpcCalls = new ServerCalls()) {
     this.#calls = calls;
   }
 
@@ -128,8 +128,8 @@ export class AuditCalls {
     request: BundleRequest,
     signal: AbortSignal,
   ): AsyncGenerator<BundlePart> {
-    const pieces = this.#calls.stream(address, method.export, messageOf(request), signal);
-    for await (const { path, content } of pieces) yield { path, bytes: content };
+    const chunks = this.#calls.stream(address, method.export, messageOf(request), signal);
+    for await (const { path, content } of chunks) yield { path, bytes: content };
   }
 
   /** Streams the files of a backup's next increment (cut) in chunks, with backpressure. */
@@ -138,8 +138,8 @@ export class AuditCalls {
     request: BackupRequest,
     signal: AbortSignal,
   ): AsyncGenerator<BundlePart> {
-    const pieces = this.#calls.stream(address, method.backup, request, signal);
-    for await (const { path, content } of pieces) yield { path, bytes: content };
+    const chunks = this.#calls.stream(address, method.backup, request, signal);
+    for await (const { path, content } of chunks) yield { path, bytes: content };
   }
 
   /**
@@ -152,7 +152,7 @@ export class AuditCalls {
     question: Uint8Array,
     signal: AbortSignal,
   ): AsyncGenerator<BundlePart> {
-    const pieces = this.#calls.stream(address, method.exportUnit, { unit, question }, signal);
-    for await (const { path, content } of pieces) yield { path, bytes: content };
+    const chunks = this.#calls.stream(address, method.exportUnit, { unit, question }, signal);
+    for await (const { path, content } of chunks) yield { path, bytes: content };
   }
 }

@@ -17,10 +17,10 @@ import type { AuditCursor } from '../../ledger/audit/source.ts';
 import { booksFile } from '../books/file/connection.ts';
 import { DAMAGES, type Damage, damagePage } from '../books/file/page-damage.ts';
 import { type ClusterLogs, exportBundle } from './export/bundle.ts';
-import { type LogsPlace, openEpochs } from './export/open-logs.ts';
-import { answerOfOwn, reported } from './export/own-replica.ts';
-import type { Ask, Question } from './export/questions.ts';
-import { blamingBooks, type Finding } from './log/damage.ts';
+import { reportCorruption, requestLocal } from './export/local-replica.ts';
+import { type LogsLocation, openEpochs } from './export/open-logs.ts';
+import type { RequestUnit, UnitRequest } from './export/unit-requests.ts';
+import { blamingBooks, type CorruptionReport } from './log/corruption.ts';
 import { AuditStore, storeFile } from './log/store.ts';
 import { originOf } from './signing/keys.ts';
 import { Signatures } from './signing/signatures.ts';
@@ -80,8 +80,8 @@ function booksAt(file: string) {
 let folders = 0;
 
 class Server {
-  readonly place: LogsPlace;
-  readonly findings: Finding[] = [];
+  readonly place: LogsLocation;
+  readonly findings: CorruptionReport[] = [];
   nowMs = 10 * CHECK_MS;
   /** Each look at the clock takes this long. */
   tickMs = 0;
@@ -114,7 +114,7 @@ class Server {
     world.epoch = epoch;
     for (let round = 0; round < 8; round += 1) {
       this.nowMs += 11_000;
-      this.auditor.news([1, 2]);
+      this.auditor.notify([1, 2]);
       while (this.auditor.work());
       for (const { log, size, checkpointSize } of this.auditor.progress) {
         const note = notes[epoch]?.[log];
@@ -129,15 +129,15 @@ class Server {
   }
 
   /** Gives a digest of each export, or the code of its error. */
-  answers(found: (finding: Finding) => void = () => {}): string[] {
+  answers(found: (finding: CorruptionReport) => void = () => {}): string[] {
     const host = { found, assertWanted: () => {}, pause: () => {}, crossings: () => undefined };
     const { place } = this;
     // Unit 2 is never damaged, so its folder would only take time.
-    const ask = function* (unit: number, question: Question) {
+    const ask = function* (unit: number, question: UnitRequest) {
       return unit === 2 && question.kind === 'folder'
         ? null
-        : yield* answerOfOwn(place, unit, question, host);
-    } as Ask;
+        : yield* requestLocal(place, unit, question, host);
+    } as RequestUnit;
     return REQUESTS.map((request) =>
       orRefusal(() => {
         let logs: ReturnType<typeof openEpochs> | undefined;
@@ -147,7 +147,7 @@ class Server {
           const whole = { scope: { kind: 'all' }, from: null, to: null, since: [] } as const;
           return digestOf(exportBundle(all, { ...whole, ...request }, world.epoch));
         } catch (error) {
-          throw reported(error as Error, 0, host);
+          throw reportCorruption(error as Error, 0, host);
         } finally {
           logs?.close();
         }
@@ -340,7 +340,7 @@ it('corrupt books are reported, sign nothing, and are followed again once they a
   const server = started();
   const { auditor, findings } = server;
   world.failure = Object.assign(new Error('malformed'), { code: 'SQLITE_CORRUPT' });
-  auditor.news([1]);
+  auditor.notify([1]);
   auditor.work();
   world.failure = null;
   expect(findings).toMatchObject([{ log: 1, what: 'books' }]);
@@ -389,7 +389,7 @@ describe.each([
     expect(auditor.signatures.cosignerKey).toBe(sound.auditor.signatures.cosignerKey);
     expect(auditor.notary.heads(LOGS)).toEqual([]);
     world.epoch += 1;
-    auditor.news([1, 2]);
+    auditor.notify([1, 2]);
     while (auditor.work());
     expect(auditor.notary.heads(LOGS)).toHaveLength(LOGS.length);
   });

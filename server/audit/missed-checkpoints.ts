@@ -41,8 +41,8 @@ export class MissedCheckpoints {
   /**
    * Servers with a request in flight. An unresponsive server does not delay requests to the others.
    */
-  readonly #asked = new Set<number>();
-  #turn = 0;
+  readonly #inFlight = new Set<number>();
+  #next = 0;
   #isClosed = false;
 
   constructor(options: MissedCheckpointsOptions) {
@@ -60,15 +60,15 @@ export class MissedCheckpoints {
     if (overdue.length === 0) return;
     const heldBy = (id: number) => overdue.filter((one) => holds(id, one.log));
     const servers = others().filter(({ id }) => heldBy(id).length > 0);
-    const server = servers[this.#turn % servers.length];
-    this.#turn += 1;
-    if (server === undefined || this.#asked.has(server.id)) return;
-    this.#asked.add(server.id);
+    const server = servers[this.#next % servers.length];
+    this.#next += 1;
+    if (server === undefined || this.#inFlight.has(server.id)) return;
+    this.#inFlight.add(server.id);
     this.#fetch(server.address, heldBy(server.id))
       .catch((error: unknown) => {
         log('debug', "can't fetch checkpoints", { server: server.id, error: String(error) });
       })
-      .finally(() => this.#asked.delete(server.id));
+      .finally(() => this.#inFlight.delete(server.id));
   }
 
   async #fetch(address: string, overdue: readonly WaitingLog[]): Promise<void> {

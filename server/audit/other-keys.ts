@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { parseVerifierKey } from '../../ledger/audit/key.ts';
 import type { LogLine } from '../core/log-line.ts';
 import type { ServerRow } from '../system/config/servers.ts';
-import { writeWholeText } from '../system/files/whole-file.ts';
+import { writeAtomicText } from '../system/files/atomic-file.ts';
 import type { AuditCalls } from './calls.ts';
 import { cosignerName } from './signing/keys.ts';
 
@@ -73,7 +73,7 @@ export class OtherKeys {
     const name = cosignerName(clusterId, zone, id);
     if (parseVerifierKey(cosignerKey).name !== name) throw new Error(`the key is not of ${name}`);
     const keys = [...this.#keys.filter((key) => !key.startsWith(`${name}+`)), cosignerKey];
-    writeWholeText(folder, FILE, `${keys.join('\n')}\n`);
+    writeAtomicText(folder, FILE, `${keys.join('\n')}\n`);
     this.#keys = keys;
   }
 }

@@ -1,10 +1,10 @@
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { until } from '../../proto/testing/clock.ts';
-import { Rounds } from './rounds.ts';
+import { SigningRounds } from './rounds.ts';
 import type { CosignedHead, LogHead } from './signing/cosignature.ts';
 
 const UNITS = Array.from({ length: 100 }, (_, i) => i + 1);
-const rounds: Rounds[] = [];
+const rounds: SigningRounds[] = [];
 afterEach(() => Promise.all(rounds.splice(0).map((one) => one.close())));
 
 const headOf = (log: number, size = 9): LogHead => ({ log, size, root: new Uint8Array(32) });
@@ -44,7 +44,7 @@ function start(
     keep,
   };
   rounds.push(
-    new Rounds({
+    new SigningRounds({
       zone: 'hz1',
       checkpointMs,
       thread: { ask: ask as never, progress: [] },
@@ -159,7 +159,7 @@ describe('the log of epochs', () => {
       { id: 2, zone: 'hz2', address: 'near' },
       { id: 3, zone: 'sh1', address: 'far' },
     ];
-    const started = new Rounds({
+    const started = new SigningRounds({
       zone: 'hz1',
       checkpointMs: 1_000,
       thread: { ask: ask as never, progress: [] },
@@ -208,7 +208,7 @@ it.each([
   };
   const refusal = { line: '', key: '', differs: true, signedSize: 0 };
   rounds.push(
-    new Rounds({
+    new SigningRounds({
       zone: 'hz1',
       checkpointMs: 1,
       thread: { ask: ask as never, progress: [] },
@@ -237,7 +237,7 @@ it('asks no other server to sign a tree, once one names a larger size without it
     return Promise.resolve([{ ...answer, key: '', differs: false }]);
   };
   rounds.push(
-    new Rounds({
+    new SigningRounds({
       zone: 'hz1',
       checkpointMs: 1,
       thread: { ask: ask as never, progress: [] },

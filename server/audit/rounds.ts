@@ -29,7 +29,7 @@ export interface RoundsOptions {
  * Minimum pause between 2 signing rounds, as a fraction of `checkpointMs`, so that the audit thread
  * has time for other work.
  */
-const PAUSE_SHARE = 0.1;
+const PAUSE_RATIO = 0.1;
 
 /**
  * Maximum number of log heads per cosigning call. On a busy machine each takes milliseconds, and a
@@ -51,7 +51,7 @@ const FAR_CITY_MS = 400;
  * Auditors keep the checkpoints of the log of epochs, so another city is tried first for these:
  * what it has cosigned survives the loss of this city.
  */
-export class Rounds {
+export class SigningRounds {
   readonly #options: RoundsOptions;
   #timer: NodeJS.Timeout;
   #running: Promise<void> | null = null;
@@ -65,7 +65,7 @@ export class Rounds {
    * because a lagging server would never reach a newer one.
    */
   readonly #waiting = new Map<number, LogHead>();
-  #trouble = '';
+  #problem = '';
 
   constructor(options: RoundsOptions) {
     this.#options = options;
@@ -97,23 +97,23 @@ export class Rounds {
     const beganMs = performance.now();
     this.#running = this.#round()
       .then(
-        () => this.#tell(''),
-        (error: unknown) => this.#tell(String(error)),
+        () => this.#report(''),
+        (error: unknown) => this.#report(String(error)),
       )
       .then(() => {
         this.#running = null;
         if (this.#isClosed) return;
         const leftMs = beganMs + checkpointMs - performance.now();
-        this.#timer = setTimeout(() => this.#run(), Math.max(leftMs, checkpointMs * PAUSE_SHARE));
+        this.#timer = setTimeout(() => this.#run(), Math.max(leftMs, checkpointMs * PAUSE_RATIO));
       });
   }
 
   /** Logs a problem when it first occurs, not in every round. An empty text means no problem. */
-  #tell(trouble: string): void {
-    const isNew = trouble !== this.#trouble;
-    this.#trouble = trouble;
-    if (!isNew || trouble === '' || this.#isClosed) return;
-    this.#options.log('warn', "can't make a checkpoint of the audit log", { error: trouble });
+  #report(problem: string): void {
+    const isNew = problem !== this.#problem;
+    this.#problem = problem;
+    if (!isNew || problem === '' || this.#isClosed) return;
+    this.#options.log('warn', "can't make a checkpoint of the audit log", { error: problem });
   }
 
   async #round(): Promise<void> {

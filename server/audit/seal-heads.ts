@@ -26,7 +26,7 @@ export class SealHeads {
   /**
    * Servers with a request in flight. An unresponsive server does not delay requests to the others.
    */
-  readonly #asked = new Set<number>();
+  readonly #inFlight = new Set<number>();
   #timer: NodeJS.Timeout | null;
   #pauseMs = PAUSE_MS_MIN;
 
@@ -66,9 +66,9 @@ export class SealHeads {
     this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MS_MAX);
     const askFor = (epochs: readonly number[]): void => {
       if (epochs.length === 0 || this.#timer === null) return;
-      for (const server of others().filter(({ id }) => !this.#asked.has(id))) {
-        this.#asked.add(server.id);
-        void this.#ask(server, epochs).then(() => this.#asked.delete(server.id));
+      for (const server of others().filter(({ id }) => !this.#inFlight.has(id))) {
+        this.#inFlight.add(server.id);
+        void this.#ask(server, epochs).then(() => this.#inFlight.delete(server.id));
       }
     };
     // A thread that has ended has reported that itself.

@@ -1,17 +1,17 @@
 import { h } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
-import { Charts } from './cluster/charts.ts';
-import { Consoles } from './cluster/consoles.ts';
-import { Ledgers } from './cluster/ledgers.ts';
+import { ChartCache } from './cluster/chart-cache.ts';
+import { ConsoleClient } from './cluster/console-client.ts';
+import { LedgerCache } from './cluster/ledger-cache.ts';
 import { TROUBLESHOOT } from './cluster/outage.ts';
-import { BLIND, type Sight, Watch } from './cluster/watch.ts';
+import { ClusterPoller, type LiveState, NO_STATE } from './cluster/poller.ts';
 import { DrillView } from './drill/view.ts';
 import { html, type Markup } from './parts/html.ts';
-import { heading, problem } from './parts/pieces.ts';
+import { heading, problem } from './parts/widgets.ts';
 import { isLive, newestEpochOf, type Route, routeOf, TABS, viewOf } from './routes.ts';
 import type { Format } from './text/format.ts';
 import { emptyBanner, outageBanner } from './views/banner.ts';
-import { NameView } from './views/name.ts';
+import { IdentityView } from './views/identity.ts';
 import { useNewSignIn } from './views/sign-in.ts';
 
 interface Props {
@@ -31,11 +31,11 @@ interface Props {
 export function App({ format, addresses, isProxied }: Props): Markup {
   const route = useRoute();
   const consolesWith = (token: string) =>
-    new Consoles(location.origin, addresses, token, isProxied);
+    new ConsoleClient(location.origin, addresses, token, isProxied);
   const [consoles, setConsoles] = useState(() => consolesWith(''));
-  const sight = useSight(consoles);
-  useNewSignIn(sight, isProxied);
-  const { viewer } = sight;
+  const state = useLiveState(consoles);
+  useNewSignIn(state, isProxied);
+  const { viewer } = state;
   // A change of viewer or rights creates a new session, so that nothing read with the old rights
   // stays on the page.
   const rights = JSON.stringify(viewer);
@@ -43,35 +43,35 @@ export function App({ format, addresses, isProxied }: Props): Markup {
     () =>
       viewer && {
         consoles,
-        ledgers: new Ledgers(consoles),
-        charts: new Charts(consoles, viewer),
+        ledgers: new LedgerCache(consoles),
+        charts: new ChartCache(consoles, viewer),
         format,
         viewer,
       },
     [consoles, rights],
   );
   const view = useMemo(
-    () => session && viewOf(route, session, sight),
-    [route, session, isLive(route) ? sight : newestEpochOf(sight)],
+    () => session && viewOf(route, session, state),
+    [route, session, isLive(route) ? state : newestEpochOf(state)],
   );
   const drill = useMemo(() => h(DrillView, { format }), []);
-  const giveToken = (token: string) => setConsoles(consolesWith(token));
+  const setToken = (token: string) => setConsoles(consolesWith(token));
   const content = () => {
     if (route.view === 'drill') return drill;
-    if (sight.wantsName !== null || (route.view === 'name' && viewer !== null))
-      return h(NameView, { sight, isProxied, hasToken: consoles.hasToken, giveToken });
+    if (state.wantsName !== null || (route.view === 'name' && viewer !== null))
+      return h(IdentityView, { state, isProxied, hasToken: consoles.hasToken, setToken });
     if (view !== null) return html`<div class="stack" key=${rights}>${view}</div>`;
     return [heading('Evenkeel'), html`<p class="quiet" role="status">Asking the servers…</p>`];
   };
-  return html`${header(route, sight)}
+  return html`${header(route, state)}
     <main class="stack">
-      ${bannerOf(sight)}
-      ${route.view !== 'name' && nameWanted(sight)}
+      ${bannerOf(state)}
+      ${route.view !== 'name' && noRoleNotice(state)}
       ${content()}
     </main>
     <footer>
       <span>The console only reads.</span>
-      ${sight.source !== null && html`<span>Reads go to server ${sight.source}.</span>`}
+      ${state.source !== null && html`<span>Reads go to server ${state.source}.</span>`}
       <span>Times are in ${format.timeZone}.</span>
     </footer>`;
 }
@@ -80,7 +80,7 @@ export function App({ format, addresses, isProxied }: Props): Markup {
  * Returns the banner above every view, if any: no server answers, units cannot commit, or there are
  * no accounts yet.
  */
-function bannerOf({ refusal, picture, outage }: Sight): Markup {
+function bannerOf({ refusal, picture, outage }: LiveState): Markup {
   if (refusal !== null) {
     const old = picture === null ? '' : ' What you see is out of date.';
     return problem(`${refusal}${old} The page keeps trying. See ${TROUBLESHOOT}.`);
@@ -89,7 +89,7 @@ function bannerOf({ refusal, picture, outage }: Sight): Markup {
   return picture?.units.every(({ isEmpty }) => isEmpty) && emptyBanner();
 }
 
-function header({ view }: Route, { viewer, picture }: Sight): Markup {
+function header({ view }: Route, { viewer, picture }: LiveState): Markup {
   const tabs = TABS.map(({ name, views }) => {
     const current = views.includes(view) ? 'page' : undefined;
     return html`<a href="#/${views[0]}" aria-current=${current}>${name}</a>`;
@@ -109,7 +109,7 @@ function header({ view }: Route, { viewer, picture }: Sight): Markup {
  * Returns a notice that the viewer has no role, with a link to identify as someone else. That is
  * common on the server's own machine, where a browser is identified without signing in.
  */
-function nameWanted({ viewer }: Sight): Markup {
+function noRoleNotice({ viewer }: LiveState): Markup {
   if (viewer === null || viewer.roles.length > 0) return null;
   return html`<p class="note">
     ${`Rights are in force, and ${viewer.name} has no role, so the books are hidden. `}
@@ -117,14 +117,14 @@ function nameWanted({ viewer }: Sight): Markup {
   </p>`;
 }
 
-function useSight(consoles: Consoles): Sight {
-  const [seen, see] = useState({ consoles, sight: BLIND });
+function useLiveState(consoles: ConsoleClient): LiveState {
+  const [seen, see] = useState({ consoles, state: NO_STATE });
   useEffect(() => {
-    const watch = new Watch(consoles, (sight) => see({ consoles, sight }));
+    const watch = new ClusterPoller(consoles, (state) => see({ consoles, state }));
     void watch.run();
     return () => watch.stop();
   }, [consoles]);
-  return seen.consoles === consoles ? seen.sight : BLIND;
+  return seen.consoles === consoles ? seen.state : NO_STATE;
 }
 
 /**

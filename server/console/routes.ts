@@ -11,11 +11,11 @@ import { FindView } from './books/find.ts';
 import { PaymentsView } from './books/payments.ts';
 import { TransferView } from './books/transfer.ts';
 import { TrialBalanceView } from './books/trial-balance.ts';
-import type { Sight } from './cluster/watch.ts';
+import type { LiveState } from './cluster/poller.ts';
 import { Overview } from './overview/overview.ts';
 import { html, type Markup } from './parts/html.ts';
-import { heading } from './parts/pieces.ts';
 import type { Session } from './parts/session.ts';
+import { heading } from './parts/widgets.ts';
 import { LedgersView } from './views/ledgers.ts';
 import { membersView } from './views/members.ts';
 
@@ -82,41 +82,41 @@ export function isLive({ view }: Route): boolean {
  * Returns the newest epoch (balance snapshot) that all units have sealed, or 0 if there is none.
  * Units with no reachable replica are ignored.
  */
-export function newestEpochOf({ picture }: Sight): number {
+export function newestEpochOf({ picture }: LiveState): number {
   const epochs = picture?.units.filter(({ leader }) => leader !== null).map(({ epoch }) => epoch);
   return epochs?.length ? Math.min(...epochs) : 0;
 }
 
 /** Renders the view that the route names. `state.picture` must not be null. */
-export function viewOf({ view, id, query }: Route, session: Session, sight: Sight): Markup {
-  const asked = (name: string) => query.get(name) ?? '';
-  const withControlRecords = asked('all') !== '';
+export function viewOf({ view, id, query }: Route, session: Session, state: LiveState): Markup {
+  const param = (name: string) => query.get(name) ?? '';
+  const withControlRecords = param('all') !== '';
   switch (view) {
     case '':
-      return h(Overview, { session, sight });
+      return h(Overview, { session, state });
     case 'accounts':
     case 'transfers':
       return h(BrowseView, {
         key: view,
         session,
         what: view,
-        ledger: asked('ledger'),
-        code: asked('code'),
+        ledger: param('ledger'),
+        code: param('code'),
         withControlRecords,
       });
     case 'payments': {
-      const search = { amount: asked('amount'), from: asked('from'), to: asked('to') };
+      const search = { amount: param('amount'), from: param('from'), to: param('to') };
       return h(PaymentsView, {
         session,
-        customer: asked('customer'),
-        ledger: asked('ledger'),
+        customer: param('customer'),
+        ledger: param('ledger'),
         ...search,
       });
     }
     case 'find':
-      return h(FindView, { session, by: asked('by'), value: asked('value') });
+      return h(FindView, { session, by: param('by'), value: param('value') });
     case 'account':
-      return h(AccountView, { key: id, session, id, at: asked('at'), withControlRecords });
+      return h(AccountView, { key: id, session, id, at: param('at'), withControlRecords });
     case 'transfer':
       return h(TransferView, { key: id, session, id });
     case 'institutions':
@@ -126,11 +126,11 @@ export function viewOf({ view, id, query }: Route, session: Session, sight: Sigh
     case 'borrower':
     case 'deposit':
     case 'loan': {
-      const [ledger = '', borrower = asked('find'), number = '0'] = id.split('/');
+      const [ledger = '', borrower = param('find'), number = '0'] = id.split('/');
       if (view === 'borrower') return h(BorrowerView, { session, ledger, borrower });
       if (view === 'deposit')
         return h(DepositView, { session, ledger, customer: borrower, number });
-      return h(LoanView, { session, ledger, borrower, number, day: asked('day') });
+      return h(LoanView, { session, ledger, borrower, number, day: param('day') });
     }
     case 'loan-book':
       return h(LoanBookView, { session, ledger: id });
@@ -141,16 +141,16 @@ export function viewOf({ view, id, query }: Route, session: Session, sight: Sigh
         session,
         view,
         ledger: id,
-        day: asked('day'),
-        from: asked('from'),
+        day: param('day'),
+        from: param('from'),
       });
     case 'ledgers':
       return h(LedgersView, { session });
     case 'members':
-      return membersView(session, sight.picture!);
+      return membersView(session, state.picture!);
     case 'trial-balance': {
-      const chosen = { epoch: asked('epoch'), ledger: asked('ledger') };
-      return h(TrialBalanceView, { session, newest: newestEpochOf(sight), ...chosen });
+      const chosen = { epoch: param('epoch'), ledger: param('ledger') };
+      return h(TrialBalanceView, { session, newest: newestEpochOf(state), ...chosen });
     }
     default:
       return [heading('No such view'), html`<p><a href="#/">Go to the cluster</a></p>`];

@@ -16,18 +16,18 @@ const NAME_SHOWN_MAX = 60;
  * RangeError never quotes a value, which may be a secret.
  */
 export function parseJson(text: string, valuesMax: number = VALUES_MAX): unknown {
-  const twice = scan(text, valuesMax);
+  const duplicate = scan(text, valuesMax);
   const value: unknown = JSON.parse(text);
-  if (twice === null) return value;
-  const name = JSON.stringify(twice.name.slice(0, NAME_SHOWN_MAX));
-  const [first, second] = [lineAt(text, twice.first), lineAt(text, twice.second)];
+  if (duplicate === null) return value;
+  const name = JSON.stringify(duplicate.name.slice(0, NAME_SHOWN_MAX));
+  const [first, second] = [lineAt(text, duplicate.first), lineAt(text, duplicate.second)];
   const where = first === second ? '' : `, first in line ${first}`;
   throw new RangeError(
     `line ${second}: the key ${name} is given twice in one object${where}: keep one of them`,
   );
 }
 
-interface Twice {
+interface DuplicateKey {
   readonly name: string;
   readonly first: number;
   readonly second: number;
@@ -37,10 +37,10 @@ interface Twice {
  * Enforces the limits on depth and values, and returns the first duplicate key, or null. The result
  * is meaningful only if the text is valid JSON.
  */
-function scan(text: string, valuesMax: number): Twice | null {
+function scan(text: string, valuesMax: number): DuplicateKey | null {
   /** Stack of open containers: the offsets of an object's keys, or null for an array. */
   const open: (Map<string, number> | null)[] = [];
-  let twice: Twice | null = null;
+  let duplicate: DuplicateKey | null = null;
   let values = 0;
   let previous = '';
   const marks = /["{}[\],]/g;
@@ -49,11 +49,11 @@ function scan(text: string, valuesMax: number): Twice | null {
     if (sign === '"') {
       marks.lastIndex = endOfString(text, index);
       const keys = open.at(-1);
-      if (keys && twice === null && (previous === '{' || previous === ',')) {
+      if (keys && duplicate === null && (previous === '{' || previous === ',')) {
         const name = nameOf(text.slice(index, marks.lastIndex));
         const first = keys.get(name);
         if (first === undefined) keys.set(name, index);
-        else twice = { name, first, second: index };
+        else duplicate = { name, first, second: index };
       }
     } else if (sign === '}' || sign === ']') {
       open.pop();
@@ -65,7 +65,7 @@ function scan(text: string, valuesMax: number): Twice | null {
     }
     previous = sign;
   }
-  return twice;
+  return duplicate;
 }
 
 /**

@@ -103,7 +103,7 @@ export const ADMISSION_WAIT_MS_MAX = 2_000;
 /**
  * Interval at which the gateway checks its admission queues for calls that have waited too long.
  */
-export const LATE_LOOK_MS = 100;
+export const ADMISSION_POLL_MS = 100;
 /**
  * Time after which a request in flight no longer counts against the admission limit, so that a
  * stalled unit doesn't block requests to other units.
@@ -116,7 +116,7 @@ export const ADMISSION_HELD_MS_MAX = 1_000;
 export const WRITES_QUANTUM_BYTES = 32 << 10;
 export const READS_QUANTUM = 1;
 /** Time for which admission control keeps capacity for a caller after its last request. */
-export const CALLER_PRESENT_MS = 1_000;
+export const CALLER_ACTIVE_MS = 1_000;
 /**
  * Admission control for small callers: one with at most `each` bytes of unanswered writes is small,
  * and all small callers share `reserve` bytes of extra capacity.
@@ -269,7 +269,7 @@ export const READ_UNIT_ROWS_MIN = 512;
  * Time budget for a unit's reads in one event-loop iteration; further reads wait for the next. A
  * transfer takes several iterations, and may be delayed by this budget in each.
  */
-export const READ_TURN_MS = 1;
+export const READ_BUDGET_MS = 1;
 /** Maximum number of events that a change feed returns at a time. */
 export const FEED_EVENTS_MAX = 256;
 /**
@@ -359,24 +359,24 @@ export const ROUND_SENDS_PER_RESULT = 4;
  * Maximum number of accounts on which a unit's leader grants priority to a waiting request at one
  * time.
  */
-export const TURNS_MAX = 256;
+export const PRIORITIES_MAX = 256;
 /**
  * Maximum retry pause of an event that waits for an undecided cross-unit transfer and may be
  * granted account priority. It applies until the request has waited PRIORITY_STALLED_MS.
  */
-export const TURN_PAUSE_MS_MAX = 10;
+export const PRIORITY_PAUSE_MS_MAX = 10;
 /**
  * Minimum duration of a request's priority on a contended account. Within the bounds, priority
  * lasts as long as the request has already waited.
  */
-export const TURN_MS_MIN = 250;
+export const PRIORITY_MS_MIN = 250;
 /** Maximum duration of a request's priority on a contended account. */
-export const TURN_MS_MAX = 5_000;
+export const PRIORITY_MS_MAX = 5_000;
 /**
  * No request gets priority on an account with a cross-unit transfer that has been open for this
  * long. A unit is probably down, and requests that wait for it must not block others.
  */
-export const TURNS_STALLED_MS = 2_000;
+export const PRIORITY_STALLED_MS = 2_000;
 
 /**
  * Time that a peer must be unreachable, beyond PEER_FRESH_MS, before requests and replies to it are
@@ -599,7 +599,7 @@ export const PEER_FRESH_MS = 300;
 export const CLOCK_RTT_MS_MAX = 200;
 
 /** Interval at which the disk's free space is checked. */
-export const DISK_ROOM_MS = 1_000;
+export const DISK_CHECK_MS = 1_000;
 /**
  * Time for which a request is retried while its leader's disk is full, because another server may
  * take over. The request then fails.

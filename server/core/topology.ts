@@ -12,7 +12,7 @@ import { SLOT_COUNT } from '../../ledger/layout.ts';
  */
 export interface Topology {
   readonly zones: readonly Zone[];
-  readonly servers: readonly ServerPlace[];
+  readonly servers: readonly TopologyServer[];
   readonly ledgers: readonly LedgerDefinition[];
   /** Number of units (shards). They are numbered from 1. */
   readonly units: number;
@@ -122,7 +122,7 @@ export interface Zone {
 }
 
 /** A server as the topology lists it. */
-export interface ServerPlace {
+export interface TopologyServer {
   readonly id: ServerId;
   readonly zone: string;
   /**
@@ -179,7 +179,7 @@ export function spareUnitsAmong(slotCounts: readonly number[]): number {
 }
 
 /** The part of a topology that determines which servers hold and lead a unit. */
-export type Places = Pick<Topology, 'zones' | 'servers' | 'units' | 'layout'>;
+export type PlacementTopology = Pick<Topology, 'zones' | 'servers' | 'units' | 'layout'>;
 
 export function placementOf(
   { layout }: Pick<Topology, 'layout'>,
@@ -195,7 +195,7 @@ export function placementOf(
  * Returns the servers that should have a replica of the unit: those of its placement first, then
  * the full replicas. A unit without a placement is on all servers.
  */
-export function holdersOf(topology: Places, unit: number): readonly ServerId[] {
+export function holdersOf(topology: PlacementTopology, unit: number): readonly ServerId[] {
   const placement = placementOf(topology, unit);
   if (placement === undefined) return topology.servers.map(({ id }) => id);
   return [...new Set([...placement.servers, ...topology.layout!.keepers])];
@@ -215,9 +215,9 @@ export function votersOfList(servers: readonly ServerId[]): readonly ServerId[] 
  *   remote.
  * - Without: zones are assigned round robin by weight, and so are the servers within a zone.
  */
-export function preferredLeader(topology: Places, unit: number): ServerId {
+export function preferredLeader(topology: PlacementTopology, unit: number): ServerId {
   const placement = placementOf(topology, unit);
-  if (placement === undefined) return leaderByTurns(topology, unit);
+  if (placement === undefined) return roundRobinLeader(topology, unit);
   const mayLead = (id: ServerId) => {
     const zone = zoneOfServer(topology, id);
     return zone !== undefined && zone.drained !== true;
@@ -227,18 +227,18 @@ export function preferredLeader(topology: Places, unit: number): ServerId {
   return able.find(isBest) ?? able[0] ?? 0;
 }
 
-function leaderByTurns(topology: Places, unit: number): ServerId {
-  const turns = turnsOf(topology);
-  if (turns.length === 0) return 0;
+function roundRobinLeader(topology: PlacementTopology, unit: number): ServerId {
+  const rotation = zoneRotation(topology);
+  if (rotation.length === 0) return 0;
   // With more weighted slots than units, the first zone would lead all units, so the slots are
   // sampled evenly. Not without a layout, though: the previous release doesn't sample then, and
   // leadership would bounce between servers of the two releases.
-  const isStretched = topology.layout !== undefined && turns.length > topology.units;
-  const turn = isStretched
-    ? Math.floor(((Math.max(unit, 1) - 0.5) * turns.length) / topology.units)
-    : unit % turns.length;
-  const servers = topology.servers.filter((server) => server.zone === turns[turn]!.name);
-  return servers[(isStretched ? unit : Math.floor(unit / turns.length)) % servers.length]!.id;
+  const isStretched = topology.layout !== undefined && rotation.length > topology.units;
+  const slot = isStretched
+    ? Math.floor(((Math.max(unit, 1) - 0.5) * rotation.length) / topology.units)
+    : unit % rotation.length;
+  const servers = topology.servers.filter((server) => server.zone === rotation[slot]!.name);
+  return servers[(isStretched ? unit : Math.floor(unit / rotation.length)) % servers.length]!.id;
 }
 
 /** Returns the server's zone, or undefined if the server is not a member. */
@@ -254,18 +254,18 @@ export function zoneOfServer(
  * Returns the round robin of zones that lead, with each zone repeated `leaderWeight` times. If all
  * zones with a weight are drained, it returns the other zones.
  */
-function turnsOf({ zones, servers }: Pick<Topology, 'zones' | 'servers'>): Zone[] {
-  const there = zones.filter((zone) => servers.some((server) => server.zone === zone.name));
-  const open = there.filter((zone) => zone.drained !== true);
-  const turns = open.flatMap((zone) => new Array<Zone>(zone.leaderWeight).fill(zone));
-  return turns.length === 0 && open.length < there.length ? open : turns;
+function zoneRotation({ zones, servers }: Pick<Topology, 'zones' | 'servers'>): Zone[] {
+  const populated = zones.filter((zone) => servers.some((server) => server.zone === zone.name));
+  const open = populated.filter((zone) => zone.drained !== true);
+  const rotation = open.flatMap((zone) => new Array<Zone>(zone.leaderWeight).fill(zone));
+  return rotation.length === 0 && open.length < populated.length ? open : rotation;
 }
 
 /**
  * Whether the server is remote: some zones have a leader weight, and all of them are in other
  * cities. A remote server campaigns last.
  */
-export function isRemote(topology: Places, server: ServerId): boolean {
+export function isRemote(topology: PlacementTopology, server: ServerId): boolean {
   const zone = zoneOfServer(topology, server);
   if (zone === undefined) return false;
   const leading = topology.zones.filter((candidate) => candidate.leaderWeight > 0);

@@ -1,11 +1,11 @@
 import { availableParallelism } from 'node:os';
 import { expect, it } from 'vitest';
-import { Cpu, type Machine } from './cpu.ts';
+import { Cpu, type HostInfo } from './cpu.ts';
 
 type Files = Record<string, string>;
 
 /** The host has 64 cores. The names of `files` count from /sys/fs/cgroup. */
-function cpuOf(groups: string, files: Files, more: Partial<Machine> = {}): Cpu {
+function cpuOf(groups: string, files: Files, more: Partial<HostInfo> = {}): Cpu {
   const read = (path: string) =>
     path === '/proc/self/cgroup' ? groups : (files[path.replace('/sys/fs/cgroup/', '')] ?? '');
   return new Cpu({
@@ -25,7 +25,7 @@ const v1Quota = (us: number): Files => ({
   'cpu/cpu.cfs_period_us': '100000\n',
 });
 
-it.each<[string, number, string, Files, Partial<Machine>?]>([
+it.each<[string, number, string, Files, Partial<HostInfo>?]>([
   ['no control group', 64, '', {}],
   ['no quota', 64, '0::/\n', { 'cpu.max': 'max 100000\n' }],
   ['no quota in version 1', 64, V1, v1Quota(-1)],
@@ -45,9 +45,9 @@ it('finds the cores of this process', () => {
 });
 
 it("compares the host's load with the host's cores", () => {
-  expect(cpuOf('0::/\n', QUOTA).isCrowded(0)).toBe(false);
-  expect(cpuOf('0::/\n', {}).isCrowded(0)).toBe(false);
-  expect(cpuOf('0::/\n', {}, { loadAverage: () => 65 }).isCrowded(0)).toBe(true);
+  expect(cpuOf('0::/\n', QUOTA).isContended(0)).toBe(false);
+  expect(cpuOf('0::/\n', {}).isContended(0)).toBe(false);
+  expect(cpuOf('0::/\n', {}, { loadAverage: () => 65 }).isContended(0)).toBe(true);
 });
 
 it.each([
@@ -55,7 +55,7 @@ it.each([
   ['35.00', true],
 ])('takes a pressure of %s percent in a confined cgroup as contended: %s', (percent, isCrowded) => {
   const files = { 'a/cpu.pressure': `some avg10=${percent} avg60=0.00 avg300=0.00 total=9\n` };
-  expect(cpuOf('0::/a\n', files, { allowedCores: 2 }).isCrowded(0)).toBe(isCrowded);
+  expect(cpuOf('0::/a\n', files, { allowedCores: 2 }).isContended(0)).toBe(isCrowded);
 });
 
 it('is contended for 2 s after it was throttled, where the kernel reports no pressure', () => {
@@ -63,7 +63,7 @@ it('is contended for 2 s after it was throttled, where the kernel reports no pre
   const cpu = cpuOf(V1, files);
   const at = (nowMs: number, throttled: number) => {
     files['cpu/cpu.stat'] = `nr_periods 900\nnr_throttled ${throttled}\nthrottled_time 1\n`;
-    return cpu.isCrowded(nowMs);
+    return cpu.isContended(nowMs);
   };
   expect([at(0, 7), at(100, 7), at(200, 8), at(2_100, 8), at(2_200, 8), at(60_000, 9)]).toEqual([
     false,

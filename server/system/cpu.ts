@@ -6,7 +6,7 @@ import { posix } from 'node:path';
  * The operating system's CPU information, injectable for tests. `read` returns '' for a missing
  * file.
  */
-export interface Machine {
+export interface HostInfo {
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly hostCores: number;
   /** Number of cores in the process's CPU affinity mask. */
@@ -28,21 +28,21 @@ const MOUNT = '/sys/fs/cgroup';
  * Reports the CPU available to this process, and whether it is contended, under cgroup v1 or v2.
  */
 export class Cpu {
-  readonly #machine: Machine;
+  readonly #host: HostInfo;
   readonly #ownFolder: string;
   /**
    * The lowest CPU quota among the process's cgroup and its ancestors, or undefined if there is
    * none.
    */
   readonly #quota: { readonly folder: string; readonly cores: number } | undefined;
-  #throttled = { periods: Number.NaN, lookedMs: -Infinity, roseMs: -Infinity };
+  #throttled = { periods: Number.NaN, checkedMs: -Infinity, roseMs: -Infinity };
 
-  constructor(machine: Machine = thisMachine()) {
-    this.#machine = machine;
-    const folders = groupFolders(machine.read('/proc/self/cgroup'));
+  constructor(host: HostInfo = thisHost()) {
+    this.#host = host;
+    const folders = groupFolders(host.read('/proc/self/cgroup'));
     this.#ownFolder = folders[0]!;
     this.#quota = folders
-      .map((folder) => ({ folder, cores: quotaOf(machine, folder) }))
+      .map((folder) => ({ folder, cores: quotaOf(host, folder) }))
       .filter(({ cores }) => cores > 0)
       .sort((a, b) => a.cores - b.cores)[0];
   }
@@ -52,7 +52,7 @@ export class Cpu {
    * variable CPU_REQUEST, because runtimes derive the cgroup's weight from it in different ways.
    */
   get cores(): number {
-    const request = Number(this.#machine.env.CPU_REQUEST);
+    const request = Number(this.#host.env.CPU_REQUEST);
     return Math.ceil(Math.min(this.#coresMax, request > 0 ? request : Infinity));
   }
 
@@ -60,8 +60,8 @@ export class Cpu {
    * Whether threads have to wait for a core. Throttling is detected by comparison with the previous
    * call.
    */
-  isCrowded(nowMs: number): boolean {
-    const { hostCores, allowedCores, loadAverage, read } = this.#machine;
+  isContended(nowMs: number): boolean {
+    const { hostCores, allowedCores, loadAverage, read } = this.#host;
     if (loadAverage() > hostCores) return true;
     if (this.#coresMax >= hostCores) return false;
     // The host's load says nothing about a process that is confined to a part of it.
@@ -72,16 +72,14 @@ export class Cpu {
   }
 
   get #coresMax(): number {
-    return Math.min(this.#machine.allowedCores, this.#quota?.cores ?? Infinity);
+    return Math.min(this.#host.allowedCores, this.#quota?.cores ?? Infinity);
   }
 
   #wasThrottled(folder: string, nowMs: number): boolean {
-    const periods = Number(
-      /^nr_throttled (\d+)/m.exec(this.#machine.read(`${folder}/cpu.stat`))?.[1],
-    );
+    const periods = Number(/^nr_throttled (\d+)/m.exec(this.#host.read(`${folder}/cpu.stat`))?.[1]);
     const before = this.#throttled;
-    const hasRisen = periods > before.periods && nowMs - before.lookedMs < THROTTLED_MS;
-    this.#throttled = { periods, lookedMs: nowMs, roseMs: hasRisen ? nowMs : before.roseMs };
+    const hasRisen = periods > before.periods && nowMs - before.checkedMs < THROTTLED_MS;
+    this.#throttled = { periods, checkedMs: nowMs, roseMs: hasRisen ? nowMs : before.roseMs };
     return nowMs - this.#throttled.roseMs < THROTTLED_MS;
   }
 }
@@ -98,7 +96,7 @@ function groupFolders(membership: string): string[] {
 }
 
 /** Returns a cgroup's CPU quota in cores, or NaN or a negative number if it has none. */
-function quotaOf({ read }: Machine, folder: string): number {
+function quotaOf({ read }: HostInfo, folder: string): number {
   const text =
     read(`${folder}/cpu.max`) ||
     `${read(`${folder}/cpu.cfs_quota_us`)} ${read(`${folder}/cpu.cfs_period_us`)}`;
@@ -106,7 +104,7 @@ function quotaOf({ read }: Machine, folder: string): number {
   return Number(quota) / Number(period);
 }
 
-function thisMachine(): Machine {
+function thisHost(): HostInfo {
   const read = (path: string): string => {
     try {
       return readFileSync(path, 'utf8');

@@ -43,7 +43,7 @@ export class JumpGuard {
   nowMs(): number {
     const machineMs = Date.now();
     const offsetMs = machineMs - performance.now();
-    if (Math.abs(offsetMs - this.#seenMs) > NOISE_MS) this.#judge(offsetMs);
+    if (Math.abs(offsetMs - this.#seenMs) > NOISE_MS) this.#onJump(offsetMs);
     return machineMs - this.ignoredMs;
   }
 
@@ -55,7 +55,7 @@ export class JumpGuard {
     if (clusterMs > this.nowMs() + this.ignoredMs - this.#limitMs / 2) this.#follow();
   }
 
-  #judge(offsetMs: number): void {
+  #onJump(offsetMs: number): void {
     this.#seenMs = offsetMs;
     const sleptMs = uncountedMs() - this.#uncountedMs;
     if (sleptMs >= SLEEP_MS_MIN) {

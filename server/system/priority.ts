@@ -29,7 +29,7 @@ export function workInBackground(): void {
  * Lowers the calling thread's priority for snapshot work, below the threads that write the books
  * and the audit log.
  */
-export function copyInBackground(): void {
+export function snapshotInBackground(): void {
   if (process.platform === 'linux') attempt(() => setPriority(CALLING_THREAD, SNAPSHOT_NICENESS));
 }
 

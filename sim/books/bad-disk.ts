@@ -63,8 +63,8 @@ export class BadDisk {
   }
 
   get #files(): string[] {
-    const inForce = realpathSync(this.#file);
-    const all = [inForce, `${inForce}-wal`, nextGeneration(this.#file)];
+    const current = realpathSync(this.#file);
+    const all = [current, `${current}-wal`, nextGeneration(this.#file)];
     return all.filter((file) => existsSync(file) && statSync(file).size >= WAL.stride);
   }
 }

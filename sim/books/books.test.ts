@@ -3,7 +3,7 @@ import { type AuditedBooks, describeAudit } from '../../server/core/books/audit.
 import { describeBooks } from '../../server/core/books/books.conformance.ts';
 import { emptyWriteBatch, WriteBatchMaker } from '../../server/core/books/books.fixture.ts';
 import { describeNotes } from '../../server/core/books/notes.conformance.ts';
-import { describeCopies } from '../../server/core/books/snapshot.conformance.ts';
+import { describeSnapshots } from '../../server/core/books/snapshot.conformance.ts';
 import { SimulatedBooks } from './books.ts';
 
 const make = (): AuditedBooks => {
@@ -25,7 +25,7 @@ const make = (): AuditedBooks => {
 };
 
 describeBooks('simulated books', make);
-describeCopies('simulated books', make);
+describeSnapshots('simulated books', make);
 describeNotes('simulated books', make);
 describeAudit('simulated books', make);
 
@@ -71,7 +71,7 @@ describe('a crash', () => {
       return calls.at(-1);
     };
     beforeEach(() => {
-      books = new SimulatedBooks(UNIT, (_bytes, run) => waiting.push(run), { forgets: true });
+      books = new SimulatedBooks(UNIT, (_bytes, run) => waiting.push(run), { losesUnsynced: true });
       waiting.length = 0;
       maker = new WriteBatchMaker(UNIT, { mix: 'plain' });
     });

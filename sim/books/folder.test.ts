@@ -27,7 +27,7 @@ test('the end of a world closes its connections and removes its files', () => {
   const folder = new BooksFolder();
   const books = new SimulatedBooks(1, (_bytes, complete) => complete(), { folder });
   const { tables } = books;
-  books.copy(null, null).open(() => {});
+  books.readSnapshot(null, null).open(() => {});
   books.build('own').open(() => {});
   expect(folder.open.size).toBe(3);
   folder.remove();

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { findKnee, keepsUp, type Probe } from './knee.ts';
+import { findKnee, keepsUp, type RateResult } from './knee.ts';
 
 const BOUNDS = {
   p99MsMax: 100,
-  stepShare: 0.05,
+  precision: 0.05,
   fromPerSecond: 1_000,
   toPerSecond: 1_000_000,
   durationMs: 1_000,
@@ -12,7 +12,7 @@ const BOUNDS = {
 };
 
 /** Simulates a cluster that sustains at most `capacity` transfers per second. */
-function upTo(capacity: number): (perSecond: number) => Probe {
+function upTo(capacity: number): (perSecond: number) => RateResult {
   return (perSecond) => ({
     offeredPerSecond: perSecond,
     answeredPerSecond: Math.min(perSecond, capacity),
@@ -36,7 +36,10 @@ test('no knee is found where nothing keeps up', () => {
 });
 
 test('late answers do not keep up, however many there are', () => {
-  const late = (perSecond: number): Probe => ({ ...upTo(1e6)(perSecond), p99Ms: perSecond / 100 });
+  const late = (perSecond: number): RateResult => ({
+    ...upTo(1e6)(perSecond),
+    p99Ms: perSecond / 100,
+  });
   expect(findKnee(late, BOUNDS)!.offeredPerSecond).toBeLessThanOrEqual(10_000);
 });
 

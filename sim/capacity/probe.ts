@@ -8,16 +8,16 @@ import {
 } from '../../ledger/layout.ts';
 import { AccountStatus, TransferStatus } from '../../ledger/status.ts';
 import { BooksFolder } from '../books/folder.ts';
-import { Accounts, CODE, LEDGER } from '../load/accounts.ts';
+import { CODE, LEDGER, LoadAccounts } from '../load/accounts.ts';
 import { quantile } from '../report/quantile.ts';
-import { dropFullReplica, goHome } from '../run/founding.ts';
+import { dropFullReplica, runUntilPlaced } from '../run/cluster-setup.ts';
 import type { Costs } from '../world/costs.ts';
 import { EventLoop } from '../world/event-loop.ts';
 import { Random } from '../world/random.ts';
 import { hashOf } from '../world/run-hash.ts';
-import { foundingWith } from '../world/topologies.ts';
+import { sizedOptions } from '../world/topologies.ts';
 import { World } from '../world/world.ts';
-import type { Probe } from './knee.ts';
+import type { RateResult } from './knee.ts';
 
 export interface CapacityOptions {
   readonly seed: number;
@@ -53,7 +53,7 @@ const BACKLOG_SECONDS_MAX = 2;
 const ACCOUNTS_PER_REQUEST = 4_096;
 
 /** Measures a new simulated cluster under an open-loop load of `perSecond` transfers per second. */
-export function probeRate(options: CapacityOptions, perSecond: number): Probe {
+export function probeRate(options: CapacityOptions, perSecond: number): RateResult {
   const folder = new BooksFolder();
   try {
     return new RateProbe(options, perSecond, folder).run();
@@ -71,7 +71,7 @@ class RateProbe {
   readonly #perSecond: number;
   readonly #world: World;
   readonly #random: Random;
-  readonly #accounts: Accounts;
+  readonly #accounts: LoadAccounts;
   readonly #clients: readonly Client[];
   readonly #latenciesMs: number[] = [];
   #requests = 0;
@@ -85,40 +85,40 @@ class RateProbe {
     this.#options = options;
     this.#perSecond = perSecond;
     this.#random = new Random(seed, 'capacity');
-    this.#accounts = new Accounts(options.accounts, units);
+    this.#accounts = new LoadAccounts(options.accounts, units);
     this.#world = new World({
       seed,
       units,
       costs,
       books: { folder },
-      ...foundingWith(serversPerZone),
+      ...sizedOptions(serversPerZone),
       ...(cores === null ? {} : { sharedCores: cores }),
       server: { residentTransfersMax: 16_384, segmentBytes: 16 << 20, logCacheBytes: 16 << 20 },
     });
     this.#clients = Array.from({ length: options.clients }, () => newClient(this.#world));
   }
 
-  run(): Probe {
+  run(): RateResult {
     const { warmUpMs, durationMs, batch } = this.#options;
     const { scheduler } = this.#world;
     this.#world.start();
-    goHome(this.#world);
+    runUntilPlaced(this.#world);
     if (!this.#options.hasFullReplica) dropFullReplica(this.#world);
     this.#createAccounts();
     const startUs = scheduler.nowUs + warmUpMs * MS_US;
     this.#endUs = startUs + durationMs * MS_US;
     const requestsPerMs = this.#perSecond / batch / 1_000;
-    this.#arrive(scheduler.nowUs, requestsPerMs, startUs);
+    this.#startLoad(scheduler.nowUs, requestsPerMs, startUs);
     const backlogMax = (this.#perSecond / batch) * BACKLOG_SECONDS_MAX;
     scheduler.run(this.#endUs, () => this.#sent - this.#answered > backlogMax);
     const seconds = (Math.max(scheduler.nowUs, startUs + 1) - startUs) / 1e6;
     const ascending = this.#latenciesMs.sort((a, b) => a - b);
-    const broke = scheduler.nowUs < this.#endUs || ascending.length < 2;
+    const aborted = scheduler.nowUs < this.#endUs || ascending.length < 2;
     return {
       offeredPerSecond: this.#perSecond,
       answeredPerSecond: Math.round((this.#answeredInTime * batch) / seconds),
-      p50Ms: broke ? Number.POSITIVE_INFINITY : rounded(quantile(ascending, 0.5, 'linear')),
-      p99Ms: broke ? Number.POSITIVE_INFINITY : rounded(quantile(ascending, 0.99, 'linear')),
+      p50Ms: aborted ? Number.POSITIVE_INFINITY : rounded(quantile(ascending, 0.5, 'linear')),
+      p99Ms: aborted ? Number.POSITIVE_INFINITY : rounded(quantile(ascending, 0.99, 'linear')),
     };
   }
 
@@ -126,7 +126,7 @@ class RateProbe {
    * Starts the load: every millisecond sends the requests that fall due in it, at `perMs` requests
    * per ms.
    */
-  #arrive(fromUs: number, perMs: number, startUs: number): void {
+  #startLoad(fromUs: number, perMs: number, startUs: number): void {
     const { scheduler } = this.#world;
     let due = 0;
     let ms = 0;
@@ -194,7 +194,7 @@ class RateProbe {
     let left = count;
     for (let from = 0; from < count; from += ACCOUNTS_PER_REQUEST) {
       const to = Math.min(count, from + ACCOUNTS_PER_REQUEST);
-      const records = plainAccounts(from, to);
+      const records = accountRecords(from, to);
       this.#world.host(first).serve((gateway) =>
         gateway.createAccounts(records, to - from, (error, results) => {
           if (error !== null) throw error;
@@ -226,8 +226,8 @@ function newClient({ cores }: World): Client {
   let inRound: readonly ClientWork[] = [];
   return new EventLoop<ClientWork>({
     cores,
-    what: hashOf('clients'),
-    atOnceMax: Number.POSITIVE_INFINITY,
+    label: hashOf('clients'),
+    batchMax: Number.POSITIVE_INFINITY,
     round: (inputs) => {
       inRound = inputs;
       return inputs.reduce((sum, { us }) => sum + us, 0);
@@ -242,7 +242,7 @@ function newClient({ cores }: World): Client {
  * Returns the packed records of the accounts `from` to `to` - 1. They have no balance limits, so
  * that no transfer is refused.
  */
-function plainAccounts(from: number, to: number): Uint32Array {
+function accountRecords(from: number, to: number): Uint32Array {
   const records = new Uint32Array((to - from) * RECORD_WORDS);
   for (let account = from; account < to; account += 1) {
     const at = (account - from) * RECORD_WORDS;

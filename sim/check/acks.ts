@@ -1,14 +1,14 @@
 import type { ServerId } from '../../consensus/types.ts';
 
 /** A follower's acknowledgement, in `term`, that its disk has the leader's log up to `index`. */
-export interface Ack {
+export interface AppendAck {
   readonly term: number;
   index: number;
 }
 
 /** Records the highest Raft append acknowledgement that each replica has sent in each term. */
-export class Acks {
-  readonly #byUnit = new Map<number, Map<ServerId, Ack[]>>();
+export class AppendAcks {
+  readonly #byUnit = new Map<number, Map<ServerId, AppendAck[]>>();
 
   add(server: ServerId, unit: number, term: number, index: number): void {
     let ofUnit = this.#byUnit.get(unit);
@@ -22,7 +22,7 @@ export class Acks {
     else same.index = Math.max(same.index, index);
   }
 
-  of(server: ServerId, unit: number): readonly Readonly<Ack>[] {
+  of(server: ServerId, unit: number): readonly Readonly<AppendAck>[] {
     return this.#byUnit.get(unit)?.get(server) ?? [];
   }
 }

@@ -1,12 +1,12 @@
 import { CheckedFile } from '../../server/books/file/checked-file.ts';
-import { BooksDamage } from '../../server/books/file/checksums/damage.ts';
+import { BooksDamage } from '../../server/books/file/checksums/corruption-error.ts';
 import { tablesOf } from '../../server/books/file/checksums/tables.ts';
 import { readMeta } from '../../server/books/file/schema.ts';
 import { DifferenceError } from '../../server/books/verify/difference.ts';
 import { checkContents } from '../../server/books/verify/verify.ts';
 import type { BooksTables } from '../books/tables.ts';
-import { type CheckedRun, type Checker, resultOf } from './checker.ts';
-import { copiesOf, unitNumbers } from './unit-copies.ts';
+import { type CheckedRun, type Checker, checkResult } from './checker.ts';
+import { replicasOf, unitNumbers } from './cluster-view.ts';
 
 /**
  * Checks that each replica's books pass `verify-books`, which also covers index entries that no
@@ -16,20 +16,20 @@ export const booksVerified: Checker<Pick<CheckedRun, 'world'>> = {
   name: 'books verified',
   check({ world }) {
     const wrong: string[] = [];
-    let made = 0;
+    let checked = 0;
     for (const unit of unitNumbers(world)) {
-      for (const { server } of copiesOf(world, unit)) {
-        const problem = problemOf(world.host(server).books.get(unit)!.tables);
+      for (const { server } of replicasOf(world, unit)) {
+        const problem = verifyTables(world.host(server).books.get(unit)!.tables);
         if (problem !== null) wrong.push(`unit ${unit}, server ${server}: ${problem}`);
-        made += 1;
+        checked += 1;
       }
     }
-    return resultOf(this.name, made, wrong);
+    return checkResult(this.name, checked, wrong);
   },
 };
 
 /** Runs the checks of `verify-books` on open books, and returns the first problem or null. */
-export function problemOf({ file, database }: BooksTables): string | null {
+export function verifyTables({ file, database }: BooksTables): string | null {
   const opened = new CheckedFile(file, { open: () => database });
   try {
     const tables = tablesOf(database);

@@ -1,8 +1,8 @@
 import type { RunningLoad } from '../load/load.ts';
 import type { TrialBalances } from '../load/trial-balances.ts';
 import type { World } from '../world/world.ts';
-import type { Copies } from './unit-copies.ts';
-import type { Watch } from './watch.ts';
+import type { ClusterView } from './cluster-view.ts';
+import type { SafetyWatch } from './watch.ts';
 
 /**
  * A finished simulated run, as the checkers see it: the load has ended, the faults are healed and
@@ -12,7 +12,7 @@ export interface CheckedRun extends CheckedHistory {
   readonly world: World;
   readonly load: RunningLoad;
   /** The observer that has seen all of the run's messages and applied entries. */
-  readonly watch: Watch;
+  readonly watch: SafetyWatch;
   readonly balances: TrialBalances;
   /** Whether the run's plan has no faults. */
   readonly isCalm: boolean;
@@ -27,7 +27,7 @@ export interface CheckedRun extends CheckedHistory {
  * real processes can supply it too.
  */
 export interface CheckedBooks {
-  readonly world: Copies;
+  readonly world: ClusterView;
   readonly load: Pick<RunningLoad, 'requests' | 'accounts' | 'wire'>;
 }
 
@@ -37,14 +37,14 @@ export interface CheckedBooks {
  */
 export interface CheckedHistory extends CheckedBooks {
   readonly load: CheckedBooks['load'] & Pick<RunningLoad, 'readings'>;
-  readonly timing: Timing;
+  readonly timing: RunTiming;
 }
 
 /**
  * Relates the ledger's timestamps to the clients' clock, which counts ms from the start of the
  * load.
  */
-export interface Timing {
+export interface RunTiming {
   /** Whether no server's clock was made to jump or drift. */
   readonly doClocksAgree: boolean;
   /**
@@ -68,7 +68,7 @@ export interface Checker<Run = CheckedRun> {
 export interface CheckResult {
   readonly findings: readonly Finding[];
   /** Number of items examined. A check that examined nothing has proved nothing. */
-  readonly made: number;
+  readonly checked: number;
   /**
    * Evidence that no acknowledged transfer was lost. Set only by the checker that looks them up.
    */
@@ -85,12 +85,12 @@ const FINDINGS_MAX = 20;
  * Builds the result of the check named `check`, with a finding for each of the first messages in
  * `wrong`.
  */
-export function resultOf(check: string, made: number, wrong: readonly string[]): CheckResult {
+export function checkResult(check: string, checked: number, wrong: readonly string[]): CheckResult {
   const findings = wrong.slice(0, FINDINGS_MAX).map((text) => ({ check, text }));
   if (wrong.length > FINDINGS_MAX) {
     findings.push({ check, text: `and ${wrong.length - FINDINGS_MAX} more` });
   }
-  return { findings, made };
+  return { findings, checked };
 }
 
 /** A violation that a check has found. */
@@ -131,6 +131,6 @@ export interface MoneyProof {
 const WRONG_MAX = 100;
 
 /** Appends the description of a violation to `list`, unless the list is full. */
-export function note(list: string[], text: string): void {
+export function addProblem(list: string[], text: string): void {
   if (list.length < WRONG_MAX) list.push(text);
 }

@@ -1,5 +1,5 @@
 import { type Entry, EntryKind } from '../../consensus/types.ts';
-import type { Results } from '../../ledger/machine/machine.ts';
+import type { EntryResults } from '../../ledger/machine/machine.ts';
 import { EntryUnpacker } from '../../ledger/packed-entry.ts';
 import { Slab } from '../../server/core/gateway/slab.ts';
 
@@ -29,7 +29,7 @@ export class CommittedLog {
    * Slab allocator for the copied payloads and results. Two buffers per entry would dominate
    * garbage collection.
    */
-  readonly #copies = new Slab();
+  readonly #slab = new Slab();
   readonly #unpacker = new EntryUnpacker();
 
   get lastIndex(): number {
@@ -60,30 +60,30 @@ export class CommittedLog {
    * Records an entry that a replica has applied. Returns how it differs from what another replica
    * applied at that index, or null if it doesn't.
    */
-  add(entry: Entry, results: Results | null, nowUs: number): string | null {
+  add(entry: Entry, results: EntryResults | null, nowUs: number): string | null {
     const { index, term, kind } = entry;
     // Only the commands of a ledger unit have results. Their payloads are stored unpacked, as they
     // were applied.
     const payload =
       results === null ? entry.payload : bytesOf(this.#unpacker.wordsOf(entry.payload));
-    const known = this.#entries[index];
-    if (known === undefined) {
-      const own = this.#copyOf(results === null ? NO_BYTES : bytesOf(wordsOf(results)));
+    const existing = this.#entries[index];
+    if (existing === undefined) {
+      const copied = this.#copyOf(results === null ? NO_BYTES : bytesOf(wordsOf(results)));
       this.#entries[index] = {
         index,
         term,
         kind,
         payload: bytesOf(this.#copyOf(payload)).subarray(0, payload.length),
-        results: own,
+        results: copied,
         appliedUs: nowUs,
       };
       return null;
     }
-    if (known.term !== term || known.kind !== kind) {
-      return `it is of term ${term} and kind ${kind}, elsewhere of ${known.term} and ${known.kind}`;
+    if (existing.term !== term || existing.kind !== kind) {
+      return `it is of term ${term} and kind ${kind}, elsewhere of ${existing.term} and ${existing.kind}`;
     }
-    if (Buffer.compare(known.payload, payload) !== 0) return 'its bytes are others elsewhere';
-    if (results !== null && !sameWords(known.results, wordsOf(results))) {
+    if (Buffer.compare(existing.payload, payload) !== 0) return 'its bytes are others elsewhere';
+    if (results !== null && !sameWords(existing.results, wordsOf(results))) {
       return 'its results are others elsewhere';
     }
     return null;
@@ -91,7 +91,7 @@ export class CommittedLog {
 
   /** Copies `bytes` into the slab, padded to whole 32-bit words. */
   #copyOf(bytes: Uint8Array): Uint32Array {
-    const copy = this.#copies.take(Math.ceil(bytes.length / 4));
+    const copy = this.#slab.take(Math.ceil(bytes.length / 4));
     bytesOf(copy).set(bytes);
     return copy;
   }
@@ -99,7 +99,7 @@ export class CommittedLog {
 
 const NO_BYTES = new Uint8Array(0);
 
-function wordsOf({ words, subBatches }: Results): Uint32Array {
+function wordsOf({ words, subBatches }: EntryResults): Uint32Array {
   const last = subBatches.at(-1);
   return words.subarray(0, last === undefined ? 0 : last.offset + last.count * last.stride);
 }

@@ -5,10 +5,10 @@ import { noteName, noteNamesIn } from '../load/notes.ts';
 import { Outcome } from '../load/request-log.ts';
 import type { Host } from '../world/host.ts';
 import type { World } from '../world/world.ts';
-import { type CheckedRun, type Checker, resultOf } from './checker.ts';
+import { type CheckedRun, type Checker, checkResult } from './checker.ts';
+import { replicasOf, unitNumbers } from './cluster-view.ts';
 import { erasedTimes, isErasing } from './notes.ts';
 import { idsIn } from './transactions.ts';
-import { copiesOf, unitNumbers } from './unit-copies.ts';
 
 /**
  * Checks that no file of any server contains the text of a transfer note whose erasure was
@@ -19,7 +19,7 @@ export const erasedEverywhere: Checker<CheckedRun> = {
   name: 'erased notes in no file',
   appliesTo: (run) => erasedTimes(run).size > 0,
   check(run) {
-    return resultOf(this.name, run.world.members.length, filesWith(run.world, goneNames(run)));
+    return checkResult(this.name, run.world.members.length, filesWith(run.world, erasedNames(run)));
   },
 };
 
@@ -34,9 +34,9 @@ export const archivedEverywhere: Checker<CheckedRun> = {
     const gone = new Set<string>();
     const sentLater = new Set<string>();
     for (const unit of unitNumbers(world)) {
-      const books = copiesOf(world, unit)[0]?.unit.books;
+      const books = replicasOf(world, unit)[0]?.unit.books;
       const namesIn = (notes?: Uint32Array) => new Set(notes && noteNamesIn(notes));
-      const all = namesIn(world.backup.whole(unit)!.notes.between(0, NO_LIMIT, NO_LIMIT));
+      const all = namesIn(world.backup.unpruned(unit)!.notes.between(0, NO_LIMIT, NO_LIMIT));
       for (const name of all.difference(namesIn(books?.notesBetween(0, NO_LIMIT, NO_LIMIT))))
         gone.add(name);
       for (const { index, payload } of watch.logs.get(unit)!.commands()) {
@@ -44,7 +44,11 @@ export const archivedEverywhere: Checker<CheckedRun> = {
           for (const name of noteNamesIn(payload)) sentLater.add(name);
       }
     }
-    return resultOf(this.name, world.members.length, filesWith(world, gone.difference(sentLater)));
+    return checkResult(
+      this.name,
+      world.members.length,
+      filesWith(world, gone.difference(sentLater)),
+    );
   },
 };
 
@@ -74,12 +78,12 @@ function* filesOf({ disk, books }: Host): Generator<[name: string, bytes: Uint8A
  * Returns the names of the transfer notes whose texts must be in no file any more, because they
  * were erased.
  */
-function goneNames(run: CheckedRun): ReadonlySet<string> {
+function erasedNames(run: CheckedRun): ReadonlySet<string> {
   const { requests, readings, wire, notes } = run.load;
   const erased = erasedTimes(run);
   const erasures = readings.filter(({ erasures }) => erasures?.some(isErasing));
   const lastMs = Math.max(...erasures.map(({ row }) => requests.dueMs[row]!));
-  const [names, late] = [new Set<string>(), new Set(committedFrom(run, lastMs))];
+  const [names, late] = [new Set<string>(), new Set(notesCommittedFrom(run, lastMs))];
   for (let row = 0; row < requests.count; row += 1) {
     const ids = idsIn(wire.ids(row));
     const isOver = requests.answeredMs[row]! < lastMs && requests.outcome[row] !== Outcome.failed;
@@ -96,7 +100,7 @@ function goneNames(run: CheckedRun): ReadonlySet<string> {
  * Returns the names of the transfer notes in all entries that were first applied at or after
  * `fromMs`. An attempt that its client has abandoned may still reach a unit at any time.
  */
-function committedFrom({ watch, load }: CheckedRun, fromMs: number): string[] {
+function notesCommittedFrom({ watch, load }: CheckedRun, fromMs: number): string[] {
   return [...watch.logs.values()]
     .flatMap((log) => [...log.commands()])
     .filter(({ appliedUs }) => appliedUs >= load.startUs + fromMs * 1_000)

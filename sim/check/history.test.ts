@@ -10,14 +10,14 @@ import { rowKindOf } from '../../ledger/row-kind.ts';
 import { TransferStatus } from '../../ledger/status.ts';
 import type { ScanQuery } from '../../server/core/books/books.ts';
 import { contention } from '../drills/contention.ts';
-import type { Reading } from '../load/readings.ts';
+import type { LoadReadResult } from '../load/read-results.ts';
 import { RequestKind } from '../load/requests.ts';
 import { testPlan } from '../testing/plan.ts';
 import type { CheckedRun } from './checker.ts';
 import { CHECKERS_OF_HISTORY } from './index.ts';
 import { settle } from './settle.ts';
 import { sweepsEnd } from './sweeps.ts';
-import { changing, loadedRun, withCopy } from './testing/settled-run.ts';
+import { loadedRun, withMembers, withReplica } from './testing/settled-run.ts';
 
 let run: CheckedRun;
 
@@ -49,14 +49,14 @@ function withRow(legs: readonly number[], change: (row: Uint32Array) => Uint32Ar
     const at = rows.findIndex((row) => legs.includes(rowKindOf(row)));
     return rows.toSpliced(at, 1, ...change(rows[at]!.slice()));
   };
-  return withCopy(run, 1, 1, { books: changing(books, { scan }) });
+  return withReplica(run, 1, 1, { books: withMembers(books, { scan }) });
 }
 
 /** The last reading of this kind that has found something is replaced. */
 function withReading(
   kind: number,
   isConsistent: boolean,
-  change: (reading: Reading) => Partial<Reading>,
+  change: (reading: LoadReadResult) => Partial<LoadReadResult>,
 ): CheckedRun {
   const { readings, requests } = run.load;
   const at = readings.findLastIndex(
@@ -66,15 +66,15 @@ function withReading(
       accounts.length + transfers.length > 0,
   );
   const changed = readings.with(at, { ...readings[at]!, ...change(readings[at]!) });
-  return { ...run, load: changing(run.load, { readings: changed }) };
+  return { ...run, load: withMembers(run.load, { readings: changed }) };
 }
 
 describe('a contended run', () => {
   it('passes every check of its history, and each check examines something', () => {
     for (const checker of [...CHECKERS_OF_HISTORY, sweepsEnd]) {
-      const { findings, made } = checker.check(run);
+      const { findings, checked } = checker.check(run);
       expect(findings).toEqual([]);
-      expect(made, checker.name).toBeGreaterThan(5);
+      expect(checked, checker.name).toBeGreaterThan(5);
     }
   });
 
@@ -103,7 +103,7 @@ describe('the checks of a history find', () => {
       (told, at) => told === TransferStatus.exceeds_credits && requests.transfers[at] === 1,
     );
     status[row] = TransferStatus.credit_account_not_found;
-    const load = changing(run.load, { requests: changing(requests, { status }) });
+    const load = withMembers(run.load, { requests: withMembers(requests, { status }) });
     expect(wrongIn({ ...run, load })).toMatch(
       /^histories linearizable: .*credit_account_not_found/,
     );
@@ -144,7 +144,7 @@ describe('the checks of a history find', () => {
     const image = books.load();
     const accounts = [...image.accounts].map((piece) => piece.with(AccountWord.creditsPosted, 1));
     const load = () => ({ ...image, accounts });
-    expect(wrongIn(withCopy(run, 1, 1, { books: changing(books, { load }) }))).toMatch(
+    expect(wrongIn(withReplica(run, 1, 1, { books: withMembers(books, { load }) }))).toMatch(
       /^reference agrees: in the books/,
     );
   });
@@ -153,22 +153,22 @@ describe('the checks of a history find', () => {
     [false, /^accounts read as booked: .*never had/],
     [true, /^consistent reads whole: /],
   ])('a read with a balance that never existed (consistent: %s)', (isConsistent, text) => {
-    const change = ({ accounts }: Reading) => ({
+    const change = ({ accounts }: LoadReadResult) => ({
       accounts: accounts.map((one) => ({ ...one, debitsPending: 1n })),
     });
-    expect(wrongIn(withReading(RequestKind.look, isConsistent, change))).toMatch(text);
+    expect(wrongIn(withReading(RequestKind.getAccount, isConsistent, change))).toMatch(text);
   });
 
   it('a stale read', () => {
     const none = { debitsPending: 0n, debitsPosted: 0n, creditsPending: 0n, creditsPosted: 0n };
-    const change = ({ accounts }: Reading) => ({ accounts: [{ ...accounts[0]!, ...none }] });
-    expect(wrongIn(withReading(RequestKind.look, false, change))).toContain(
+    const change = ({ accounts }: LoadReadResult) => ({ accounts: [{ ...accounts[0]!, ...none }] });
+    expect(wrongIn(withReading(RequestKind.getAccount, false, change))).toContain(
       'acknowledged or read before',
     );
   });
 
   it('a statement that lacks a transfer', () => {
-    const change = ({ accounts: [one] }: Reading) => ({
+    const change = ({ accounts: [one] }: LoadReadResult) => ({
       accounts: [{ ...one!, transfers: one!.transfers!.slice(1) }],
     });
     expect(wrongIn(withReading(RequestKind.statement, false, change))).toContain(
@@ -178,13 +178,13 @@ describe('the checks of a history find', () => {
 
   it('look-ups that miss what was acknowledged, or show another amount', () => {
     const readings = run.load.readings.map((reading) => ({ ...reading, transfers: [] }));
-    expect(wrongIn({ ...run, load: changing(run.load, { readings }) })).toContain(
+    expect(wrongIn({ ...run, load: withMembers(run.load, { readings }) })).toContain(
       'was acknowledged, and is not found',
     );
-    const change = ({ transfers }: Reading) => ({
+    const change = ({ transfers }: LoadReadResult) => ({
       transfers: transfers.map((one) => ({ ...one, amount: 1n })),
     });
-    expect(wrongIn(withReading(RequestKind.find, false, change))).toContain(
+    expect(wrongIn(withReading(RequestKind.getTransfers, false, change))).toContain(
       'as the books never had it',
     );
   });
@@ -192,7 +192,7 @@ describe('the checks of a history find', () => {
   it('sweeps that wait too long', () => {
     const { requests } = run.load;
     const answeredMs = requests.answeredMs.map((ms) => ms + 10_000);
-    const load = changing(run.load, { requests: changing(requests, { answeredMs }) });
+    const load = withMembers(run.load, { requests: withMembers(requests, { answeredMs }) });
     expect(sweepsEnd.check({ ...run, load }).findings[0]!.text).toMatch(/took \d+ ms/);
   });
 });

@@ -1,41 +1,41 @@
-import { agrees } from './agrees.ts';
-import { audit } from './audit.ts';
+import { readsMatchBooks } from './account-reads.ts';
+import { acknowledgedKept } from './acknowledged.ts';
+import { auditLogsEqual } from './audit.ts';
+import { replicasEqual } from './books-equal.ts';
 import { booksVerified } from './books-verified.ts';
 import type { CheckedBooks, CheckedHistory, Checker } from './checker.ts';
-import { copies } from './copies.ts';
+import { onlyTransientErrors } from './client-errors.ts';
+import { workDoneOnce } from './duplicate-work.ts';
 import { archivedEverywhere, erasedEverywhere } from './erased.ts';
-import { found } from './found.ts';
-import { nothingLost, onlyBehind } from './horizons.ts';
-import { kept } from './kept.ts';
+import { archivedOnlyIfOld, archivingLosesNothing } from './horizons.ts';
+import { noLeftoverUnits } from './leftovers.ts';
 import { consistentReads, linearizable } from './linearizable.ts';
-import { members } from './members.ts';
-import { money } from './money.ts';
+import { transfersFound } from './lookups.ts';
+import { membershipValid } from './members.ts';
+import { modelAgrees } from './model-agrees.ts';
+import { moneyConserved } from './money.ts';
 import { notesKept } from './notes.ts';
-import { once } from './once.ts';
-import { nowhereElse } from './places.ts';
-import { reads } from './reads.ts';
-import { nothingRefused } from './releases.ts';
 import { sweepsEnd } from './sweeps.ts';
 import { trialBalances } from './trial-balances.ts';
 import {
-  bothIsTrue,
-  commitsRest,
-  deletedRemembers,
-  keptPromises,
+  arbiterTruthful,
+  caughtUpFirst,
+  commitsDurable,
+  deletionsRemembered,
   leadersStay,
-  levelFirst,
-  noGoingBack,
   oneLeader,
-  oneSnapshotAtATime,
+  oneMoveAtATime,
+  promisesKept,
   sameLog,
-} from './watched.ts';
+  termsMonotonic,
+} from './watch-checkers.ts';
 
+export { acknowledgedProof } from './acknowledged.ts';
 export type { CheckedBooks, CheckedHistory, CheckedRun, Checker, CheckResult } from './checker.ts';
-export { acknowledgedProof } from './kept.ts';
 export { moneyProofs } from './money.ts';
 export { LIVENESS, settle } from './settle.ts';
-export { Watch } from './watch.ts';
-export { noGoingBack, oneLeader } from './watched.ts';
+export { SafetyWatch } from './watch.ts';
+export { oneLeader, termsMonotonic } from './watch-checkers.ts';
 
 /**
  * The checks that compare what clients saw with a sequential reference ledger, and with the final
@@ -43,45 +43,49 @@ export { noGoingBack, oneLeader } from './watched.ts';
  */
 export const CHECKERS_OF_HISTORY: readonly Checker<CheckedHistory>[] = [
   linearizable,
-  agrees,
+  modelAgrees,
   consistentReads,
-  reads,
-  found,
+  readsMatchBooks,
+  transfersFound,
 ];
 
 /** The checks of every simulated run. They run in this order after the cluster has settled. */
 export const CHECKERS: readonly Checker[] = [
   oneLeader,
   leadersStay,
-  noGoingBack,
-  keptPromises,
+  termsMonotonic,
+  promisesKept,
   sameLog,
-  commitsRest,
-  bothIsTrue,
-  levelFirst,
-  deletedRemembers,
-  oneSnapshotAtATime,
-  members,
-  nowhereElse,
-  copies,
+  commitsDurable,
+  arbiterTruthful,
+  caughtUpFirst,
+  deletionsRemembered,
+  oneMoveAtATime,
+  membershipValid,
+  noLeftoverUnits,
+  replicasEqual,
   booksVerified,
-  money,
+  moneyConserved,
   trialBalances,
-  audit,
-  kept,
-  once,
+  auditLogsEqual,
+  acknowledgedKept,
+  workDoneOnce,
   ...CHECKERS_OF_HISTORY,
   sweepsEnd,
   notesKept,
   erasedEverywhere,
   archivedEverywhere,
-  onlyBehind,
-  nothingLost,
-  nothingRefused,
+  archivedOnlyIfOld,
+  archivingLosesNothing,
+  onlyTransientErrors,
 ];
 
 /**
  * The checks that need only the replicas' final books and the clients' requests, so that they also
  * work for real servers.
  */
-export const CHECKERS_OF_BOOKS: readonly Checker<CheckedBooks>[] = [copies, money, kept];
+export const CHECKERS_OF_BOOKS: readonly Checker<CheckedBooks>[] = [
+  replicasEqual,
+  moneyConserved,
+  acknowledgedKept,
+];

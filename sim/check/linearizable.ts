@@ -1,7 +1,7 @@
-import { type CheckedHistory, type Checker, resultOf } from './checker.ts';
-import { judgementOf } from './judge.ts';
-import { type Snapshot, wrongSnapshots } from './serial/snapshots.ts';
-import { storyOf } from './serial/story.ts';
+import { analysisOf } from './analysis.ts';
+import { type CheckedHistory, type Checker, checkResult } from './checker.ts';
+import { type ConsistentReadResult, wrongConsistentReads } from './serial/consistent-reads.ts';
+import { explainFailure } from './serial/explain.ts';
 import { idsIn } from './transactions.ts';
 
 /**
@@ -12,13 +12,13 @@ import { idsIn } from './transactions.ts';
 export const linearizable: Checker<CheckedHistory> = {
   name: 'histories linearizable',
   check(run) {
-    const { history, found } = judgementOf(run);
-    const made = history.transactions.length + history.given.length;
-    if (found === null) return resultOf(this.name, made, history.wrong);
-    return resultOf(
+    const { history, search } = analysisOf(run);
+    const checked = history.transactions.length + history.assumed.length;
+    if (search === null) return checkResult(this.name, checked, history.wrong);
+    return checkResult(
       this.name,
-      made,
-      found.verdict === 'explained' ? [] : [storyOf(history, found)],
+      checked,
+      search.verdict === 'explained' ? [] : [explainFailure(history, search)],
     );
   },
 };
@@ -32,20 +32,20 @@ export const consistentReads: Checker<CheckedHistory> = {
   appliesTo(run) {
     const { requests, readings } = run.load;
     const hasAny = readings.some(({ row }) => requests.isConsistent(row));
-    return hasAny && judgementOf(run).found?.verdict === 'explained';
+    return hasAny && analysisOf(run).search?.verdict === 'explained';
   },
   check(run) {
-    const { history, found } = judgementOf(run);
-    if (found?.verdict !== 'explained') return resultOf(this.name, 0, []);
+    const { history, search } = analysisOf(run);
+    if (search?.verdict !== 'explained') return checkResult(this.name, 0, []);
     const { requests, readings, wire } = run.load;
-    const snapshots = readings
+    const views = readings
       .filter(({ row }) => requests.isConsistent(row))
-      .map(({ row, accounts, transfers }): Snapshot => {
-        const asked = accounts.length > 0 ? [] : idsIn(wire.ids(requests.of[row]!));
-        const ids = asked.filter((id) => !history.sharedIds.has(id));
+      .map(({ row, accounts, transfers }): ConsistentReadResult => {
+        const wanted = accounts.length > 0 ? [] : idsIn(wire.ids(requests.of[row]!));
+        const ids = wanted.filter((id) => !history.sharedIds.has(id));
         const span = { fromMs: requests.dueMs[row]!, toMs: requests.answeredMs[row]! };
         return { client: requests.client[row]!, ...span, accounts, transfers, ids };
       });
-    return resultOf(this.name, snapshots.length, wrongSnapshots(history, found.order, snapshots));
+    return checkResult(this.name, views.length, wrongConsistentReads(history, search.order, views));
   },
 };

@@ -2,20 +2,20 @@ import { expect, it } from 'vitest';
 import { encodeMembership, votersOnly } from '../../consensus/membership.ts';
 import { EntryKind } from '../../consensus/types.ts';
 import type { CheckedRun } from './checker.ts';
-import { members } from './members.ts';
-import { Watch } from './watch.ts';
+import { membershipValid } from './members.ts';
+import { SafetyWatch } from './watch.ts';
 
 const places = ['hz1', 'hz1', 'hz2', 'sh1'].map((zone, i) => ({ id: i + 1, zone }));
 
 /** The unit's log holds these changes, each with the registry's entry that it follows. */
 function found(...changes: readonly [voters: number[], follows: number][]): string[] {
-  const watch = new Watch();
+  const watch = new SafetyWatch();
   changes.forEach(([voters, follows], i) => {
     const payload = encodeMembership({ ...votersOnly(voters), follows });
     watch.entry(1, 1, { index: i + 1, term: 1, kind: EntryKind.membership, payload }, null, 0);
   });
   const run = { world: { topology: { units: 1 }, places }, watch } as unknown as CheckedRun;
-  return members.check(run).findings.map(({ text }) => text);
+  return membershipValid.check(run).findings.map(({ text }) => text);
 }
 
 it('a membership change may not follow an older registry entry than the previous change', () => {

@@ -5,8 +5,8 @@ import { isAtRest } from '../../server/core/placement/revision.ts';
 import { zoneSafeVoters } from '../../server/core/replication/voters.ts';
 import { holdersOf, placementOf, votersOfList } from '../../server/core/topology.ts';
 import type { World } from '../world/world.ts';
-import { type CheckedRun, type Checker, resultOf } from './checker.ts';
-import { unitNumbers } from './unit-copies.ts';
+import { type CheckedRun, type Checker, checkResult } from './checker.ts';
+import { unitNumbers } from './cluster-view.ts';
 
 /**
  * Checks every committed Raft membership change:
@@ -15,13 +15,13 @@ import { unitNumbers } from './unit-copies.ts';
  * - A placed unit that could survive the loss of any zone still can, unless one of its voters was
  *   removed from the cluster.
  */
-export const members: Checker<Pick<CheckedRun, 'world' | 'watch'>> = {
+export const membershipValid: Checker<Pick<CheckedRun, 'world' | 'watch'>> = {
   name: 'members as the registry names them',
   check({ world, watch }) {
     const wrong: string[] = [];
-    let made = 0;
+    let checked = 0;
     for (const unit of unitNumbers(world)) {
-      made += 1;
+      checked += 1;
       let before = 0;
       let votersBefore: readonly ServerId[] = [];
       for (const { index, kind, payload } of watch.logs.get(unit)?.all() ?? []) {
@@ -29,7 +29,7 @@ export const members: Checker<Pick<CheckedRun, 'world' | 'watch'>> = {
         const membership = decodeMembership(payload);
         const { follows, voters } = membership;
         const text = `unit ${unit}, entry ${index}`;
-        made += 1;
+        checked += 1;
         if (follows < before) wrong.push(`${text}: it follows entry ${follows} after ${before}`);
         before = follows;
         // The initial membership follows no registry entry, and all founders vote. That may last
@@ -37,13 +37,13 @@ export const members: Checker<Pick<CheckedRun, 'world' | 'watch'>> = {
         const isChosen = follows > 0 && voters.join() !== votersBefore.join();
         const isWorse =
           placementOf(world.topology, unit) !== undefined &&
-          isStepBack(world, votersBefore, voters);
+          losesZoneSafety(world, votersBefore, voters);
         votersBefore = voters;
-        if (isChosen && (isWorse || canDoWithLess(world, voters)))
+        if (isChosen && (isWorse || isAvoidablyUnsafe(world, voters)))
           wrong.push(`${text}: of the voters ${voters.join(', ')} half are in one zone`);
       }
     }
-    return resultOf(this.name, made, wrong);
+    return checkResult(this.name, checked, wrong);
   },
 };
 
@@ -51,15 +51,15 @@ export const members: Checker<Pick<CheckedRun, 'world' | 'watch'>> = {
  * Whether every Raft group has the members and the commit rule that the cluster registry specifies,
  * only those servers have a replica, and the loss of any one zone is survivable.
  */
-export function membersAreThere(world: World): boolean {
-  return misplaced(world) === null;
+export function isFullyPlaced(world: World): boolean {
+  return findMisplaced(world) === null;
 }
 
 /**
  * Describes the first Raft group whose replicas, voters or commit rule are not yet as the cluster
  * registry specifies, or returns null.
  */
-export function misplaced(world: World): string | null {
+export function findMisplaced(world: World): string | null {
   const { topology } = world;
   const inTwoCities = topology.layout?.survives === 'city';
   for (const unit of [0, ...unitNumbers(world)]) {
@@ -92,7 +92,7 @@ export function misplaced(world: World): string | null {
  * Whether a change of voters gives one zone half of the votes where none had that before, although
  * no earlier voter was removed from the cluster.
  */
-function isStepBack(
+function losesZoneSafety(
   world: World,
   before: readonly ServerId[],
   voters: readonly ServerId[],
@@ -109,7 +109,7 @@ function isSettled(world: World, membership: Membership): boolean {
 }
 
 /** Whether one zone has half of the votes although a subset of these voters could avoid that. */
-function canDoWithLess(world: World, voters: readonly ServerId[]): boolean {
+function isAvoidablyUnsafe(world: World, voters: readonly ServerId[]): boolean {
   const places = world.places.filter(({ id }) => voters.includes(id));
   return hasHalfInOneZone(world, voters) && zoneSafeVoters(places) !== null;
 }

@@ -1,7 +1,7 @@
 import type { MoneyProof } from './checker.ts';
-import { type CheckedBooks, type Checker, type CheckResult, resultOf } from './checker.ts';
-import { NO_SUMS, type Sums, sumsOf, type UnitSums } from './sums.ts';
-import { type Copies, copiesOf, unitNumbers } from './unit-copies.ts';
+import { type CheckedBooks, type Checker, type CheckResult, checkResult } from './checker.ts';
+import { type ClusterView, replicasOf, unitNumbers } from './cluster-view.ts';
+import { type BalanceSums, NO_SUMS, sumsOf, type UnitSums } from './sums.ts';
 
 const NAME = 'money kept';
 
@@ -10,22 +10,22 @@ const NAME = 'money kept';
  * The clearing accounts of any two units net to zero, because no cross-unit transfer is in flight
  * once a run has settled.
  */
-export const money: Checker<Pick<CheckedBooks, 'world'>> = {
+export const moneyConserved: Checker<Pick<CheckedBooks, 'world'>> = {
   name: NAME,
   check({ world }): CheckResult {
     const wrong: string[] = [];
-    let made = 0;
+    let checked = 0;
     const units: UnitBooks[] = [];
     for (const unit of unitNumbers(world)) {
-      for (const [i, copy] of copiesOf(world, unit).entries()) {
-        const sums = sumsOf(copy.unit.books);
-        made += sums.accounts;
-        wrong.push(...unbalanced(`unit ${unit}, server ${copy.server}`, sums));
+      for (const [i, replica] of replicasOf(world, unit).entries()) {
+        const sums = sumsOf(replica.unit.books);
+        checked += sums.accounts;
+        wrong.push(...unbalanced(`unit ${unit}, server ${replica.server}`, sums));
         if (i === 0) units.push({ unit, sums });
       }
     }
     wrong.push(...unclearedPairs(units));
-    return resultOf(NAME, made, wrong);
+    return checkResult(NAME, checked, wrong);
   },
 };
 
@@ -33,9 +33,9 @@ export const money: Checker<Pick<CheckedBooks, 'world'>> = {
  * Returns the debit and credit totals of each ledger in each unit, from the unit's first running
  * replica, for the run's report.
  */
-export function moneyProofs(world: Copies): MoneyProof[] {
+export function moneyProofs(world: ClusterView): MoneyProof[] {
   return unitNumbers(world).flatMap((unit) => {
-    const [first] = copiesOf(world, unit);
+    const [first] = replicasOf(world, unit);
     if (first === undefined) return [];
     return sumsOf(first.unit.books).byLedger.map(([ledger, sums]) => ({ ledger, unit, ...sums }));
   });
@@ -73,7 +73,7 @@ function unclearedPairs(units: readonly UnitBooks[]): string[] {
       for (const ledger of ledgersOf(home, far)) {
         const sent = home.sums.clearing.get(`${ledger}:${far.unit}`) ?? NO_SUMS;
         const received = far.sums.clearing.get(`${ledger}:${home.unit}`) ?? NO_SUMS;
-        const text = uncleared(sent, received);
+        const text = clearingMismatch(sent, received);
         if (text !== null)
           wrong.push(`ledger ${ledger}, unit ${home.unit} to ${far.unit}: ${text}`);
       }
@@ -86,7 +86,7 @@ function unclearedPairs(units: readonly UnitBooks[]): string[] {
  * Describes how the sending unit's clearing account (`home`) differs from the receiving unit's
  * (`far`), or returns null if they match.
  */
-export function uncleared(home: Sums, far: Sums): string | null {
+export function clearingMismatch(home: BalanceSums, far: BalanceSums): string | null {
   const pending = home.creditsPending - far.debitsPending;
   if (pending !== 0n) return `${pending} more is pending at home`;
   const posted = home.creditsPosted - far.debitsPosted;

@@ -2,7 +2,7 @@ import { TransferRowWord, TransferWord } from '../../ledger/layout.ts';
 import { getWords } from '../../ledger/model/unpack.ts';
 import { rowKindOf } from '../../ledger/row-kind.ts';
 import type { CheckedHistory } from './checker.ts';
-import { allRowsOf, copiesOf, unitNumbers } from './unit-copies.ts';
+import { allRowsOf, replicasOf, unitNumbers } from './cluster-view.ts';
 
 const PAGE_ROWS = 20_000;
 const LAST_TIMESTAMP = (1n << 63n) - 1n;
@@ -10,7 +10,7 @@ const LAST_TIMESTAMP = (1n << 63n) - 1n;
 /**
  * A row of a unit's final books: a transfer, one side of it, or a related event such as an expiry.
  */
-export interface Row {
+export interface BookedRow {
   readonly words: Uint32Array;
   readonly unit: number;
   /** A `RowKind`. */
@@ -26,11 +26,11 @@ export interface Row {
  * Reads all rows booked since the load began, from one replica of each unit, sorted by estimated
  * booking time. Rows of one unit keep their order.
  */
-export function rowsOf({ world, timing }: CheckedHistory): Row[] {
-  const rows: Row[] = [];
+export function bookedRowsOf({ world, timing }: CheckedHistory): BookedRow[] {
+  const rows: BookedRow[] = [];
   for (const unit of unitNumbers(world)) {
-    const [copy] = copiesOf(world, unit);
-    const books = copy && allRowsOf(world, copy);
+    const [replica] = replicasOf(world, unit);
+    const books = replica && allRowsOf(world, replica);
     const query = {
       source: { kind: 'all' },
       toTimestamp: LAST_TIMESTAMP,

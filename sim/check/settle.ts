@@ -2,14 +2,14 @@ import { preferredLeader } from '../../server/core/topology.ts';
 import type { Host } from '../world/host.ts';
 import type { World } from '../world/world.ts';
 import type { CheckedRun, Finding } from './checker.ts';
-import { membersAreThere, misplaced } from './members.ts';
-import { copiesOf, unitNumbers } from './unit-copies.ts';
+import { replicasOf, unitNumbers } from './cluster-view.ts';
+import { findMisplaced, isFullyPlaced } from './members.ts';
 
 export const LIVENESS = 'alive after heal';
 
 const SECOND_US = 1_000_000;
 /** Simulated time between two polls of a condition. A poll costs more than a simulation event. */
-const LOOK_US = 10_000;
+const POLL_US = 10_000;
 /**
  * Time allowed for outstanding requests to end after all faults have. It covers the clients' whole
  * retry window, so that this bound cuts no request short.
@@ -27,7 +27,7 @@ const RULES_SECONDS = 10;
  * Time allowed for pending transfers to expire, on top of their timeout. Expiry can be late,
  * because a clock may have run ahead and a unit's time never goes back.
  */
-const ENDED_SECONDS = 30;
+const EXPIRY_SECONDS = 30;
 /**
  * Base time allowed for leadership to return to the preferred servers. Each server hands over one
  * unit every 0.5 s, and first waits until the peer is stable.
@@ -35,50 +35,54 @@ const ENDED_SECONDS = 30;
 const HOME_SECONDS = 20;
 const HOME_SECONDS_A_UNIT = 0.5;
 
-export interface Settled {
+export interface SettleResult {
   readonly findings: readonly Finding[];
-  readonly made: number;
+  readonly checked: number;
 }
 
 /** A condition that the cluster must reach within `seconds` of simulated time. */
-interface Step {
+interface Goal {
   readonly what: string;
   readonly seconds: number;
   readonly done: () => boolean;
   /** Describes what is still wrong if the condition is not reached in time. */
-  readonly amiss?: () => string | null;
+  readonly explain?: () => string | null;
 }
 
 /**
  * Checks liveness: runs the cluster, after its load and faults have ended, until it has fully
  * recovered. Returns a finding for each condition that was not reached within its time limit.
  */
-export function settle({ world, load, balances }: CheckedRun): Settled {
+export function settle({ world, load, balances }: CheckedRun): SettleResult {
   const homeSeconds = HOME_SECONDS + HOME_SECONDS_A_UNIT * world.topology.units;
-  const endedSeconds = ENDED_SECONDS + load.requests.longestTimeoutSeconds;
-  const steps: readonly Step[] = [
+  const expirySeconds = EXPIRY_SECONDS + load.requests.longestTimeoutSeconds;
+  const goals: readonly Goal[] = [
     { what: 'all servers run', seconds: RUNNING_SECONDS, done: () => allRun(world) },
     { what: 'all units led', seconds: LED_SECONDS, done: () => allLed(world) },
-    { what: 'all units by the newest rules', seconds: RULES_SECONDS, done: () => allRaised(world) },
+    {
+      what: 'all units by the newest rules',
+      seconds: RULES_SECONDS,
+      done: () => allUpgraded(world),
+    },
     { what: 'all requests answered', seconds: ANSWERED_SECONDS, done: () => load.idle },
     { what: 'a trial balance', seconds: ANSWERED_SECONDS, done: () => balances.ended },
-    { what: 'nothing held any more', seconds: SETTLED_SECONDS, done: () => nothingHeld(world) },
+    { what: 'nothing held any more', seconds: SETTLED_SECONDS, done: () => noneInMemory(world) },
     {
       what: 'all members in their places',
       seconds: SETTLED_SECONDS,
-      done: () => allRun(world) && membersAreThere(world),
-      amiss: () => misplaced(world),
+      done: () => allRun(world) && isFullyPlaced(world),
+      explain: () => findMisplaced(world),
     },
-    { what: 'all books repaired', seconds: SETTLED_SECONDS, done: () => allSound(world) },
+    { what: 'all books repaired', seconds: SETTLED_SECONDS, done: () => allIntact(world) },
     { what: 'all leaders home', seconds: homeSeconds, done: () => leadersAreHome(world) },
-    { what: 'all expired that was pending', seconds: endedSeconds, done: () => allEnded(world) },
-    { what: 'all books equal', seconds: SETTLED_SECONDS, done: () => settled(world) },
+    { what: 'all expired that was pending', seconds: expirySeconds, done: () => allExpired(world) },
+    { what: 'all books equal', seconds: SETTLED_SECONDS, done: () => converged(world) },
     {
       // A change that its operator has given up on may still take effect late.
       what: 'all at rest together',
       seconds: SETTLED_SECONDS,
-      done: () => allRun(world) && membersAreThere(world) && settled(world),
-      amiss: () => misplaced(world),
+      done: () => allRun(world) && isFullyPlaced(world) && converged(world),
+      explain: () => findMisplaced(world),
     },
     ...(world.backup.askedUs.size > 0 ? [allArchived(world)] : []),
     ...(load.notes.share > 0 ? [erasuresDone(world)] : []),
@@ -86,35 +90,35 @@ export function settle({ world, load, balances }: CheckedRun): Settled {
     {
       what: 'all books still sound',
       seconds: SETTLED_SECONDS,
-      done: () => allSound(world) && settled(world),
+      done: () => allIntact(world) && converged(world),
     },
   ];
   world.followRegistry();
-  return { findings: steps.flatMap((step) => take(world, step)), made: steps.length };
+  return { findings: goals.flatMap((goal) => waitFor(world, goal)), checked: goals.length };
 }
 
-function allSound({ members }: World): boolean {
-  return members.every(({ books }) => [...books.values()].every(({ isSound }) => isSound));
+function allIntact({ members }: World): boolean {
+  return members.every(({ books }) => [...books.values()].every(({ isIntact }) => isIntact));
 }
 
 /**
  * Returns the condition that each replica has the registry's archive horizon, and has deleted the
  * rows behind it.
  */
-function allArchived(world: World): Step {
+function allArchived(world: World): Goal {
   const isDone = ({ server, books }: Host) =>
     server?.units.every(
       ({ unit, machine }) =>
         machine.horizon?.epoch === server.registry.horizon?.epoch && !books.get(unit)!.isArchiving,
     );
-  const done = () => world.members.every(isDone) && membersAreThere(world) && settled(world);
+  const done = () => world.members.every(isDone) && isFullyPlaced(world) && converged(world);
   return { what: 'all deleted that is archived', seconds: SETTLED_SECONDS, done };
 }
 
 /** Returns the condition that each server reports no erased transfer note left in its files. */
-function erasuresDone(world: World): Step {
+function erasuresDone(world: World): Goal {
   const isDone = () => world.members.every(({ server }) => server?.erasuresPending === 0);
-  const done = () => isDone() && membersAreThere(world) && settled(world);
+  const done = () => isDone() && isFullyPlaced(world) && converged(world);
   return { what: 'all erasures done', seconds: SETTLED_SECONDS, done };
 }
 
@@ -131,12 +135,12 @@ export function loseIdleLeader(world: World): readonly Finding[] {
   if (zone === undefined || world.successor !== null) return [];
   for (const host of world.hosts) if (host.zone === zone && host.isRunning) world.kill(host.id);
   const what = `all units led without zone ${zone}`;
-  return take(world, { what, seconds: LED_SECONDS, done: () => allLed(world) });
+  return waitFor(world, { what, seconds: LED_SECONDS, done: () => allLed(world) });
 }
 
 function isSecondCity(world: World, zone: string): boolean {
   return unitNumbers(world).some((unit) => {
-    const { voters, inTwoCities } = copiesOf(world, unit)[0]!.unit.group.raft.membership;
+    const { voters, inTwoCities } = replicasOf(world, unit)[0]!.unit.group.raft.membership;
     const left = voters.map((id) => world.host(id).zone).filter((other) => other !== zone);
     return inTwoCities === true && new Set(left.map((other) => world.cityOf(other))).size < 2;
   });
@@ -146,22 +150,22 @@ function isSecondCity(world: World, zone: string): boolean {
  * Runs the simulation until the goal is reached or its time is up. Returns a finding in the second
  * case.
  */
-function take(world: World, { what, seconds, done, amiss }: Step): Finding[] {
+function waitFor(world: World, { what, seconds, done, explain }: Goal): Finding[] {
   const { scheduler } = world;
   const endUs = scheduler.nowUs + seconds * SECOND_US;
   while (!done() && scheduler.nowUs < endUs) {
-    scheduler.run(Math.min(endUs, scheduler.nowUs + LOOK_US));
+    scheduler.run(Math.min(endUs, scheduler.nowUs + POLL_US));
     world.followRegistry();
   }
   if (done()) return [];
-  const text = [`not within ${seconds} s: ${what}`, amiss?.()].filter(Boolean).join(': ');
+  const text = [`not within ${seconds} s: ${what}`, explain?.()].filter(Boolean).join(': ');
   return [{ check: LIVENESS, text }];
 }
 
 /**
  * Whether no server still holds a request in memory. Requests that nobody waits for must not leak.
  */
-function nothingHeld({ hosts }: World): boolean {
+function noneInMemory({ hosts }: World): boolean {
   return hosts.every(({ server }) => {
     if (server === null) return true;
     const { requests, bytes, unanswered } = server.load;
@@ -172,8 +176,9 @@ function nothingHeld({ hosts }: World): boolean {
 /** Whether each unit is led by its preferred server, and by no other. */
 export function leadersAreHome(world: World): boolean {
   return unitNumbers(world).every((unit) =>
-    copiesOf(world, unit).every(
-      (copy) => copy.unit.group.serving === (preferredLeader(world.topology, unit) === copy.server),
+    replicasOf(world, unit).every(
+      (replica) =>
+        replica.unit.group.serving === (preferredLeader(world.topology, unit) === replica.server),
     ),
   );
 }
@@ -182,9 +187,9 @@ export function leadersAreHome(world: World): boolean {
  * Whether no pending transfer with a timeout is left. A leader that forgets to expire one keeps a
  * customer's money reserved.
  */
-function allEnded(world: World): boolean {
+function allExpired(world: World): boolean {
   return unitNumbers(world).every((unit) =>
-    copiesOf(world, unit).every((copy) => copy.unit.machine.nextDeadline === null),
+    replicasOf(world, unit).every((replica) => replica.unit.machine.nextDeadline === null),
   );
 }
 
@@ -192,9 +197,9 @@ function allEnded(world: World): boolean {
  * Whether the replicas of each unit have all applied and written back the same entries, their logs
  * have no others, and no cross-unit transfer is in flight.
  */
-export function settled(world: World): boolean {
+export function converged(world: World): boolean {
   return unitNumbers(world).every((unit) => {
-    const all = copiesOf(world, unit);
+    const all = replicasOf(world, unit);
     return all.every(
       ({ unit: { machine, books, group } }) =>
         machine.index === all[0]!.unit.machine.index &&
@@ -214,15 +219,15 @@ function allRun({ members, topology }: World): boolean {
 }
 
 /** Whether each unit has switched to the newest rule version that all servers support. */
-function allRaised(world: World): boolean {
-  const known = Math.min(...world.members.map(({ release }) => release.ruleVersion));
+function allUpgraded(world: World): boolean {
+  const supported = Math.min(...world.members.map(({ release }) => release.ruleVersion));
   return unitNumbers(world).every((unit) =>
-    copiesOf(world, unit).some((copy) => copy.unit.machine.ruleVersion >= known),
+    replicasOf(world, unit).some((replica) => replica.unit.machine.ruleVersion >= supported),
   );
 }
 
 function allLed(world: World): boolean {
   return unitNumbers(world).every((unit) =>
-    copiesOf(world, unit).some((copy) => copy.unit.group.serving),
+    replicasOf(world, unit).some((replica) => replica.unit.group.serving),
   );
 }

@@ -1,13 +1,13 @@
 import { placementOf, slotOwners } from '../../server/core/topology.ts';
 import { clusterOf } from '../plan/cluster.ts';
-import type { Plan } from '../plan/plan.ts';
-import { type Checker, resultOf } from './checker.ts';
+import type { RunPlan } from '../plan/plan.ts';
+import { type Checker, checkResult } from './checker.ts';
 
 /**
  * Returns the additional checks for a plan with spare units (nearly empty shards reserved for
  * growth).
  */
-export function spareCheckers(plan: Plan): Checker[] {
+export function spareCheckers(plan: RunPlan): Checker[] {
   if (plan.spareUnits === undefined) return [];
   const grows = plan.drill === 'grow' && plan.units - plan.spareUnits === 1;
   return [sameSlots(plan), ...(grows ? [grown(plan)] : [])];
@@ -15,9 +15,9 @@ export function spareCheckers(plan: Plan): Checker[] {
 
 /**
  * Checks that the map from hash slots to units is still the initial one in every registry replica
- * and in all books, despite restarts, repairs and promotions. answers.ts covers the gateways' maps.
+ * and in all books, despite restarts, repairs and promotions. probe-servers.ts covers the gateways' maps.
  */
-function sameSlots({ units, spareUnits }: Plan): Checker {
+function sameSlots({ units, spareUnits }: RunPlan): Checker {
   const founded = slotOwners(units, spareUnits).join();
   return {
     name: 'slots as founded',
@@ -34,7 +34,7 @@ function sameSlots({ units, spareUnits }: Plan): Checker {
             ],
       );
       const others = maps.filter(({ slots }) => slots?.join() !== founded);
-      return resultOf(
+      return checkResult(
         this.name,
         maps.length,
         others.map(({ where }) => `${where} has another map`),
@@ -47,7 +47,7 @@ function sameSlots({ units, spareUnits }: Plan): Checker {
  * Checks that the cluster grew without moving data: no added server has ever had unit 1, and unit 2
  * shares no server with unit 1.
  */
-function grown(plan: Plan): Checker {
+function grown(plan: RunPlan): Checker {
   const founders = clusterOf(plan).servers.map(({ id }) => id);
   return {
     name: 'grown by a spare unit',
@@ -59,7 +59,7 @@ function grown(plan: Plan): Checker {
       const [first, second] = [1, 2].map((unit) => placementOf(world.topology, unit)?.servers);
       if (!first || !second || second.some((id) => first.includes(id)))
         wrong.push('units 1 and 2 share a server');
-      return resultOf(this.name, joined.length, wrong);
+      return checkResult(this.name, joined.length, wrong);
     },
   };
 }

@@ -4,14 +4,14 @@ import { TransferStatus } from '../../ledger/status.ts';
 import type { LookUp } from '../../server/core/books/books.ts';
 import { mustFail } from '../load/new-accounts.ts';
 import { Outcome } from '../load/request-log.ts';
-import { NONE, RequestKind } from '../load/requests.ts';
+import { NO_ROW, RequestKind } from '../load/requests.ts';
 import { testPlan } from '../testing/plan.ts';
+import { acknowledgedKept, acknowledgedProof } from './acknowledged.ts';
+import { replicasEqual } from './books-equal.ts';
 import type { CheckedRun } from './checker.ts';
-import { copies } from './copies.ts';
-import { acknowledgedProof, kept } from './kept.ts';
-import { money, moneyProofs, uncleared } from './money.ts';
+import { clearingMismatch, moneyConserved, moneyProofs } from './money.ts';
 import { settle } from './settle.ts';
-import { changing, loadedRun, withCopy } from './testing/settled-run.ts';
+import { loadedRun, withMembers, withReplica } from './testing/settled-run.ts';
 
 let run: CheckedRun;
 
@@ -30,8 +30,8 @@ function withWord(server: number, unit: number, word: number): CheckedRun {
   const image = books.load();
   const accounts = [...image.accounts].map((piece) => piece.slice());
   accounts[0]![word]! += 1;
-  return withCopy(run, server, unit, {
-    books: changing(books, { load: () => ({ ...image, accounts }) }),
+  return withReplica(run, server, unit, {
+    books: withMembers(books, { load: () => ({ ...image, accounts }) }),
   });
 }
 
@@ -44,7 +44,7 @@ function withLookUp(server: number, unit: number, change: (found: LookUp) => Loo
       first = false;
       return change(found);
     });
-  return withCopy(run, server, unit, { books: changing(books, { lookUp }) });
+  return withReplica(run, server, unit, { books: withMembers(books, { lookUp }) });
 }
 
 function texts(found: { readonly findings: readonly { readonly text: string }[] }): string {
@@ -53,9 +53,9 @@ function texts(found: { readonly findings: readonly { readonly text: string }[] 
 
 describe('money kept', () => {
   it('passes in a correct run', () => {
-    const { findings, made } = money.check(run);
+    const { findings, checked } = moneyConserved.check(run);
     expect(findings).toEqual([]);
-    expect(made).toBeGreaterThan(3 * 40);
+    expect(checked).toBeGreaterThan(3 * 40);
     const [proof] = moneyProofs(run.world);
     expect(proof).toMatchObject({ ledger: 978, unit: 1, debitsPending: 0n });
     expect(proof!.debitsPosted).toBe(proof!.creditsPosted);
@@ -64,63 +64,63 @@ describe('money kept', () => {
 
   it('fails when one replica has a cent too much', () => {
     const wrong = withWord(3, 2, AccountWord.creditsPosted);
-    expect(texts(money.check(wrong))).toMatch(/unit 2, server 3.*debits \d+, credits \d+/);
+    expect(texts(moneyConserved.check(wrong))).toMatch(/unit 2, server 3.*debits \d+, credits \d+/);
   });
 
   it('fails when a pending transfer has only one side', () => {
     const wrong = withWord(2, 1, AccountWord.debitsPending);
-    expect(texts(money.check(wrong))).toContain('pending debits 1, credits 0');
+    expect(texts(moneyConserved.check(wrong))).toContain('pending debits 1, credits 0');
   });
 
   it('fails when what one unit sent is not what the other received', () => {
     const none = { debitsPending: 0n, debitsPosted: 0n, creditsPending: 0n, creditsPosted: 0n };
     const home = { ...none, creditsPosted: 70n, creditsPending: 5n };
     const far = { ...none, debitsPosted: 70n, debitsPending: 5n };
-    expect(uncleared(home, far)).toBeNull();
-    expect(uncleared(home, { ...far, debitsPosted: 75n })).toContain('-5 more was sent');
-    expect(uncleared(home, { ...far, debitsPending: 0n })).toContain('5 more is pending');
+    expect(clearingMismatch(home, far)).toBeNull();
+    expect(clearingMismatch(home, { ...far, debitsPosted: 75n })).toContain('-5 more was sent');
+    expect(clearingMismatch(home, { ...far, debitsPending: 0n })).toContain('5 more is pending');
   });
 });
 
 describe('replicas equal', () => {
   it('passes in a correct run', () => {
-    expect(copies.check(run)).toEqual({ findings: [], made: 4 });
+    expect(replicasEqual.check(run)).toEqual({ findings: [], checked: 4 });
   });
 
   it('fails when one account of one replica differs', () => {
-    expect(texts(copies.check(withWord(2, 1, AccountWord.debitsPosted)))).toContain(
+    expect(texts(replicasEqual.check(withWord(2, 1, AccountWord.debitsPosted)))).toContain(
       'servers 1 and 2 differ in their accounts',
     );
   });
 
   it('fails when the digests differ', () => {
     const { machine } = run.world.host(2).server!.units[1]!;
-    const wrong = withCopy(run, 2, 2, { machine: changing(machine, { digest: 'f00d' }) });
-    expect(texts(copies.check(wrong))).toContain('servers 1 and 2 differ in their digests');
-    expect(texts(copies.check(wrong))).toContain('books and its memory differ');
+    const wrong = withReplica(run, 2, 2, { machine: withMembers(machine, { digest: 'f00d' }) });
+    expect(texts(replicasEqual.check(wrong))).toContain('servers 1 and 2 differ in their digests');
+    expect(texts(replicasEqual.check(wrong))).toContain('books and its memory differ');
   });
 
   it('fails when a row is missing', () => {
     const books = booksOf(3, 1);
     const scan = (query: Parameters<typeof books.scan>[0]) => books.scan(query).slice(1);
-    const wrong = withCopy(run, 3, 1, { books: changing(books, { scan }) });
-    expect(texts(copies.check(wrong))).toContain('servers 1 and 3 differ in the row of');
+    const wrong = withReplica(run, 3, 1, { books: withMembers(books, { scan }) });
+    expect(texts(replicasEqual.check(wrong))).toContain('servers 1 and 3 differ in the row of');
   });
 });
 
 describe('acknowledged transfers kept', () => {
   it('passes in a correct run', () => {
-    const { findings, made } = kept.check(run);
+    const { findings, checked } = acknowledgedKept.check(run);
     expect(findings).toEqual([]);
     const proof = acknowledgedProof(run.world, run.load);
     expect(proof.lost).toEqual([]);
     expect(proof.found).toBe(proof.acknowledged);
-    expect(made).toBeGreaterThan(3 * proof.acknowledged);
+    expect(checked).toBeGreaterThan(3 * proof.acknowledged);
   });
 
   it('fails when one replica has lost one', () => {
     const wrong = withLookUp(2, 1, () => null);
-    expect(texts(kept.check(wrong))).toMatch(
+    expect(texts(acknowledgedKept.check(wrong))).toMatch(
       /acknowledged, but not in the books: 0x.* of server 2/,
     );
     const again = withLookUp(2, 1, () => null);
@@ -135,14 +135,14 @@ describe('acknowledged transfers kept', () => {
       row[TransferWord.amount]! += 1;
       return row;
     });
-    expect(texts(kept.check(wrong))).toContain('not in the books');
+    expect(texts(acknowledgedKept.check(wrong))).toContain('not in the books');
   });
 
   it('fails when a refused one is booked', () => {
     const { requests } = run.load;
     const row = requests.outcome.indexOf(Outcome.ok);
     requests.status[row] = TransferStatus.exceeds_credits;
-    expect(texts(kept.check(run))).toContain('refused, but in the books');
+    expect(texts(acknowledgedKept.check(run))).toContain('refused, but in the books');
     requests.status[row] = TransferStatus.created;
   });
 });
@@ -155,7 +155,7 @@ describe('chains of new accounts', () => {
     const pieces = [...image.accounts];
     pieces.push(pieces.pop()!.slice(0, -ACCOUNT_ROW_WORDS));
     const load = () => ({ ...image, accounts: pieces });
-    return withCopy(run, 1, unit, { books: changing(books, { load }) });
+    return withReplica(run, 1, unit, { books: withMembers(books, { load }) });
   }
 
   it('are sometimes refused, and sometimes requested by two clients at once', () => {
@@ -163,11 +163,11 @@ describe('chains of new accounts', () => {
     const rows = Array.from({ length: count }, (_, row) => row);
     const asked = rows.filter((row) => kind[row] === RequestKind.accounts);
     expect(asked.some((row) => mustFail(row) && outcome[row] === Outcome.refused)).toBe(true);
-    expect(asked.some((row) => of[row] !== NONE)).toBe(true);
+    expect(asked.some((row) => of[row] !== NO_ROW)).toBe(true);
   });
 
   it('fail the check if one of their accounts is missing', () => {
-    expect(texts(kept.check(withoutNewest(1)))).toMatch(
+    expect(texts(acknowledgedKept.check(withoutNewest(1)))).toMatch(
       /accounts of request \d+ are there: .*false/,
     );
   });

@@ -3,14 +3,14 @@ import { ACCOUNT_ROW_WORDS, AccountWord } from '../../ledger/layout.ts';
 import type { Books } from '../../server/core/books/books.ts';
 
 /** Totals of the four balances over a set of accounts, in minor units. */
-export interface Sums {
+export interface BalanceSums {
   debitsPending: bigint;
   debitsPosted: bigint;
   creditsPending: bigint;
   creditsPosted: bigint;
 }
 
-export const NO_SUMS: Sums = {
+export const NO_SUMS: BalanceSums = {
   debitsPending: 0n,
   debitsPosted: 0n,
   creditsPending: 0n,
@@ -20,24 +20,24 @@ export const NO_SUMS: Sums = {
 export interface UnitSums {
   readonly accounts: number;
   /** Totals of each ledger, including its clearing accounts, in ascending order of ledger. */
-  readonly byLedger: readonly (readonly [ledger: number, sums: Sums])[];
+  readonly byLedger: readonly (readonly [ledger: number, sums: BalanceSums])[];
   /**
    * Totals of the clearing accounts only, keyed by `ledger:other unit`. Most keys have a single
    * account.
    */
-  readonly clearing: ReadonlyMap<string, Sums>;
+  readonly clearing: ReadonlyMap<string, BalanceSums>;
 }
 
 export function sumsOf(books: Pick<Books, 'load'>): UnitSums {
-  const byLedger = new Map<number, Sums>();
-  const clearing = new Map<string, Sums>();
+  const byLedger = new Map<number, BalanceSums>();
+  const clearing = new Map<string, BalanceSums>();
   let accounts = 0;
-  for (const piece of books.load().accounts) {
-    for (let at = 0; at < piece.length; at += ACCOUNT_ROW_WORDS) {
+  for (const chunk of books.load().accounts) {
+    for (let at = 0; at < chunk.length; at += ACCOUNT_ROW_WORDS) {
       accounts += 1;
-      add(byLedger, piece[at + AccountWord.ledger]!, piece, at);
-      const other = clearingFor(piece, at);
-      if (other !== null) add(clearing, other, piece, at);
+      add(byLedger, chunk[at + AccountWord.ledger]!, chunk, at);
+      const other = clearingFor(chunk, at);
+      if (other !== null) add(clearing, other, chunk, at);
     }
   }
   return { accounts, byLedger: [...byLedger].sort(([a], [b]) => a - b), clearing };
@@ -52,7 +52,7 @@ function clearingFor(row: Uint32Array, at: number): string | null {
   return `${row[at + 1]}:${row[at]! >>> 16}`;
 }
 
-function add<Key>(all: Map<Key, Sums>, key: Key, row: Uint32Array, at: number): void {
+function add<Key>(all: Map<Key, BalanceSums>, key: Key, row: Uint32Array, at: number): void {
   let sums = all.get(key);
   if (sums === undefined) {
     sums = { ...NO_SUMS };

@@ -1,6 +1,6 @@
 import { TransferFlag } from '../../ledger/layout.ts';
 import { Outcome } from '../load/request-log.ts';
-import { type CheckedRun, type Checker, resultOf } from './checker.ts';
+import { type CheckedRun, type Checker, checkResult } from './checker.ts';
 
 /**
  * Longest tolerated latency of a balancing or closing request. It may need several rounds, and in
@@ -28,7 +28,7 @@ export const sweepsEnd: Checker<Pick<CheckedRun, 'isCalm' | 'load'>> = {
         `request #${row + 1} ${isAnswered ? `took ${tookMs.toFixed(0)} ms` : 'has no answer'}`,
       ];
     });
-    return resultOf(this.name, rows.length, wrong);
+    return checkResult(this.name, rows.length, wrong);
   },
 };
 

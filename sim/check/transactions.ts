@@ -2,12 +2,12 @@ import { RECORD_WORDS, TransferFlag } from '../../ledger/layout.ts';
 import { Flag, has, type TransferFields, U128_MAX } from '../../ledger/model/fields.ts';
 import { getWords, unpackTransfer } from '../../ledger/model/unpack.ts';
 import { Outcome } from '../load/request-log.ts';
-import { NONE } from '../load/requests.ts';
+import { NO_ROW } from '../load/requests.ts';
 import type { CheckedBooks } from './checker.ts';
 import {
-  type Answer,
-  type Booking,
-  leavesOpen,
+  type ActualBooking,
+  type ClientResponse,
+  isInconclusive,
   saysBooked,
   type Transaction,
 } from './serial/history.ts';
@@ -15,12 +15,12 @@ import {
 type Load = CheckedBooks['load'];
 
 /** A single transfer or a chain that the simulated clients sent, with all responses to it. */
-export interface Sent extends Transaction {
+export interface SentTransaction extends Transaction {
   /** Index of the request that first sent the transaction. */
   readonly row: number;
   /** Index of the transaction's first transfer within its request. */
   readonly first: number;
-  answers: readonly Told[];
+  responses: readonly SentResponse[];
   /**
    * Whether a request that sent the transaction ended without a conclusive response, so that it may
    * have been booked unnoticed.
@@ -30,10 +30,10 @@ export interface Sent extends Transaction {
    * How the final books have booked the transaction, or null if they haven't. Filled in by
    * `RunHistory`.
    */
-  booking: Booking | null;
+  booking: ActualBooking | null;
 }
 
-export interface Told extends Answer {
+export interface SentResponse extends ClientResponse {
   /**
    * Timestamp that the response reported. Null unless the transaction is the first of its request.
    */
@@ -44,20 +44,21 @@ export interface Told extends Answer {
  * Splits all write requests of a load into transactions (single transfers and chains), in the order
  * in which they were first sent. Responses to repeated requests are attached to the original.
  */
-export function transactionsOf({ requests, wire }: Load): Sent[] {
-  const all: Sent[] = [];
+export function transactionsOf({ requests, wire }: Load): SentTransaction[] {
+  const all: SentTransaction[] = [];
   const firstOf = new Int32Array(requests.count);
   for (let row = 0; row < requests.count; row += 1) {
     if (requests.transfers[row] === 0) continue;
     firstOf[row] = all.length;
-    if (requests.again[row] === NONE) all.push(...split({ requests, wire }, row));
+    if (requests.again[row] === NO_ROW) all.push(...split({ requests, wire }, row));
     const origin = requests.origin(row);
-    for (let at = firstOf[origin]!; all[at]?.row === origin; at += 1) note(requests, row, all[at]!);
+    for (let at = firstOf[origin]!; all[at]?.row === origin; at += 1)
+      addOutcome(requests, row, all[at]!);
   }
   return all;
 }
 
-function split({ requests, wire }: Omit<Load, 'accounts'>, row: number): Sent[] {
+function split({ requests, wire }: Omit<Load, 'accounts'>, row: number): SentTransaction[] {
   const records = wire.records(row);
   const events = Array.from({ length: requests.transfers[row]! }, (_, i) =>
     unpackTransfer(records, i * RECORD_WORDS),
@@ -68,7 +69,7 @@ function split({ requests, wire }: Omit<Load, 'accounts'>, row: number): Sent[] 
   const isUndisturbed =
     succession === null || (succession.formerRows.has(row) && succession.countsWhole(row));
   const isAlone = requests.asked.get(row)?.isAlone === true && isUndisturbed;
-  const all: Sent[] = [];
+  const all: SentTransaction[] = [];
   let first = 0;
   for (const [i, event] of events.entries()) {
     if (has(event, Flag.linked)) continue;
@@ -77,7 +78,7 @@ function split({ requests, wire }: Omit<Load, 'accounts'>, row: number): Sent[] 
       first,
       events: events.slice(first, i + 1),
       fromMs: requests.dueMs[row]!,
-      answers: [],
+      responses: [],
       isUnknown: false,
       booking: null,
       follows: isAlone ? (all.at(-1) ?? null) : null,
@@ -88,7 +89,7 @@ function split({ requests, wire }: Omit<Load, 'accounts'>, row: number): Sent[] 
 }
 
 /** Adds the outcome of the request `row` to one of the transactions that it sent. */
-function note(requests: Load['requests'], row: number, sent: Sent): void {
+function addOutcome(requests: Load['requests'], row: number, sent: SentTransaction): void {
   const outcome = requests.outcome[row];
   sent.isUnknown ||= outcome === Outcome.open || outcome === Outcome.failed;
   if (outcome !== Outcome.ok && outcome !== Outcome.refused) return;
@@ -98,7 +99,7 @@ function note(requests: Load['requests'], row: number, sent: Sent): void {
     return;
   }
   const time = (BigInt(requests.timestampHi[row]!) << 32n) | BigInt(requests.timestampLo[row]!);
-  sent.answers = sent.answers.concat({
+  sent.responses = sent.responses.concat({
     client: requests.client[row]!,
     fromMs: requests.dueMs[row]!,
     toMs: requests.answeredMs[row]!,
@@ -107,14 +108,14 @@ function note(requests: Load['requests'], row: number, sent: Sent): void {
     ],
     timestamp: first === 0 ? time : null,
   });
-  sent.isUnknown ||= leavesOpen(sent.answers.at(-1)!);
+  sent.isUnknown ||= isInconclusive(sent.responses.at(-1)!);
 }
 
 /**
  * Returns when a client first learned that the transaction is booked, in ms. Infinity means never.
  */
-export function acknowledgedMs({ answers }: Transaction): number {
-  return Math.min(...answers.filter(saysBooked).map(({ toMs }) => toMs));
+export function acknowledgedMs({ responses }: Transaction): number {
+  return Math.min(...responses.filter(saysBooked).map(({ toMs }) => toMs));
 }
 
 export function idsIn(words: Uint32Array): bigint[] {
@@ -141,12 +142,12 @@ export function namesAny({ events }: Transaction, ids: ReadonlySet<bigint>): boo
  */
 export function isBookedAs(event: TransferFields, stored: TransferFields): boolean {
   const isEnd = has(event, Flag.post | Flag.void);
-  const isMost = has(event, Flag.balancingDebit | Flag.balancingCredit);
+  const isBalancing = has(event, Flag.balancingDebit | Flag.balancingCredit);
   const isAll = isEnd && event.amount === (has(event, Flag.post) ? U128_MAX : 0n);
   return (
     event.flags === (stored.flags & ~TransferFlag.noted) &&
     SAME_FIELDS.every((field) => event[field] === stored[field] || (isEnd && !event[field])) &&
-    (event.amount === stored.amount || isAll || (isMost && stored.amount < event.amount))
+    (event.amount === stored.amount || isAll || (isBalancing && stored.amount < event.amount))
   );
 }
 

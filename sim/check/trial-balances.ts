@@ -1,8 +1,8 @@
 import { trialBalance } from '../../ledger/books/trial-balance.ts';
 import { slotOf } from '../../ledger/slot.ts';
 import type { World } from '../world/world.ts';
-import { type Checker, resultOf } from './checker.ts';
-import { copiesOf, unitNumbers } from './unit-copies.ts';
+import { type Checker, checkResult } from './checker.ts';
+import { replicasOf, unitNumbers } from './cluster-view.ts';
 
 const NAME = 'trial balances';
 
@@ -16,7 +16,7 @@ export const trialBalances: Checker = {
   check({ world, balances }) {
     const epochs = new Set<number>();
     const wrong = [...balances.wrong, ...wrongEpochs(world, epochs)];
-    return resultOf(NAME, balances.taken + epochs.size, wrong);
+    return checkResult(NAME, balances.taken + epochs.size, wrong);
   },
 };
 
@@ -27,7 +27,7 @@ export const trialBalances: Checker = {
 export function wrongEpochs(world: World, checked: Set<number>): string[] {
   const wrong: string[] = [];
   const unitOf = (words: Uint32Array, at: number) => machines[0]!.ownerOf(slotOf(words, at));
-  const machines = unitNumbers(world).map((unit) => copiesOf(world, unit)[0]!.unit.machine);
+  const machines = unitNumbers(world).map((unit) => replicasOf(world, unit)[0]!.unit.machine);
   const newest = Math.min(...machines.map(({ epoch }) => epoch));
   for (let epoch = 1; epoch <= newest; epoch += 1) {
     if (checked.has(epoch)) continue;

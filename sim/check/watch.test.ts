@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { type Entry, EntryKind } from '../../consensus/types.ts';
 import type { CheckedRun } from './checker.ts';
-import { Watch } from './watch.ts';
-import { leadersStay, noGoingBack, oneLeader, sameLog } from './watched.ts';
+import { SafetyWatch } from './watch.ts';
+import { leadersStay, oneLeader, sameLog, termsMonotonic } from './watch-checkers.ts';
 
 function entry(index: number, term: number, byte: number): Entry {
   return { index, term, kind: EntryKind.command, payload: Uint8Array.of(byte, 0, 0, 0) };
@@ -14,13 +14,13 @@ function results(status: number) {
   return { words, subBatches: [{ kind: 3, offset: 0, count: 1, stride: 8 }] };
 }
 
-function found(checker: typeof oneLeader, watch: Watch): string[] {
+function found(checker: typeof oneLeader, watch: SafetyWatch): string[] {
   return checker.check({ watch } as CheckedRun).findings.map(({ text }) => text);
 }
 
 describe('one leader a term', () => {
   it('accepts one leader for each term, also when it is seen again', () => {
-    const watch = new Watch();
+    const watch = new SafetyWatch();
     watch.leads(1, 1, 1);
     watch.leads(1, 2, 2);
     watch.leads(1, 2, 2);
@@ -29,7 +29,7 @@ describe('one leader a term', () => {
   });
 
   it('finds two in one term', () => {
-    const watch = new Watch();
+    const watch = new SafetyWatch();
     watch.leads(1, 2, 2);
     watch.leads(1, 2, 3);
     expect(found(oneLeader, watch)).toEqual(['unit 1: servers 2 and 3 lead in term 2']);
@@ -38,25 +38,27 @@ describe('one leader a term', () => {
 
 describe('terms and commits never go back', () => {
   it('lets a new process start with a lower term and commit, because its promises are checked elsewhere', () => {
-    const watch = new Watch();
-    watch.promises(1, 1, { process: 'a', term: 3, commit: 9 });
+    const watch = new SafetyWatch();
+    watch.checkMonotonic(1, 1, { process: 'a', term: 3, commit: 9 });
     // Term 3 was heard of, but neither written down nor answered before the crash.
-    watch.promises(1, 1, { process: 'b', term: 2, commit: 4 });
-    expect(found(noGoingBack, watch)).toEqual([]);
+    watch.checkMonotonic(1, 1, { process: 'b', term: 2, commit: 4 });
+    expect(found(termsMonotonic, watch)).toEqual([]);
   });
 
   it('finds a term that goes back within a process', () => {
-    const watch = new Watch();
-    watch.promises(1, 1, { process: 'a', term: 3, commit: 9 });
-    watch.promises(1, 1, { process: 'a', term: 2, commit: 9 });
-    expect(found(noGoingBack, watch)).toEqual(['unit 1, server 1: its term went back from 3 to 2']);
+    const watch = new SafetyWatch();
+    watch.checkMonotonic(1, 1, { process: 'a', term: 3, commit: 9 });
+    watch.checkMonotonic(1, 1, { process: 'a', term: 2, commit: 9 });
+    expect(found(termsMonotonic, watch)).toEqual([
+      'unit 1, server 1: its term went back from 3 to 2',
+    ]);
   });
 
   it('finds a commit that goes back within a process', () => {
-    const watch = new Watch();
-    watch.promises(1, 1, { process: 'a', term: 3, commit: 9 });
-    watch.promises(1, 1, { process: 'a', term: 3, commit: 8 });
-    expect(found(noGoingBack, watch)).toEqual([
+    const watch = new SafetyWatch();
+    watch.checkMonotonic(1, 1, { process: 'a', term: 3, commit: 9 });
+    watch.checkMonotonic(1, 1, { process: 'a', term: 3, commit: 8 });
+    expect(found(termsMonotonic, watch)).toEqual([
       'unit 1, server 1: its commit went back from 9 to 8',
     ]);
   });
@@ -64,7 +66,7 @@ describe('terms and commits never go back', () => {
 
 describe('committed log never changes', () => {
   it('accepts the same entries from all replicas, and again after a restart', () => {
-    const watch = new Watch();
+    const watch = new SafetyWatch();
     for (const server of [1, 2, 1]) watch.entry(server, 1, entry(1, 1, 7), results(5), 0);
     expect(found(sameLog, watch)).toEqual([]);
     expect(watch.entriesSeen).toBe(3);
@@ -75,7 +77,7 @@ describe('committed log never changes', () => {
     ['another term', entry(1, 2, 7), results(5), 'it is of term 2'],
     ['other results', entry(1, 1, 7), results(6), 'its results are others elsewhere'],
   ])('finds %s on another server', (_, other, given, text) => {
-    const watch = new Watch();
+    const watch = new SafetyWatch();
     watch.entry(1, 1, entry(1, 1, 7), results(5), 0);
     watch.entry(2, 1, other, given, 0);
     expect(found(sameLog, watch).join()).toContain(text);

@@ -1,44 +1,44 @@
 import type { Entry, ServerId } from '../../consensus/types.ts';
-import type { Results } from '../../ledger/machine/machine.ts';
+import type { EntryResults } from '../../ledger/machine/machine.ts';
 import type { ArbiterRecord } from '../../server/core/arbiter/records.ts';
 import type { PeerMessage } from '../../server/core/peers/messages.ts';
 import type { Survivor } from '../../server/core/promotion/survivor.ts';
 import type { Host } from '../world/host.ts';
-import type { Watcher, World } from '../world/world.ts';
-import { Acks } from './acks.ts';
-import { note } from './checker.ts';
+import type { World, WorldWatcher } from '../world/world.ts';
+import { AppendAcks } from './acks.ts';
+import { BookingTimes } from './booking-times.ts';
+import { addProblem } from './checker.ts';
 import { CommittedLog } from './committed-log.ts';
-import { Footing } from './footing.ts';
-import { Moves } from './moves.ts';
-import { Promises } from './promises.ts';
-import { Returns } from './returns.ts';
-import { Times } from './times.ts';
+import { DeletionWatch } from './deletion-watch.ts';
+import { MoveWatch } from './move-watch.ts';
+import { PromiseWatch } from './promise-watch.ts';
+import { QuorumWatch } from './quorum-watch.ts';
 
 /**
  * Observes every Raft message and applied entry of a simulated cluster from its start. Invariants
  * that the final state could not show, such as one leader per term, are checked as events happen.
  */
-export class Watch implements Watcher {
+export class SafetyWatch implements WorldWatcher {
   /** The reference log of committed entries, by unit. */
   readonly logs = new Map<number, CommittedLog>();
   readonly wrongLeaders: string[] = [];
   readonly wrongTerms: string[] = [];
   readonly wrongEntries: string[] = [];
-  readonly promised = new Promises();
-  readonly #acks = new Acks();
-  readonly footing = new Footing(this.#acks);
-  readonly returns = new Returns(this.#acks);
-  readonly moves = new Moves();
-  readonly times = new Times();
+  readonly promised = new PromiseWatch();
+  readonly #acks = new AppendAcks();
+  readonly footing = new QuorumWatch(this.#acks);
+  readonly returns = new DeletionWatch(this.#acks);
+  readonly moves = new MoveWatch();
+  readonly times = new BookingTimes();
   leadersSeen = 0;
   termsSeen = 0;
   entriesSeen = 0;
   /** Callback for every vote or pre-vote request that a candidate sends. */
-  campaigns: (unit: number, term: number, server: ServerId) => void = () => {};
+  onCampaign: (unit: number, term: number, server: ServerId) => void = () => {};
   readonly #leaders = new Map<number, Map<number, ServerId>>();
   /** The observed cluster. Null until its first entry is applied. */
   #world: World | null = null;
-  readonly #replicas = new Map<string, Seen>();
+  readonly #replicas = new Map<string, RaftProgress>();
   /**
    * The server that a disaster promotion has made a new cluster, or null. Its entries are recorded
    * separately, because they reuse the log indexes of the predecessor cluster.
@@ -69,7 +69,7 @@ export class Watch implements Watcher {
         this.#acks.add(from, unit, raft.term, raft.index);
       this.promised.sent(from, unit, raft);
       this.returns.sent(from, unit, raft);
-      if (raft.type === 'preVote' || raft.type === 'vote') this.campaigns(unit, raft.term, from);
+      if (raft.type === 'preVote' || raft.type === 'vote') this.onCampaign(unit, raft.term, from);
     }
   }
 
@@ -79,12 +79,15 @@ export class Watch implements Watcher {
       ofUnit = new Map();
       this.#leaders.set(unit, ofUnit);
     }
-    const known = ofUnit.get(term);
-    if (known === server) return;
+    const leader = ofUnit.get(term);
+    if (leader === server) return;
     this.leadersSeen += 1;
-    if (known === undefined) ofUnit.set(term, server);
+    if (leader === undefined) ofUnit.set(term, server);
     else
-      note(this.wrongLeaders, `unit ${unit}: servers ${known} and ${server} lead in term ${term}`);
+      addProblem(
+        this.wrongLeaders,
+        `unit ${unit}: servers ${leader} and ${server} lead in term ${term}`,
+      );
   }
 
   applied(
@@ -92,7 +95,7 @@ export class Watch implements Watcher {
     server: ServerId,
     unit: number,
     entry: Entry,
-    results: Results | null,
+    results: EntryResults | null,
   ): void {
     const host = world.host(server);
     const raft = host.server?.unit(unit)?.group.raft;
@@ -100,7 +103,7 @@ export class Watch implements Watcher {
     if (raft !== undefined) {
       // Identify the process by its Raft object, because a unit that returns to a server starts
       // empty in the same process.
-      this.promises(server, unit, { process: raft, term: raft.term, commit: raft.commit });
+      this.checkMonotonic(server, unit, { process: raft, term: raft.term, commit: raft.commit });
     }
     this.#world = world;
     if (this.#successor === null || server === this.#successor)
@@ -118,7 +121,8 @@ export class Watch implements Watcher {
 
   promoted({ self, units }: Survivor, nowUs: number): void {
     this.#successor = self;
-    for (const { unit, machine } of units) this.times.cut(unit, machine.lastRowTimestamp, nowUs);
+    for (const { unit, machine } of units)
+      this.times.truncate(unit, machine.lastRowTimestamp, nowUs);
   }
 
   #hasLed(server: ServerId, unit: number, fromTerm: number): boolean {
@@ -136,10 +140,10 @@ export class Watch implements Watcher {
    * messages promised.
    */
   started({ id, disk, server }: Host): void {
-    const { lies, astray, damagedReads } = disk.counts;
+    const { lies, lostWrites, damagedReads } = disk.counts;
     // A disk that fakes syncs, misplaces writes or corrupts data breaks promises through no fault
     // of the server.
-    if (server === null || id === this.#successor || lies + astray + damagedReads > 0) return;
+    if (server === null || id === this.#successor || lies + lostWrites + damagedReads > 0) return;
     for (const { group } of [server.registry, ...server.units]) this.promised.started(id, group);
   }
 
@@ -147,7 +151,7 @@ export class Watch implements Watcher {
    * Checks that a replica's term and commit index never decrease within one process. After a crash,
    * a term that was seen but not yet stored may be gone.
    */
-  promises(server: ServerId, unit: number, now: Seen): void {
+  checkMonotonic(server: ServerId, unit: number, now: RaftProgress): void {
     const key = `${server} ${unit}`;
     const seen = this.#replicas.get(key);
     this.#replicas.set(key, now);
@@ -156,10 +160,13 @@ export class Watch implements Watcher {
     if (now.process !== seen.process) return;
     const text = `unit ${unit}, server ${server}`;
     if (now.term < seen.term) {
-      note(this.wrongTerms, `${text}: its term went back from ${seen.term} to ${now.term}`);
+      addProblem(this.wrongTerms, `${text}: its term went back from ${seen.term} to ${now.term}`);
     }
     if (now.commit < seen.commit) {
-      note(this.wrongTerms, `${text}: its commit went back from ${seen.commit} to ${now.commit}`);
+      addProblem(
+        this.wrongTerms,
+        `${text}: its commit went back from ${seen.commit} to ${now.commit}`,
+      );
     }
   }
 
@@ -167,7 +174,7 @@ export class Watch implements Watcher {
     server: ServerId,
     unit: number,
     entry: Entry,
-    results: Results | null,
+    results: EntryResults | null,
     nowUs: number,
   ): void {
     const logs = server === this.#successor ? this.#successorLogs : this.logs;
@@ -179,12 +186,15 @@ export class Watch implements Watcher {
     this.entriesSeen += 1;
     const wrong = log.add(entry, results, nowUs);
     if (wrong !== null) {
-      note(this.wrongEntries, `unit ${unit}, server ${server}, entry ${entry.index}: ${wrong}`);
+      addProblem(
+        this.wrongEntries,
+        `unit ${unit}, server ${server}, entry ${entry.index}: ${wrong}`,
+      );
     }
   }
 }
 
-interface Seen {
+interface RaftProgress {
   readonly process: unknown;
   readonly term: number;
   readonly commit: number;

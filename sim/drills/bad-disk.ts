@@ -1,12 +1,12 @@
-import type { Drill } from './drill.ts';
 import {
   ANSWERED_WITHIN_2S,
   AVAILABILITY,
   between,
+  DEFAULT_LOAD,
   MINUTE_MS,
   PROCESS_KILLED_MS,
-  USUAL_LOAD,
-} from './parts.ts';
+} from './common.ts';
+import type { Drill } from './drill.ts';
 import { needsThreeZones } from './roles.ts';
 
 const CORRUPTION = { kind: 'corrupt books', pages: 40 } as const;
@@ -19,7 +19,7 @@ export const badDisk: Drill = {
   weights: '1:1:0',
   units: 4,
   durationMs: MINUTE_MS,
-  load: USUAL_LOAD,
+  load: DEFAULT_LOAD,
   faults: (durationMs, { leading: zone }) => [
     between(durationMs, 1 / 5, 1 / 5, { ...CORRUPTION, at: { zone } }),
     // The second corruption happens while the server is down, so that it meets it at startup.

@@ -1,12 +1,12 @@
-import type { Drill } from './drill.ts';
 import {
   ANSWERED_WITHIN_2S,
   AVAILABILITY,
   between,
+  DEFAULT_LOAD,
   MINUTE_MS,
   PROCESS_KILLED_MS,
-  USUAL_LOAD,
-} from './parts.ts';
+} from './common.ts';
+import type { Drill } from './drill.ts';
 import { needsThreeZones } from './roles.ts';
 
 export const bitRot: Drill = {
@@ -17,7 +17,7 @@ export const bitRot: Drill = {
   weights: '1:1:0',
   units: 4,
   durationMs: MINUTE_MS,
-  load: USUAL_LOAD,
+  load: DEFAULT_LOAD,
   faults: (durationMs, { leading: zone }) => [
     between(durationMs, 1 / 3, 1 / 3, { kind: 'bit rot', at: { zone }, places: 8 }),
     between(durationMs, 1 / 3, 1 / 2, { kind: 'crash', at: { zone } }),

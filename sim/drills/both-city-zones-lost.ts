@@ -1,5 +1,5 @@
+import { DEFAULT_LOAD, FAIL_BACK_MS, loseMainCity, MINUTE_MS } from './common.ts';
 import type { Drill } from './drill.ts';
-import { FAIL_BACK_MS, loseMainCity, MINUTE_MS, USUAL_LOAD } from './parts.ts';
 import { needsMajorityInOneCity } from './roles.ts';
 
 export const bothCityZonesLost: Drill = {
@@ -10,7 +10,7 @@ export const bothCityZonesLost: Drill = {
   weights: '1:1:0',
   units: 4,
   durationMs: MINUTE_MS,
-  load: USUAL_LOAD,
+  load: DEFAULT_LOAD,
   faults: (durationMs, roles) =>
     loseMainCity(roles, Math.round(durationMs / 3), Math.round(durationMs / 6)),
   unfit: needsMajorityInOneCity,

@@ -1,8 +1,8 @@
 import type { TimedFault } from '../plan/plan.ts';
-import { FIVE_ROOMS } from '../world/topologies.ts';
+import { FIVE_ZONES } from '../world/topologies.ts';
+import { DEFAULT_LOAD, loseMainCity, MINUTE_MS } from './common.ts';
 import type { Drill } from './drill.ts';
-import { loseMainCity, MINUTE_MS, USUAL_LOAD } from './parts.ts';
-import { needsTwoCities, type Roles, unitsLeftWithout } from './roles.ts';
+import { type ClusterRoles, needsTwoCities, unitsLeftWithout } from './roles.ts';
 
 export const cityLoss = drillOf('city-loss', 'its processes die', 500, ({ mainCity }, atMs) => [
   { atMs, forMs: null, what: { kind: 'crash', at: { city: mainCity } } },
@@ -17,18 +17,18 @@ function drillOf(
   name: string,
   how: string,
   withinMs: number,
-  lose: (roles: Roles, atMs: number) => TimedFault[],
+  lose: (roles: ClusterRoles, atMs: number) => TimedFault[],
 ): Drill {
   return {
     name,
     hypothesis: (roles) =>
       `The ${victimOf(roles) === roles.mainCity ? 'leading city' : 'city that most units need'}, ${victimOf(roles)}, is lost as ${how}; the others serve all units within ${withinMs / 1_000} s, and no acknowledged transfer is lost.`,
-    topology: FIVE_ROOMS,
+    topology: FIVE_ZONES,
     weights: '1:1:0',
     survives: 'city',
     units: 4,
     durationMs: MINUTE_MS,
-    load: USUAL_LOAD,
+    load: DEFAULT_LOAD,
     faults: (durationMs, roles) =>
       lose({ ...roles, mainCity: victimOf(roles) }, Math.round(durationMs / 3)),
     unfit: needsTwoCities,
@@ -38,7 +38,7 @@ function drillOf(
 }
 
 /** Returns the city whose loss stops the most units. The leading city wins a tie. */
-function victimOf(roles: Roles): string {
+function victimOf(roles: ClusterRoles): string {
   const left = (city: string): number => unitsLeftWithout(roles, city);
   return [roles.mainCity, ...roles.cities].sort((a, b) => left(a) - left(b))[0]!;
 }

@@ -1,12 +1,12 @@
-import type { Drill } from './drill.ts';
 import {
   AVAILABILITY,
   between,
-  cityLines,
+  cityLinks,
+  DEFAULT_LOAD,
   MINUTE_MS,
-  USUAL_LOAD,
   ZONE_SILENT_MS,
-} from './parts.ts';
+} from './common.ts';
+import type { Drill } from './drill.ts';
 import { needsFarMinority } from './roles.ts';
 
 export const cityPartition: Drill = {
@@ -17,10 +17,10 @@ export const cityPartition: Drill = {
   weights: '1:1:0',
   units: 4,
   durationMs: MINUTE_MS,
-  load: USUAL_LOAD,
+  load: DEFAULT_LOAD,
   faults: (durationMs, roles) =>
-    cityLines(roles, roles.farCity).map((line) =>
-      between(durationMs, 1 / 3, 2 / 3, { kind: 'cut', ...line }),
+    cityLinks(roles, roles.farCity).map((link) =>
+      between(durationMs, 1 / 3, 2 / 3, { kind: 'cut', ...link }),
     ),
   unfit: needsFarMinority,
   bounds: { availability: AVAILABILITY, longestGapMs: ZONE_SILENT_MS },

@@ -1,5 +1,5 @@
+import { between, MINUTE_MS } from './common.ts';
 import type { Drill } from './drill.ts';
-import { between, MINUTE_MS } from './parts.ts';
 
 export const contention: Drill = {
   name: 'contention',

@@ -1,5 +1,5 @@
+import { ANSWERED_WITHIN_2S, DEFAULT_LOAD, FAIL_BACK_MS, loseZone } from './common.ts';
 import type { Drill } from './drill.ts';
-import { ANSWERED_WITHIN_2S, FAIL_BACK_MS, loseZone, USUAL_LOAD } from './parts.ts';
 
 const DAY_MS = 24 * 60 * 60 * 1_000;
 
@@ -11,7 +11,7 @@ export const dayOnTwoZones: Drill = {
   weights: '1:1:0',
   units: 4,
   durationMs: DAY_MS,
-  load: { ...USUAL_LOAD, perSecond: 20, shape: 'bank day' },
+  load: { ...DEFAULT_LOAD, perSecond: 20, shape: 'bank day' },
   faults: (durationMs, roles) =>
     loseZone(roles, Math.round(durationMs * 0.01), Math.round(durationMs * 0.98)),
   bounds: { answeredWithin2s: ANSWERED_WITHIN_2S, failBackMs: 4 * FAIL_BACK_MS },

@@ -1,14 +1,14 @@
-import type { Drill } from './drill.ts';
 import {
   ANSWERED_WITHIN_2S,
   AVAILABILITY,
   between,
+  DEFAULT_LOAD,
   loseZone,
   MINUTE_MS,
-  USUAL_LOAD,
   ZONE_SILENT_MS,
-  zoneLines,
-} from './parts.ts';
+  zoneLinks,
+} from './common.ts';
+import type { Drill } from './drill.ts';
 import { needsThreeZones } from './roles.ts';
 
 export const doubleFault: Drill = {
@@ -19,13 +19,13 @@ export const doubleFault: Drill = {
   weights: '1:1:0',
   units: 4,
   durationMs: MINUTE_MS,
-  load: USUAL_LOAD,
+  load: DEFAULT_LOAD,
   faults: (durationMs, roles) => {
     const zones = roles.zones.filter((zone) => zone !== roles.leading);
     return [
       ...loseZone(roles, Math.round(durationMs / 4), Math.round(durationMs / 2)),
-      ...zoneLines({ zones }, roles.second).map((line) =>
-        between(durationMs, 1 / 3, 2 / 3, { kind: 'delay', ms: 30, jitterMs: 20, ...line }),
+      ...zoneLinks({ zones }, roles.second).map((link) =>
+        between(durationMs, 1 / 3, 2 / 3, { kind: 'delay', ms: 30, jitterMs: 20, ...link }),
       ),
     ];
   },

@@ -1,7 +1,7 @@
 import type { Bounds } from '../plan/bounds.ts';
-import type { LoadPlan, Plan, TimedFault } from '../plan/plan.ts';
+import type { LoadPlan, RunPlan, TimedFault } from '../plan/plan.ts';
 import type { TopologyName, WeightsName } from '../world/topologies.ts';
-import { type Roles, rolesOf } from './roles.ts';
+import { type ClusterRoles, rolesOf } from './roles.ts';
 
 /**
  * A failure drill (chaos experiment): a hypothesis, the load and faults that test it, and the
@@ -10,7 +10,7 @@ import { type Roles, rolesOf } from './roles.ts';
 export interface Drill {
   readonly name: string;
   /** One sentence that says what should hold, and that a run can refute. */
-  readonly hypothesis: string | ((roles: Roles, bounds: Bounds) => string);
+  readonly hypothesis: string | ((roles: ClusterRoles, bounds: Bounds) => string);
   /**
    * The zone that the drill targets, if it is fixed by name instead of by its role in the cluster.
    */
@@ -33,9 +33,9 @@ export interface Drill {
   /**
    * Returns the faults for a run of `durationMs`, which may differ from the drill's default length.
    */
-  faults(durationMs: number, roles: Roles): readonly TimedFault[];
+  faults(durationMs: number, roles: ClusterRoles): readonly TimedFault[];
   /** Returns why the drill doesn't apply to a user's cluster, or null if it does. */
-  readonly unfit?: (roles: Roles) => string | null;
+  readonly unfit?: (roles: ClusterRoles) => string | null;
   /**
    * Set if the drill should cause no failover election, so that its bounds are not relaxed for a
    * slow election in a remote city.
@@ -50,12 +50,12 @@ export interface Drill {
 }
 
 /** Factor by which bounds are relaxed if a remote city must take over: 2 s instead of 0.8 s. */
-const FAR_TIMES = 2.5;
+const REMOTE_FACTOR = 2.5;
 /**
  * Lowest rate per unit, in requests per second, at which availability has a bound. Below it, a
  * single slow request would decide a 100 ms window.
  */
-const WINDOWS_PER_SECOND_MIN = 50;
+const UNIT_RATE_MIN = 50;
 
 /**
  * Returns a drill's hypothesis and bounds, scaled to a plan. They depend on the cluster's layout,
@@ -63,21 +63,23 @@ const WINDOWS_PER_SECOND_MIN = 50;
  * unavailability is allowed in a shorter run, and if the leading zone leads more than half of the
  * units.
  */
-export function claimOf(drill: Drill, plan: Plan): Required<Pick<Plan, 'hypothesis' | 'bounds'>> {
+export function criteriaFor(
+  drill: Drill,
+  plan: RunPlan,
+): Required<Pick<RunPlan, 'hypothesis' | 'bounds'>> {
   const roles = rolesOf(plan);
   // The bounds of drills about cities already allow for the distance.
   const isAboutZones = drill.survives === undefined && drill.bounds.banks === undefined;
   const hasFailover = !roles.following.includes(drill.zone ?? roles.leading);
   const elects = hasFailover && !drill.needsNoElection;
-  const slower = elects && roles.failsOverFar && isAboutZones ? FAR_TIMES : 1;
+  const slower = elects && roles.failsOverFar && isAboutZones ? REMOTE_FACTOR : 1;
   const shorter = Math.max(1, drill.durationMs / plan.durationMs);
   const wider = hasFailover ? Math.max(1, 2 * roles.leadingShare) : 1;
   const scaled = (share: number, times: number): number =>
     Math.max(0, Number((1 - (1 - share) * times).toFixed(6)));
   const { availability, rtoMs, ...others } = drill.bounds;
   const { answeredWithin2s, longestGapMs } = others;
-  const hasWindows =
-    plan.load.perSecond / (plan.units - (plan.spareUnits ?? 0)) >= WINDOWS_PER_SECOND_MIN;
+  const hasWindows = plan.load.perSecond / (plan.units - (plan.spareUnits ?? 0)) >= UNIT_RATE_MIN;
   const least = availability && hasWindows ? scaled(availability, shorter * wider * slower) : 0;
   const bounds: Bounds = {
     ...(least > 0 && { availability: least }),

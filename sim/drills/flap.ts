@@ -1,12 +1,12 @@
-import type { Drill } from './drill.ts';
 import {
   ANSWERED_WITHIN_2S,
+  DEFAULT_LOAD,
   isolate,
   MINUTE_MS,
-  USUAL_LOAD,
   ZONE_SILENT_MS,
-  zoneLines,
-} from './parts.ts';
+  zoneLinks,
+} from './common.ts';
+import type { Drill } from './drill.ts';
 import { needsThreeZones } from './roles.ts';
 
 const EVERY_MS = 1_000;
@@ -21,11 +21,11 @@ export const flap: Drill = {
   weights: '1:1:0',
   units: 4,
   durationMs: MINUTE_MS,
-  load: USUAL_LOAD,
+  load: DEFAULT_LOAD,
   faults: (durationMs, roles) => {
     const flaps = Math.floor(durationMs / 3 / EVERY_MS);
     return Array.from({ length: flaps }, (_, i) =>
-      isolate(zoneLines(roles, roles.leading), Math.round(durationMs / 3) + i * EVERY_MS, CUT_MS),
+      isolate(zoneLinks(roles, roles.leading), Math.round(durationMs / 3) + i * EVERY_MS, CUT_MS),
     ).flat();
   },
   unfit: needsThreeZones,

@@ -1,12 +1,12 @@
-import type { Drill } from './drill.ts';
 import {
   ANSWERED_WITHIN_2S,
   AVAILABILITY,
   between,
+  DEFAULT_LOAD,
   MINUTE_MS,
-  USUAL_LOAD,
   ZONE_SILENT_MS,
-} from './parts.ts';
+} from './common.ts';
+import type { Drill } from './drill.ts';
 
 export const fullDisk: Drill = {
   name: 'full-disk',
@@ -16,7 +16,7 @@ export const fullDisk: Drill = {
   weights: '1:1:0',
   units: 4,
   durationMs: MINUTE_MS,
-  load: USUAL_LOAD,
+  load: DEFAULT_LOAD,
   faults: (durationMs, { server }) => [
     between(durationMs, 1 / 3, 2 / 3, { kind: 'full disk', at: server }),
   ],

@@ -1,5 +1,5 @@
+import { ANSWERED_WITHIN_2S, AVAILABILITY, between, DEFAULT_LOAD, MINUTE_MS } from './common.ts';
 import type { Drill } from './drill.ts';
-import { ANSWERED_WITHIN_2S, AVAILABILITY, between, MINUTE_MS, USUAL_LOAD } from './parts.ts';
 
 export const gatewayLoss: Drill = {
   name: 'gateway-loss',
@@ -9,7 +9,7 @@ export const gatewayLoss: Drill = {
   weights: '1:1:0',
   units: 4,
   durationMs: MINUTE_MS,
-  load: USUAL_LOAD,
+  load: DEFAULT_LOAD,
   faults: (durationMs, { following, zones }) => [
     between(durationMs, 1 / 3, 2 / 3, {
       kind: 'crash',

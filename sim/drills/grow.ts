@@ -1,5 +1,5 @@
+import { ANSWERED_WITHIN_2S, between, DEFAULT_LOAD, loseZone, MINUTE_MS } from './common.ts';
 import type { Drill } from './drill.ts';
-import { ANSWERED_WITHIN_2S, between, loseZone, MINUTE_MS, USUAL_LOAD } from './parts.ts';
 import { needsThreeServers, needsThreeZones } from './roles.ts';
 
 export const grow: Drill = {
@@ -11,7 +11,7 @@ export const grow: Drill = {
   units: 4,
   spareUnits: 3,
   durationMs: MINUTE_MS,
-  load: { ...USUAL_LOAD, perSecond: 3_000, newAccounts: 0.01, spareRests: 0.55 },
+  load: { ...DEFAULT_LOAD, perSecond: 3_000, newAccounts: 0.01, spareRests: 0.55 },
   faults: (durationMs, roles) => {
     const moves = between(durationMs, 0.5, 1, { kind: 'balance' });
     const lostMs = Math.round(durationMs / 6);

@@ -1,15 +1,15 @@
 import { preferredLeader, zoneOfServer } from '../../server/core/topology.ts';
-import { Accounts } from '../load/accounts.ts';
+import { LoadAccounts } from '../load/accounts.ts';
 import { HOT_ACCOUNT } from '../load/popularity.ts';
-import type { Drill } from './drill.ts';
 import {
   ANSWERED_WITHIN_2S,
   AVAILABILITY,
   between,
+  DEFAULT_LOAD,
   MINUTE_MS,
   PROCESS_KILLED_MS,
-  USUAL_LOAD,
-} from './parts.ts';
+} from './common.ts';
+import type { Drill } from './drill.ts';
 
 export const hotAccount: Drill = {
   name: 'hot-account',
@@ -19,10 +19,10 @@ export const hotAccount: Drill = {
   weights: '1:1:0',
   units: 4,
   durationMs: MINUTE_MS,
-  load: { ...USUAL_LOAD, popularity: 'one hot' },
+  load: { ...DEFAULT_LOAD, popularity: 'one hot' },
   faults: (durationMs, { topology }) => {
-    const { unitOf } = new Accounts(
-      USUAL_LOAD.accounts,
+    const { unitOf } = new LoadAccounts(
+      DEFAULT_LOAD.accounts,
       topology.units,
       false,
       topology.spareUnits,

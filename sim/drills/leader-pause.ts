@@ -1,12 +1,12 @@
-import type { Drill } from './drill.ts';
 import {
   ANSWERED_WITHIN_2S,
   AVAILABILITY,
+  DEFAULT_LOAD,
   MINUTE_MS,
   recoveryText,
-  USUAL_LOAD,
   ZONE_SILENT_MS,
-} from './parts.ts';
+} from './common.ts';
+import type { Drill } from './drill.ts';
 
 const PAUSE_MS = 5_000;
 
@@ -34,7 +34,7 @@ function drillOf(
     weights: '1:1:0',
     units: 4,
     durationMs: MINUTE_MS,
-    load: USUAL_LOAD,
+    load: DEFAULT_LOAD,
     faults: (durationMs, { server }) => [
       {
         atMs: Math.round(durationMs / 3),

@@ -1,6 +1,6 @@
+import { ANSWERED_WITHIN_2S, between, DEFAULT_LOAD, loseZone, MINUTE_MS } from './common.ts';
 import type { Drill } from './drill.ts';
-import { ANSWERED_WITHIN_2S, between, loseZone, MINUTE_MS, USUAL_LOAD } from './parts.ts';
-import { needsThreeZones, type Roles } from './roles.ts';
+import { type ClusterRoles, needsThreeZones } from './roles.ts';
 
 /**
  * Longest outage allowed for a unit. It may lose its leader during a leadership transfer, and then
@@ -16,7 +16,7 @@ export const moveEveryUnit: Drill = {
   weights: '1:1:0',
   units: 4,
   durationMs: MINUTE_MS,
-  load: USUAL_LOAD,
+  load: DEFAULT_LOAD,
   faults: (durationMs, roles) => {
     const moves = between(durationMs, 0.2, 1, { kind: 'move', place: 0 });
     const lostMs = Math.round(durationMs / 6);
@@ -29,7 +29,7 @@ export const moveEveryUnit: Drill = {
     ];
   },
   unfit: (roles) =>
-    needsRoom(roles) ??
+    needsFreeServer(roles) ??
     (roles.topology.layout?.placements.length ? null : 'all units are on all servers'),
   bounds: { answeredWithin2s: ANSWERED_WITHIN_2S, longestGapMs: GAP_MS, failed: 0 },
   notLive: "'evenkeel bench rooms' moves units between real servers",
@@ -43,18 +43,18 @@ export const moveUnit: Drill = {
   weights: '1:1:0',
   units: 4,
   durationMs: MINUTE_MS / 3,
-  load: { ...USUAL_LOAD, perSecond: 3_000 },
+  load: { ...DEFAULT_LOAD, perSecond: 3_000 },
   faults: (durationMs) => [
     between(durationMs, 0.1, 1, { kind: 'balance' }),
     between(durationMs, 0.5, 1, { kind: 'move', unit: 1, place: 0, andBack: true }),
   ],
-  unfit: needsRoom,
+  unfit: needsFreeServer,
   bounds: { longestAnswerMs: 300, failed: 0 },
   notLive: moveEveryUnit.notLive,
 };
 
 /** Returns why the cluster has no server that a leader's replica could move to, or null. */
-function needsRoom(roles: Roles): string | null {
+function needsFreeServer(roles: ClusterRoles): string | null {
   const { topology, zones, following } = roles;
   const isSingle = (name: string): boolean =>
     topology.servers.filter(({ zone }) => zone === name).length < 2;

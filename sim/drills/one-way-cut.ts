@@ -1,13 +1,13 @@
-import type { Drill } from './drill.ts';
 import {
   ANSWERED_WITHIN_2S,
   AVAILABILITY,
   between,
+  DEFAULT_LOAD,
   MINUTE_MS,
-  USUAL_LOAD,
   ZONE_SILENT_MS,
-  zoneLines,
-} from './parts.ts';
+  zoneLinks,
+} from './common.ts';
+import type { Drill } from './drill.ts';
 import { needsThreeZones } from './roles.ts';
 
 export const oneWayCut: Drill = {
@@ -18,9 +18,9 @@ export const oneWayCut: Drill = {
   weights: '1:1:0',
   units: 4,
   durationMs: MINUTE_MS,
-  load: USUAL_LOAD,
+  load: DEFAULT_LOAD,
   faults: (durationMs, roles) =>
-    zoneLines(roles, roles.leading).map(({ from, to }) =>
+    zoneLinks(roles, roles.leading).map(({ from, to }) =>
       between(durationMs, 1 / 3, 2 / 3, { kind: 'cut', from: to, to: from, oneWay: true }),
     ),
   unfit: needsThreeZones,

@@ -1,5 +1,5 @@
+import { DEFAULT_LOAD, MINUTE_MS } from './common.ts';
 import type { Drill } from './drill.ts';
-import { MINUTE_MS, USUAL_LOAD } from './parts.ts';
 import { needsThreeServers } from './roles.ts';
 
 /**
@@ -11,7 +11,7 @@ const SURGE_PER_SECOND = 96_000;
  * Time after which a client gives up on a request, like a customer at a counter. A request that is
  * still queued then is never sent, and the outcome of one that was sent is unknown.
  */
-const PATIENCE_MS = 4_000;
+const TIMEOUT_MS = 4_000;
 
 export const overload: Drill = {
   name: 'overload',
@@ -23,10 +23,10 @@ export const overload: Drill = {
   durationMs: MINUTE_MS,
   cores: 1,
   load: {
-    ...USUAL_LOAD,
+    ...DEFAULT_LOAD,
     perSecond: 1_000,
     surge: { perSecond: SURGE_PER_SECOND, from: 1 / 3, to: 2 / 3 },
-    patienceMs: PATIENCE_MS,
+    patienceMs: TIMEOUT_MS,
   },
   faults: () => [],
   unfit: needsThreeServers,

@@ -1,8 +1,8 @@
 import type { Fault } from '../plan/faults.ts';
 import type { TimedFault } from '../plan/plan.ts';
+import { between, DEFAULT_LOAD, loseMainCity, loseZone, MINUTE_MS } from './common.ts';
 import type { Drill } from './drill.ts';
-import { between, loseMainCity, loseZone, MINUTE_MS, USUAL_LOAD } from './parts.ts';
-import { needsFollowingCity, needsMajorityInOneCity, type Roles } from './roles.ts';
+import { type ClusterRoles, needsFollowingCity, needsMajorityInOneCity } from './roles.ts';
 
 /**
  * Time that operators take to confirm a disaster promotion after the first city stops responding.
@@ -13,25 +13,25 @@ const PROMOTED_MS = 15_000;
 /** How long the far server must be isolated before it promotes itself. */
 const WHEN_ALONE_MS = 30_000;
 /** Bounds for a first city that resumes on its own, with the arbiter's consent. */
-const GOES_ON = { rtoMs: 5_000, longestAnswerMs: 5_000 } as const;
+const RESUMES = { rtoMs: 5_000, longestAnswerMs: 5_000 } as const;
 
 /**
  * Settings shared by the drills that lose a city. The rate is low, because a single server must
  * work off the whole backlog of the outage.
  */
-const FRAME = {
+const COMMON = {
   topology: '1-1-1',
   weights: '1:1:0',
   units: 4,
   durationMs: MINUTE_MS,
-  load: { ...USUAL_LOAD, perSecond: 2_000, crossings: 0.3, wideChains: 0.5 },
+  load: { ...DEFAULT_LOAD, perSecond: 2_000, crossings: 0.3, wideChains: 0.5 },
   unfit: needsFarServer,
   notLive: null,
 } as const;
-const WITH_ARBITER = { ...FRAME, survives: 'city', arbiter: true } as const;
+const WITH_ARBITER = { ...COMMON, survives: 'city', arbiter: true } as const;
 
 export const promotion: Drill = {
-  ...FRAME,
+  ...COMMON,
   name: 'promotion',
   hypothesis:
     'The first city is lost, and operators promote the far server. It books within 15 s of their confirmation, and lacks at most the last 50 ms, which programs send again.',
@@ -43,7 +43,7 @@ export const promotion: Drill = {
 };
 
 export const cityCutOff: Drill = {
-  ...FRAME,
+  ...COMMON,
   name: 'city-cut-off',
   hypothesis:
     'The first city is only cut off, and operators promote the far server by mistake. Without an arbiter two banks book until the line returns. Then the old servers stop, and programs send again what those had booked.',
@@ -65,7 +65,7 @@ export const arbiterFarCityLost: Drill = {
     'Commits need two cities, and the far one is lost. With an arbiter the first city books again in all units within 5 s, and no acknowledged transfer is lost.',
   faults: (durationMs, roles) =>
     loseZone(roles, Math.round(durationMs / 3), null, roles.following[0]),
-  bounds: { banks: 1, rpoMs: 0, ...GOES_ON, failed: 0 },
+  bounds: { banks: 1, rpoMs: 0, ...RESUMES, failed: 0 },
 };
 
 export const arbiterFirstCityLost: Drill = {
@@ -89,14 +89,14 @@ export const arbiterCityCutOff: Drill = {
     const cut = between(durationMs, 1 / 6, 5 / 6, cutOf(roles));
     return [cut, promoteWhenAlone(cut.atMs, durationMs)];
   },
-  bounds: { promoted: false, banks: 1, rpoMs: 0, ...GOES_ON, failed: 0 },
+  bounds: { promoted: false, banks: 1, rpoMs: 0, ...RESUMES, failed: 0 },
 };
 
-function cutOf({ mainCity, farCity }: Roles): Fault {
+function cutOf({ mainCity, farCity }: ClusterRoles): Fault {
   return { kind: 'cut', from: { city: mainCity }, to: { city: farCity } };
 }
 
-function needsFarServer(roles: Roles): string | null {
+function needsFarServer(roles: ClusterRoles): string | null {
   if (roles.cities.length > 2) return 'it is for two cities; with more, run city-loss';
   return needsFollowingCity(roles) ?? needsMajorityInOneCity(roles);
 }

@@ -1,12 +1,12 @@
-import type { Drill } from './drill.ts';
 import {
   ANSWERED_WITHIN_2S,
   AVAILABILITY,
   between,
+  DEFAULT_LOAD,
   MINUTE_MS,
-  USUAL_LOAD,
   ZONE_SILENT_MS,
-} from './parts.ts';
+} from './common.ts';
+import type { Drill } from './drill.ts';
 import { needsFollowingCity } from './roles.ts';
 
 export const remoteBrownout: Drill = {
@@ -17,12 +17,12 @@ export const remoteBrownout: Drill = {
   weights: '1:1:0',
   units: 4,
   durationMs: MINUTE_MS,
-  load: USUAL_LOAD,
+  load: DEFAULT_LOAD,
   faults: (durationMs, { mainCity, farCity }) => {
-    const line = { from: { city: mainCity }, to: { city: farCity } };
+    const link = { from: { city: mainCity }, to: { city: farCity } };
     return [
-      between(durationMs, 1 / 3, 2 / 3, { kind: 'delay', ms: 60, jitterMs: 40, ...line }),
-      between(durationMs, 1 / 3, 2 / 3, { kind: 'loss', share: 0.02, ...line }),
+      between(durationMs, 1 / 3, 2 / 3, { kind: 'delay', ms: 60, jitterMs: 40, ...link }),
+      between(durationMs, 1 / 3, 2 / 3, { kind: 'loss', share: 0.02, ...link }),
     ];
   },
   unfit: needsFollowingCity,

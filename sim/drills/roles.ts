@@ -5,13 +5,13 @@ import {
   isRemote,
   placementOf,
   preferredLeader,
-  type ServerPlace,
   sitesOf,
   type Topology,
+  type TopologyServer,
   type Zone,
 } from '../../server/core/topology.ts';
-import { restingOf, type Stage, unitsUpTo } from '../plan/cluster.ts';
-import type { Target } from '../plan/faults.ts';
+import { type ClusterSpec, initialTopology, unitsUpTo } from '../plan/cluster.ts';
+import type { FaultTarget } from '../plan/faults.ts';
 import { citiesOf, cityOf } from '../world/topologies.ts';
 
 /**
@@ -19,7 +19,7 @@ import { citiesOf, cityOf } from '../world/topologies.ts';
  * so that they fit any cluster. Spare (nearly empty) units don't count towards who leads most. In a
  * small cluster, one zone or city has several roles.
  */
-export interface Roles {
+export interface ClusterRoles {
   readonly topology: Topology;
   readonly zones: readonly string[];
   readonly cities: readonly string[];
@@ -27,7 +27,7 @@ export interface Roles {
    * The server that leads the most units, as a fault target. With spare units: the leader of a busy
    * unit in the leading zone.
    */
-  readonly server: Target;
+  readonly server: FaultTarget;
   /** The zone that leads the most units. */
   readonly leading: string;
   /** Fraction of the non-spare units that the leading zone leads. */
@@ -52,11 +52,11 @@ export interface Roles {
 /**
  * Works out the roles of a cluster's zones and cities while all units have their preferred leader.
  */
-export function rolesOf(stage: Stage): Roles {
-  const topology = restingOf(stage);
+export function rolesOf(spec: ClusterSpec): ClusterRoles {
+  const topology = initialTopology(spec);
   const siteOf = sitesOf(topology);
-  const units = unitsUpTo(stage.units);
-  const busy = units.slice(0, stage.units - (stage.spareUnits ?? 0));
+  const units = unitsUpTo(spec.units);
+  const busy = units.slice(0, spec.units - (spec.spareUnits ?? 0));
   const ledBy = ({ name }: Zone, among = busy): number[] =>
     among.filter((unit) => siteOf(preferredLeader(topology, unit))?.zone === name);
   const byLed = (a: Zone, b: Zone): number => ledBy(b).length - ledBy(a).length;
@@ -64,7 +64,7 @@ export function rolesOf(stage: Stage): Roles {
   const isFar = ({ city }: Zone): number => Number(city !== leading.city);
   const ranked = topology.zones.toSorted((a, b) => byLed(a, b) || isFar(a) - isFar(b));
   const farFirst = ranked.toReversed().sort((a, b) => isFar(b) - isFar(a));
-  const isNoNearHeir = (id: ServerId): boolean =>
+  const isLostOrRemote = (id: ServerId): boolean =>
     siteOf(id)!.zone === leading.name || isRemote(topology, id);
   return {
     topology,
@@ -79,7 +79,7 @@ export function rolesOf(stage: Stage): Roles {
     farCity: farFirst[0]!.city,
     failsOverFar:
       topology.zones.length > 1 &&
-      ledBy(leading).some((unit) => votersOf(topology, unit).every(isNoNearHeir)),
+      ledBy(leading).some((unit) => votersOf(topology, unit).every(isLostOrRemote)),
   };
 }
 
@@ -94,7 +94,7 @@ export function votersOf(topology: Topology, unit: number): readonly ServerId[] 
 export function farServerOf(
   topology: Topology,
   city: string,
-  servers: readonly ServerPlace[] = topology.servers,
+  servers: readonly TopologyServer[] = topology.servers,
 ): ServerId | undefined {
   const far = servers.filter(({ zone }) => cityOf(zone, topology.zones) === city);
   const units = unitsUpTo(topology.units);
@@ -104,17 +104,17 @@ export function farServerOf(
 
 // Each `needs…` function returns what a cluster is missing for a drill, or null if nothing.
 
-export function needsThreeZones({ zones }: Roles): string | null {
+export function needsThreeZones({ zones }: ClusterRoles): string | null {
   return zones.length >= 3
     ? null
     : `it needs three zones, and there is only ${zones.join(' and ')}`;
 }
 
-export function needsTwoCities({ cities }: Roles): string | null {
+export function needsTwoCities({ cities }: ClusterRoles): string | null {
   return cities.length > 1 ? null : `it needs a second city, and all zones are in ${cities[0]}`;
 }
 
-export function needsFollowingCity(roles: Roles): string | null {
+export function needsFollowingCity(roles: ClusterRoles): string | null {
   const { topology, farCity, following } = roles;
   const leads = topology.zones.some(
     ({ name, city }) => city === farCity && !following.includes(name),
@@ -125,25 +125,25 @@ export function needsFollowingCity(roles: Roles): string | null {
   );
 }
 
-export function needsMajorityInOneCity(roles: Roles): string | null {
+export function needsMajorityInOneCity(roles: ClusterRoles): string | null {
   const { mainCity } = roles;
   const why = `units keep a majority without ${mainCity}; run city-loss`;
-  return needsFarMinority(roles) ?? (goesOnWithout(roles, mainCity) ? why : null);
+  return needsFarMinority(roles) ?? (survivesLossOf(roles, mainCity) ? why : null);
 }
 
-export function needsFarMinority(roles: Roles): string | null {
+export function needsFarMinority(roles: ClusterRoles): string | null {
   const { farCity } = roles;
   const why = `${farCity} has the majority, so its loss stops all units; let it lead, with 'evenkeel zone set'`;
-  return needsTwoCities(roles) ?? (goesOnWithout(roles, farCity) ? null : why);
+  return needsTwoCities(roles) ?? (survivesLossOf(roles, farCity) ? null : why);
 }
 
 /** Whether at least one unit keeps a quorum if `city` is lost. */
-export function goesOnWithout(roles: Roles, city: string): boolean {
+export function survivesLossOf(roles: ClusterRoles, city: string): boolean {
   return unitsLeftWithout(roles, city) > 0;
 }
 
 /** Returns the number of units that keep a quorum if `city` is lost. */
-export function unitsLeftWithout({ topology }: Roles, city: string): number {
+export function unitsLeftWithout({ topology }: ClusterRoles, city: string): number {
   const siteOf = sitesOf(topology);
   const isLeft = (id: ServerId): boolean => siteOf(id)!.city !== city;
   return unitsUpTo(topology.units).filter((unit) =>
@@ -151,6 +151,6 @@ export function unitsLeftWithout({ topology }: Roles, city: string): number {
   ).length;
 }
 
-export function needsThreeServers({ topology: { servers } }: Roles): string | null {
+export function needsThreeServers({ topology: { servers } }: ClusterRoles): string | null {
   return servers.length === 3 ? null : `it is made for three servers, not ${servers.length}`;
 }

@@ -1,10 +1,10 @@
 import type { TimedFault } from '../plan/plan.ts';
+import { AVAILABILITY, between, DEFAULT_LOAD, MINUTE_MS, ZONE_SILENT_MS } from './common.ts';
 import type { Drill } from './drill.ts';
-import { AVAILABILITY, between, MINUTE_MS, USUAL_LOAD, ZONE_SILENT_MS } from './parts.ts';
 import { needsThreeZones } from './roles.ts';
 
 /** Fraction of the run over which the restarts are spread, in one equal time slot per zone. */
-const TURNS = 0.75;
+const SPAN = 0.75;
 /** When a zone is stopped and started again, as fractions of its time slot. */
 const STOPPED = { from: 0.3, to: 0.55 };
 /** When a zone's drain ends, as a fraction of its time slot. */
@@ -18,10 +18,10 @@ export const rollingRestart: Drill = {
   weights: '1:1:0',
   units: 4,
   durationMs: MINUTE_MS,
-  load: USUAL_LOAD,
+  load: DEFAULT_LOAD,
   faults: (durationMs, { zones, following }) =>
     zones.flatMap((zone, i): TimedFault[] => {
-      const at = (share: number) => (i + 0.2 + share) * (TURNS / zones.length);
+      const at = (share: number) => (i + 0.2 + share) * (SPAN / zones.length);
       const { from, to } = STOPPED;
       const stop = between(durationMs, at(from), at(to), { kind: 'stop', at: { zone } });
       // A zone that leads nothing needs no drain.

@@ -1,14 +1,14 @@
 import type { Fault } from '../plan/faults.ts';
 import type { TimedFault } from '../plan/plan.ts';
+import { AVAILABILITY, between, DEFAULT_LOAD, MINUTE_MS, ZONE_SILENT_MS } from './common.ts';
 import type { Drill } from './drill.ts';
-import { AVAILABILITY, between, MINUTE_MS, USUAL_LOAD, ZONE_SILENT_MS } from './parts.ts';
-import type { Roles } from './roles.ts';
+import type { ClusterRoles } from './roles.ts';
 
 /**
  * Returns an upgrade of each server, and then one downgrade. The downgrade must be refused, because
  * the cluster version rises after the last upgrade.
  */
-function stepsOf({ topology: { servers } }: Roles): Fault[] {
+function stepsOf({ topology: { servers } }: ClusterRoles): Fault[] {
   return [
     ...servers.map(({ id }): Fault => ({ kind: 'upgrade', at: { server: id } })),
     { kind: 'downgrade', at: { server: servers[0]!.id } },
@@ -26,7 +26,7 @@ export const rollingUpgrade: Drill = {
   weights: '1:1:0',
   units: 4,
   durationMs: MINUTE_MS,
-  load: USUAL_LOAD,
+  load: DEFAULT_LOAD,
   faults: (durationMs, roles) =>
     stepsOf(roles).map((what, i, steps): TimedFault => {
       const at = (share: number) => (i + share) / steps.length;

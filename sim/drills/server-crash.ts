@@ -1,13 +1,13 @@
-import type { Drill } from './drill.ts';
 import {
   ANSWERED_WITHIN_2S,
   AVAILABILITY,
   between,
+  DEFAULT_LOAD,
   MINUTE_MS,
   PROCESS_KILLED_MS,
   recoveryText,
-  USUAL_LOAD,
-} from './parts.ts';
+} from './common.ts';
+import type { Drill } from './drill.ts';
 
 export const serverCrash: Drill = {
   name: 'server-crash',
@@ -17,7 +17,7 @@ export const serverCrash: Drill = {
   weights: '1:1:0',
   units: 4,
   durationMs: MINUTE_MS,
-  load: USUAL_LOAD,
+  load: DEFAULT_LOAD,
   faults: (durationMs, { server }) => [
     between(durationMs, 1 / 3, 2 / 3, { kind: 'crash', at: server }),
   ],

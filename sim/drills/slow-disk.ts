@@ -1,15 +1,15 @@
-import type { Drill } from './drill.ts';
 import {
   ANSWERED_WITHIN_2S,
   AVAILABILITY,
   between,
+  DEFAULT_LOAD,
   MINUTE_MS,
-  USUAL_LOAD,
   ZONE_SILENT_MS,
-} from './parts.ts';
+} from './common.ts';
+import type { Drill } from './drill.ts';
 
 /** Slowdown factor of the disk. A sync then takes about 0.2 s or more. */
-const TIMES = 1_000;
+const SLOWDOWN = 1_000;
 
 export const slowDisk: Drill = {
   name: 'slow-disk',
@@ -19,9 +19,9 @@ export const slowDisk: Drill = {
   weights: '1:1:0',
   units: 4,
   durationMs: MINUTE_MS,
-  load: USUAL_LOAD,
+  load: DEFAULT_LOAD,
   faults: (durationMs, { server }) => [
-    between(durationMs, 1 / 3, 2 / 3, { kind: 'slow disk', at: server, times: TIMES }),
+    between(durationMs, 1 / 3, 2 / 3, { kind: 'slow disk', at: server, times: SLOWDOWN }),
   ],
   bounds: {
     availability: AVAILABILITY,

@@ -1,5 +1,5 @@
+import { DEFAULT_LOAD, MINUTE_MS } from './common.ts';
 import type { Drill } from './drill.ts';
-import { MINUTE_MS, USUAL_LOAD } from './parts.ts';
 import { needsThreeServers } from './roles.ts';
 
 export const starved: Drill = {
@@ -11,7 +11,7 @@ export const starved: Drill = {
   units: 4,
   durationMs: MINUTE_MS,
   cores: 0.4,
-  load: { ...USUAL_LOAD, perSecond: 20, accounts: 200, newAccounts: 0.1 },
+  load: { ...DEFAULT_LOAD, perSecond: 20, accounts: 200, newAccounts: 0.1 },
   faults: () => [],
   unfit: needsThreeServers,
   bounds: { leadersMoved: 0, unknown: 0, failed: 0 },

@@ -1,13 +1,13 @@
-import type { Drill } from './drill.ts';
 import {
   ANSWERED_WITHIN_2S,
   AVAILABILITY,
+  DEFAULT_LOAD,
   FAIL_BACK_MS,
   loseZone,
   MINUTE_MS,
-  USUAL_LOAD,
   ZONE_SILENT_MS,
-} from './parts.ts';
+} from './common.ts';
+import type { Drill } from './drill.ts';
 
 export const zoneLossAndReturn: Drill = {
   name: 'zone-loss-and-return',
@@ -17,7 +17,7 @@ export const zoneLossAndReturn: Drill = {
   weights: '1:1:0',
   units: 4,
   durationMs: MINUTE_MS,
-  load: USUAL_LOAD,
+  load: DEFAULT_LOAD,
   faults: (durationMs, roles) =>
     loseZone(roles, Math.round(durationMs / 4), Math.round(durationMs / 3)),
   bounds: {

@@ -1,13 +1,13 @@
-import type { Drill } from './drill.ts';
 import {
   ANSWERED_WITHIN_2S,
   AVAILABILITY,
+  DEFAULT_LOAD,
   loseZone,
   MINUTE_MS,
   recoveryText,
-  USUAL_LOAD,
   ZONE_SILENT_MS,
-} from './parts.ts';
+} from './common.ts';
+import type { Drill } from './drill.ts';
 
 export const zoneLoss = zoneLossOf();
 
@@ -24,7 +24,7 @@ export function zoneLossOf(zone?: string): Drill {
     weights: '1:1:0',
     units: 4,
     durationMs: MINUTE_MS,
-    load: USUAL_LOAD,
+    load: DEFAULT_LOAD,
     faults: (durationMs, roles) => loseZone(roles, Math.round(durationMs / 3), null, zone),
     bounds: {
       availability: AVAILABILITY,

@@ -1,7 +1,7 @@
 import { AccountFlag, AccountWord, RECORD_WORDS } from '../../ledger/layout.ts';
 import { slotOf } from '../../ledger/slot.ts';
 import { slotOwners } from '../../server/core/topology.ts';
-import { putPast } from './past.ts';
+import { putImportTime } from './import-time.ts';
 
 /** The ledger of the load's accounts: the ISO 4217 number of EUR. */
 export const LEDGER = 978;
@@ -44,7 +44,7 @@ const SPREAD_ID = [0, 0, 0xffff_fffe, 0xffff_ffff];
  * 1, and their id is the number + 1 unless it was chosen to map to a spare unit. The next numbers
  * are the parts of one spread (sharded) account, one per unit.
  */
-export class Accounts {
+export class LoadAccounts {
   readonly count: number;
   readonly units: number;
   /** The unit of each account, indexed by account number. */
@@ -82,7 +82,7 @@ export class Accounts {
     if (spareUnits > 0) this.#chooseIds(spareUnits);
     const id = new Uint32Array(4);
     id[0] = count + 1;
-    this.unitOf[this.nobodys] = owners[slotOf(id, 0)]!;
+    this.unitOf[this.missing] = owners[slotOf(id, 0)]!;
     const all = Uint32Array.from({ length: count }, (_, account) => account);
     for (const account of all) {
       id[0] = this.idOf(account);
@@ -132,14 +132,14 @@ export class Accounts {
   }
 
   /** Number of an account that is never created, for transfers that must be refused. */
-  get nobodys(): number {
+  get missing(): number {
     return this.count + this.units;
   }
 
   /** Writes the id of an account number to `words[at]`. The 4 words there must be zero. */
   putId(account: number, words: Uint32Array, at: number): void {
     if (account < this.count) words[at] = this.idOf(account);
-    else if (account === this.nobodys) words[at] = this.count + 1;
+    else if (account === this.missing) words[at] = this.count + 1;
     else words.set(SPREAD_ID, at);
   }
 
@@ -156,12 +156,12 @@ export class Accounts {
    * are imported with old timestamps, because imported transfers need accounts older than
    * themselves.
    */
-  records(from: number, to: number, isPast = false): Uint32Array {
+  records(from: number, to: number, isImport = false): Uint32Array {
     const records = new Uint32Array((to - from) * RECORD_WORDS);
     for (let account = from; account < to; account += 1) {
       const at = (account - from) * RECORD_WORDS;
-      const flags = this.#limitOf(account) | (isPast ? AccountFlag.imported : 0);
-      if (isPast) putPast(account, records, at + AccountWord.timestamp);
+      const flags = this.#limitOf(account) | (isImport ? AccountFlag.imported : 0);
+      if (isImport) putImportTime(account, records, at + AccountWord.timestamp);
       records[at + AccountWord.id] = this.idOf(account);
       records[at + AccountWord.ledger] = account === this.foreign ? OTHER_LEDGER : LEDGER;
       records[at + AccountWord.codeAndFlags] = (flags << 16) | CODE;
@@ -172,8 +172,8 @@ export class Accounts {
   #limitOf(account: number): number {
     const { length: shared } = this.shared;
     if (shared > 0) {
-      const place = account < shared ? account : account - shared;
-      return CONTENDED_LIMITS[place % CONTENDED_LIMITS.length]!;
+      const position = account < shared ? account : account - shared;
+      return CONTENDED_LIMITS[position % CONTENDED_LIMITS.length]!;
     }
     if (account % LIMITED_EVERY !== LIMITED_FIRST) return 0;
     return Math.floor(account / LIMITED_EVERY) % 2 === 1 ? NO_OVERDRAFT : NO_CREDIT;

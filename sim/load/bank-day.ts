@@ -29,7 +29,7 @@ export class BankDayArrivals implements Arrivals {
   #nowMs = 0;
   #gapMs = 0;
   /** Fraction of a request that is carried over to the next minute. */
-  #owed = 0;
+  #carry = 0;
 
   constructor(random: Random, perSecond: number, durationMs: number) {
     this.#random = random;
@@ -51,9 +51,9 @@ export class BankDayArrivals implements Arrivals {
 
   #begin(): void {
     const weight = HOURS[Math.floor(this.#minute / 60)]! / MEAN;
-    this.#owed += this.#meanAMinute * weight;
-    this.#left = Math.floor(this.#owed);
-    this.#owed -= this.#left;
+    this.#carry += this.#meanAMinute * weight;
+    this.#left = Math.floor(this.#carry);
+    this.#carry -= this.#left;
     const busyMs = Math.min(this.#minuteMs, (this.#left * 1_000) / BURST_PER_SECOND);
     this.#gapMs = busyMs / Math.max(1, this.#left);
     this.#nowMs = this.#minute * this.#minuteMs;

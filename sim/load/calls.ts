@@ -3,7 +3,7 @@ import { RECORD_WORDS, RESULT_WORDS, ResultWord, TRANSFER_ROW_WORDS } from '../.
 import { unpackTransfer } from '../../ledger/model/unpack.ts';
 import { AccountStatus, TransferStatus } from '../../ledger/status.ts';
 import { readU64 } from '../../ledger/words.ts';
-import { CALLS_PACE, Pace } from '../../proto/flow/pace.ts';
+import { AdaptiveLimit, CALLS_LIMIT } from '../../proto/flow/adaptive-limit.ts';
 import type { EvenkeelError } from '../../server/core/error.ts';
 import {
   ErasureStatus,
@@ -16,17 +16,17 @@ import {
 import { isArchived } from '../../server/core/reads/notes.ts';
 import type { Server } from '../../server/core/server/server.ts';
 import { concat } from '../../server/core/words.ts';
-import { newAccountRecords } from './new-accounts.ts';
 import {
   connectTimeoutUs,
   FINAL_ERRORS,
   overloadedDelayUs,
   retryDelayUs,
   stallTimeoutUs,
-} from './policy.ts';
-import { type Reading, seenAccounts, seenStatement, seenTransfers } from './readings.ts';
+} from './client-policy.ts';
+import { newAccountRecords } from './new-accounts.ts';
+import { type LoadReadResult, seenAccounts, seenStatement, seenTransfers } from './read-results.ts';
 import { Outcome } from './request-log.ts';
-import { RequestKind, type Requests } from './requests.ts';
+import { RequestKind, type RequestTable } from './requests.ts';
 import { type ClientOptions, isBooked, isDead } from './stream.ts';
 
 /** Page size of the load's statements, which list the newest transfers first. */
@@ -55,7 +55,7 @@ interface Call {
    * Whether an earlier attempt of this write ended without a result, so that it may have been
    * applied.
    */
-  mayBeDone: boolean;
+  mayBeApplied: boolean;
 }
 
 interface Attempt {
@@ -72,18 +72,18 @@ interface Attempt {
  * The unary calls of one simulated client, with retries and failover as in client/. It sends
  * everything except single transfers: reads, chains, new accounts and erasures.
  */
-export class Calls {
+export class UnaryCalls {
   readonly #options: ClientOptions;
-  readonly #readings: Reading[];
+  readonly #results: LoadReadResult[];
   readonly #preferred: () => number;
   #open: Call[] = [];
   /** Adaptive limit on the calls in flight, which keeps it to as many as are answered promptly. */
-  readonly #pace = new Pace(CALLS_PACE);
+  readonly #pace = new AdaptiveLimit(CALLS_LIMIT);
   #inFlight = 0;
 
-  constructor(options: ClientOptions, readings: Reading[], preferred: () => number) {
+  constructor(options: ClientOptions, results: LoadReadResult[], preferred: () => number) {
     this.#options = options;
-    this.#readings = readings;
+    this.#results = results;
     this.#preferred = preferred;
   }
 
@@ -93,7 +93,7 @@ export class Calls {
 
   push(row: number): void {
     const start = this.#preferred();
-    this.#open.push({ row, start, failures: 0, attempt: null, retryUs: 0, mayBeDone: false });
+    this.#open.push({ row, start, failures: 0, attempt: null, retryUs: 0, mayBeApplied: false });
   }
 
   /**
@@ -109,16 +109,16 @@ export class Calls {
       if (requests.outcome[call.row] !== Outcome.open) continue;
       if (call.attempt !== null) this.#check(call, call.attempt, nowUs);
       const isDue = call.attempt === null && nowUs >= call.retryUs;
-      const hasTurn = isDue && this.#inFlight < this.#pace.limit;
-      if (hasTurn) this.#try(call, nowUs);
+      const hasSlot = isDue && this.#inFlight < this.#pace.limit;
+      if (hasSlot) this.#try(call, nowUs);
       // Give up a call that still waits for the concurrency limit if no response could arrive in
       // time.
       const likelyMs = Math.min(this.#pace.answerMsLikely, retryWindowMs / 2);
-      const unsentMs = isDue && !hasTurn ? likelyMs : 0;
+      const unsentMs = isDue && !hasSlot ? likelyMs : 0;
       if (requests.dueMs[call.row]! > oldestMs + unsentMs) continue;
       this.#end(call, false);
-      const { mayBeDone } = call;
-      this.#options.settle(call.row, mayBeDone ? Outcome.failed : Outcome.undone, 0);
+      const { mayBeApplied } = call;
+      this.#options.settle(call.row, mayBeApplied ? Outcome.failed : Outcome.unapplied, 0);
     }
     this.#open = this.#open.filter(({ row }) => requests.outcome[row] === Outcome.open);
   }
@@ -157,7 +157,7 @@ export class Calls {
     if (attempt === null) return;
     call.attempt = null;
     this.#inFlight -= 1;
-    call.mayBeDone ||= !isUnbegun && !isRead(this.#options.requests, row);
+    call.mayBeApplied ||= !isUnbegun && !isRead(this.#options.requests, row);
     const isThere = this.#options.world.host(attempt.to).server === attempt.process;
     if (isThere) attempt.handle?.cancel();
   }
@@ -183,38 +183,38 @@ export class Calls {
     call.attempt = attempt;
     this.#inFlight += 1;
     requests.sent(call.row, this.#options.nowMs());
-    if (delayUs === 0) this.#hand(call, attempt);
+    if (delayUs === 0) this.#deliver(call, attempt);
     else {
-      world.scheduler.after(delayUs, `call to server ${to}`, () => this.#hand(call, attempt));
+      world.scheduler.after(delayUs, `call to server ${to}`, () => this.#deliver(call, attempt));
     }
   }
 
-  #hand(
+  #deliver(
     call: Call,
     attempt: Attempt,
-    ask = (gateway: Gateway): RequestHandle => this.#ask(gateway, call, attempt),
+    invoke = (gateway: Gateway): RequestHandle => this.#invoke(gateway, call, attempt),
   ): void {
     const host = this.#options.world.host(attempt.to);
     if (call.attempt !== attempt || host.server !== attempt.process) return;
     const read = (gateway: Gateway) => {
-      if (call.attempt === attempt) attempt.handle = ask(gateway);
+      if (call.attempt === attempt) attempt.handle = invoke(gateway);
     };
     host.serve(read, { peer: this.#options.peer, isStream: false });
   }
 
-  #ask(gateway: Gateway, call: Call, attempt: Attempt): RequestHandle {
+  #invoke(gateway: Gateway, call: Call, attempt: Attempt): RequestHandle {
     const { notes, requests, wire } = this.#options;
     const { row } = call;
     const done = (error: EvenkeelError | null, words: Uint32Array) =>
-      this.#answered(call, attempt, error, () => this.#written(row, words));
-    const read = (error: EvenkeelError | null, seen: () => Partial<Reading>) =>
+      this.#answered(call, attempt, error, () => this.#recordWrite(row, words));
+    const read = (error: EvenkeelError | null, seen: () => Partial<LoadReadResult>) =>
       this.#answered(call, attempt, error, () => {
-        const reading = { row, accounts: [], transfers: [], ...seen() };
-        const { noted, erasures } = reading;
+        const result = { row, accounts: [], transfers: [], ...seen() };
+        const { noted, erasures } = result;
         const hasArchivedNote = noted?.some(({ note }) => note !== null && isArchived(note));
         if (hasArchivedNote || erasures?.includes(ErasureStatus.archived))
           requests.archived.add(row);
-        if (!hasArchivedNote) this.#readings.push(reading);
+        if (!hasArchivedNote) this.#results.push(result);
         return Outcome.ok;
       });
     // Like the real services, read the rows first and their notes afterwards.
@@ -230,7 +230,7 @@ export class Calls {
             note: found[i]?.slice() ?? null,
           })),
         }));
-      this.#hand(call, attempt, (later) => later.readNotes(rows, shown));
+      this.#deliver(call, attempt, (later) => later.readNotes(rows, shown));
     };
     // A page may end early at the archive horizon. Then fetch the next one, which must fail.
     const paged =
@@ -242,7 +242,7 @@ export class Calls {
       (error, words, token) => {
         if (error !== null || token.length === 0 || words.length >= wordsMax)
           return shown(error, words);
-        this.#hand(call, attempt, (later) =>
+        this.#deliver(call, attempt, (later) =>
           next(later, token, (failure) => {
             if (failure?.code === 'archived' && call.attempt === attempt)
               requests.archived.add(row);
@@ -255,7 +255,7 @@ export class Calls {
       .map((one) => Uint32Array.of(wire.accounts.idOf(one), 0, 0, 0));
     const isConsistent = requests.isConsistent(row);
     switch (requests.kind[row]) {
-      case RequestKind.look: {
+      case RequestKind.getAccount: {
         const shown: GatewayDone = (error, words) =>
           read(error, () => ({ accounts: seenAccounts(words) }));
         return gateway.lookupAccounts(concat(accountIds), accountIds.length, shown, isConsistent);
@@ -277,7 +277,7 @@ export class Calls {
           read(error, () => ({ accounts: pages.flatMap(({ words }) => seenStatement(words)) })),
         );
       }
-      case RequestKind.find: {
+      case RequestKind.getTransfers: {
         const ids = wire.ids(requests.of[row]!);
         const shown: GatewayDone = (error, rows) =>
           read(error, () => ({ transfers: seenTransfers(rows) }));
@@ -330,7 +330,7 @@ export class Calls {
    * Handles the response to an attempt. If it is no error, `accept` records it and returns the
    * `Outcome`.
    */
-  #answered(call: Call, attempt: Attempt, error: EvenkeelError | null, take: () => number): void {
+  #answered(call: Call, attempt: Attempt, error: EvenkeelError | null, accept: () => number): void {
     if (call.attempt !== attempt || !this.#options.addresses.includes(attempt.to)) return;
     attempt.handle = null;
     const { row } = call;
@@ -341,7 +341,7 @@ export class Calls {
         this.#end(call, true);
         this.#options.settle(
           row,
-          call.mayBeDone ? Outcome.failed : Outcome.undone,
+          call.mayBeApplied ? Outcome.failed : Outcome.unapplied,
           attempt.delayUs,
         );
       } else this.#failed(call, 2 * attempt.delayUs, error);
@@ -351,24 +351,24 @@ export class Calls {
     const { nowUs } = this.#options.world.scheduler;
     const tookMs = (nowUs + attempt.delayUs - attempt.sentUs) / 1_000;
     this.#pace.answered(1, this.#inFlight + 1, tookMs, nowUs / 1_000);
-    this.#options.settle(row, take(), attempt.delayUs);
+    this.#options.settle(row, accept(), attempt.delayUs);
   }
 
   /**
    * Records the results of a write, and returns its `Outcome`. A chain that was booked earlier has
    * `exists` for its first transfer and `linked_event_failed` for the others.
    */
-  #written(row: number, words: Uint32Array): number {
+  #recordWrite(row: number, words: Uint32Array): number {
     const { requests } = this.#options;
     let at = 0;
     while (words[at + ResultWord.status] === TransferStatus.linked_event_failed) at += RESULT_WORDS;
     const first = words[ResultWord.status]!;
     const areAccounts = requests.kind[row] === RequestKind.accounts;
     const isThere = areAccounts ? isCreated(first) : isBooked(first);
-    const told = isThere ? 0 : at;
-    requests.status[row] = words[told + ResultWord.status]!;
-    requests.timestampLo[row] = words[told + ResultWord.timestamp]!;
-    requests.timestampHi[row] = words[told + ResultWord.timestamp + 1]!;
+    const reported = isThere ? 0 : at;
+    requests.status[row] = words[reported + ResultWord.status]!;
+    requests.timestampLo[row] = words[reported + ResultWord.timestamp]!;
+    requests.timestampHi[row] = words[reported + ResultWord.timestamp + 1]!;
     const statusOf = (_: unknown, i: number) => words[i * RESULT_WORDS + ResultWord.status]!;
     requests.statuses.set(row, Array.from({ length: requests.transfers[row]! }, statusOf));
     const timeOf = (_: unknown, i: number) =>
@@ -378,7 +378,7 @@ export class Calls {
   }
 }
 
-function isRead(requests: Requests, row: number): boolean {
+function isRead(requests: RequestTable, row: number): boolean {
   return requests.transfers[row] === 0 && requests.kind[row] !== RequestKind.accounts;
 }
 

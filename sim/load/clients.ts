@@ -14,6 +14,6 @@ export const CLIENTS = CLIENTS_PER_ZONE * ZONES.length;
 export const SURGING_CLIENTS = CLIENTS - ZONES.length;
 
 /** Whether a client takes no part in a surge, and so keeps its usual rate. */
-export function isSmall(client: number): boolean {
+export function isSmallClient(client: number): boolean {
   return client >= SURGING_CLIENTS;
 }

@@ -1,15 +1,15 @@
 import { TransferFlag as Flag } from '../../ledger/layout.ts';
-import type { Plan } from '../plan/plan.ts';
+import type { RunPlan } from '../plan/plan.ts';
 import { Random } from '../world/random.ts';
-import type { Accounts } from './accounts.ts';
+import type { LoadAccounts } from './accounts.ts';
 import type { RequestSource } from './mix.ts';
 import {
-  type EventPlace,
+  type EventRef,
   type NewEvent,
   type NewRequest,
   NOTE_READS,
   RequestKind,
-  type Requests,
+  type RequestTable,
 } from './requests.ts';
 
 /** Fraction of requests that read transfer notes. */
@@ -23,7 +23,7 @@ const TIMEOUT_S = 1;
 const SIDES = [Flag.blockingDebit, Flag.blockingCredit, Flag.blockingDebit | Flag.blockingCredit];
 
 interface Block extends NewEvent {
-  readonly place: EventPlace;
+  readonly place: EventRef;
 }
 
 /**
@@ -32,9 +32,9 @@ interface Block extends NewEvent {
  */
 export class ComplianceMix implements RequestSource {
   readonly #inner: RequestSource;
-  readonly #plan: Plan;
-  readonly #accounts: Accounts;
-  readonly #requests: Requests;
+  readonly #plan: RunPlan;
+  readonly #accounts: LoadAccounts;
+  readonly #requests: RequestTable;
   readonly #random: Random;
   /** Request indexes of all writes so far. */
   readonly #writes: number[] = [];
@@ -42,7 +42,7 @@ export class ComplianceMix implements RequestSource {
   readonly #erased: number[] = [];
   readonly #blocks: Block[] = [];
 
-  constructor(inner: RequestSource, plan: Plan, accounts: Accounts, requests: Requests) {
+  constructor(inner: RequestSource, plan: RunPlan, accounts: LoadAccounts, requests: RequestTable) {
     this.#inner = inner;
     this.#plan = plan;
     this.#accounts = accounts;
@@ -51,7 +51,7 @@ export class ComplianceMix implements RequestSource {
   }
 
   next(dueMs: number): NewRequest {
-    const request = this.#own(dueMs) ?? this.#inner.next(dueMs);
+    const request = this.#drawExtra(dueMs) ?? this.#inner.next(dueMs);
     if (request.transfers !== 0) this.#writes.push(request.again ?? this.#requests.count);
     return request;
   }
@@ -60,24 +60,24 @@ export class ComplianceMix implements RequestSource {
     this.#inner.booked(row);
   }
 
-  #own(dueMs: number): NewRequest | null {
+  #drawExtra(dueMs: number): NewRequest | null {
     if (this.#writes.length === 0) return null;
     const { erasures = 0, blocks = 0, imports = 0 } = this.#plan.load;
     const random = this.#random;
     if (random.chance(erasures)) {
-      this.#erased.push(this.#write());
+      this.#erased.push(this.#pickWrite());
       return this.#about(RequestKind.erasure, this.#erased.at(-1)!);
     }
     if (random.chance(READS)) {
       const isErased = this.#erased.length > 0 && random.chance(0.3);
-      const of = isErased ? this.#random.pick(this.#erased.slice(-RECENT)) : this.#write();
+      const of = isErased ? this.#random.pick(this.#erased.slice(-RECENT)) : this.#pickWrite();
       return this.#about(this.#random.pick(NOTE_READS), of);
     }
-    const isPast = dueMs < imports * this.#plan.durationMs;
-    return !isPast && random.chance(blocks) ? this.#blockOrLift() : null;
+    const isImport = dueMs < imports * this.#plan.durationMs;
+    return !isImport && random.chance(blocks) ? this.#blockOrLift() : null;
   }
 
-  #write(): number {
+  #pickWrite(): number {
     return this.#random.pick(this.#random.chance(0.6) ? this.#writes.slice(-RECENT) : this.#writes);
   }
 
@@ -104,7 +104,7 @@ export class ComplianceMix implements RequestSource {
     const random = this.#random;
     const blocks = this.#blocks;
     if (random.below(BLOCKS_MAX) >= blocks.length)
-      return requestOf([this.#block(this.#accountOf(this.#write()), 0)]);
+      return requestOf([this.#block(this.#accountOf(this.#pickWrite()), 0)]);
     const { place, flags, ...block } = random.chance(0.15) ? blocks[0]! : blocks.shift()!;
     const lift = {
       ...block,
@@ -113,7 +113,7 @@ export class ComplianceMix implements RequestSource {
       ends: place,
       isUnnamed: random.chance(this.#plan.load.unnamed ?? 0),
     };
-    const [debit, credit] = [block.debit, this.#accountOf(this.#write())];
+    const [debit, credit] = [block.debit, this.#accountOf(this.#pickWrite())];
     if (debit === credit || random.chance(0.7)) return requestOf([lift]);
     // A seizure is one chain: lift the block, pay a creditor in any unit, and block the account
     // again.

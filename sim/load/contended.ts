@@ -1,15 +1,15 @@
 import { TransferFlag as Flag } from '../../ledger/layout.ts';
-import type { LoadPlan, Plan } from '../plan/plan.ts';
+import type { LoadPlan, RunPlan } from '../plan/plan.ts';
 import { Random } from '../world/random.ts';
-import type { Accounts } from './accounts.ts';
+import type { LoadAccounts } from './accounts.ts';
 import { Outcome } from './request-log.ts';
 import {
-  ALL,
-  type EventPlace,
+  ALL_AMOUNT,
+  type EventRef,
   type NewEvent,
   type NewRequest,
   RequestKind,
-  type Requests,
+  type RequestTable,
 } from './requests.ts';
 
 /** Amounts are 1 to 10 times this step, so that balances often hit their limits exactly. */
@@ -30,7 +30,7 @@ const HOLDS_MAX = 8;
 const EVENTS_BEFORE_LAST_MAX = 4;
 
 interface Hold extends NewEvent {
-  readonly place: EventPlace;
+  readonly place: EventRef;
 }
 
 /**
@@ -39,8 +39,8 @@ interface Hold extends NewEvent {
  */
 export class ContendedMix {
   readonly #plan: LoadPlan;
-  readonly #accounts: Accounts;
-  readonly #requests: Requests;
+  readonly #accounts: LoadAccounts;
+  readonly #requests: RequestTable;
   readonly #random: Random;
   /** Request indexes of the newest writes on the shared accounts. */
   readonly #recent: number[] = [];
@@ -59,7 +59,11 @@ export class ContendedMix {
   /** The accounts that the request being drawn may use. */
   #among: readonly number[] = [];
 
-  constructor({ load, seed }: Pick<Plan, 'load' | 'seed'>, accounts: Accounts, requests: Requests) {
+  constructor(
+    { load, seed }: Pick<RunPlan, 'load' | 'seed'>,
+    accounts: LoadAccounts,
+    requests: RequestTable,
+  ) {
     this.#plan = load;
     this.#accounts = accounts;
     this.#requests = requests;
@@ -79,7 +83,7 @@ export class ContendedMix {
     if (hasWritten && this.#chance(idClashes)) return this.#reuseId();
     const isBatch = this.#chance(batches);
     const mayRunAlone = this.#lastAlone === null || this.#isAnswered(this.#lastAlone);
-    if (isBatch && mayRunAlone && this.#chance(0.6)) return this.#alone();
+    if (isBatch && mayRunAlone && this.#chance(0.6)) return this.#isolatedBatch();
     if (isBatch) this.#batch();
     else this.#endOrTransaction(dueMs);
     this.#remember(dueMs);
@@ -135,22 +139,22 @@ export class ContendedMix {
    */
   #endOrTransaction(dueMs: number): void {
     const isLastMoment = (this.#lastMoments[0]?.atMs ?? Infinity) <= dueMs;
-    if (isLastMoment) this.#endInChain(this.#lastMoments.shift()!.hold);
+    if (isLastMoment) this.#resolveInChain(this.#lastMoments.shift()!.hold);
     else if (this.#closings.length > 0 && this.#chance(0.4))
-      this.#endInChain(this.#closings.shift()!);
+      this.#resolveInChain(this.#closings.shift()!);
     else if (this.#holds.length > 0 && this.#chance(this.#plan.twoPhase)) {
       // A pending transfer that stays in the list may get a second post or void.
       const at = this.#random.below(this.#holds.length);
-      this.#endInChain(this.#chance(0.25) ? this.#holds[at]! : this.#holds.splice(at, 1)[0]!);
+      this.#resolveInChain(this.#chance(0.25) ? this.#holds[at]! : this.#holds.splice(at, 1)[0]!);
     } else this.#transaction();
   }
 
-  #endInChain(hold: Hold): void {
+  #resolveInChain(hold: Hold): void {
     const first = this.#events.length;
     const isChain = this.#chance(this.#plan.chains);
     const isFirst = this.#chance(0.5);
     if (isChain && !isFirst) this.#events.push(this.#transfer());
-    this.#events.push(this.#end(hold));
+    this.#events.push(this.#resolve(hold));
     if (isChain && isFirst) this.#events.push(this.#transfer());
     this.#link(first);
   }
@@ -163,7 +167,7 @@ export class ContendedMix {
     for (let left = 2 + this.#random.below(4); left > 0; left -= 1) {
       if (this.#events.length > EVENTS_BEFORE_LAST_MAX) break;
       const [hold] = this.#openHolds();
-      if (hold !== undefined && this.#chance(0.6)) this.#events.push(this.#end(hold));
+      if (hold !== undefined && this.#chance(0.6)) this.#events.push(this.#resolve(hold));
       else this.#transaction();
     }
     const first = { row: this.#requests.count, member: 0 };
@@ -179,11 +183,11 @@ export class ContendedMix {
    * Draws a batch on the private accounts, which nothing else touches until it is answered. Its
    * pending transfers get no timeout, because an expiry would touch them.
    */
-  #alone(): NewRequest {
+  #isolatedBatch(): NewRequest {
     this.#lastAlone = this.#requests.count;
     this.#among = this.#accounts.private;
     this.#batch();
-    for (const hold of this.#openHolds().filter(closes)) this.#events.push(this.#end(hold));
+    for (const hold of this.#openHolds().filter(closes)) this.#events.push(this.#resolve(hold));
     this.#events = this.#events.map((event) => ({ ...event, timeout: 0 }));
     return { ...this.#write(), isAlone: true };
   }
@@ -197,14 +201,14 @@ export class ContendedMix {
     if (!this.#chance(chains)) return;
     const { debit, credit } = transfer;
     if (this.#chance(special / 2)) {
-      const sweep = { debit, credit, amount: ALL, flags: Flag.balancingDebit, timeout: 0 };
+      const sweep = { debit, credit, amount: ALL_AMOUNT, flags: Flag.balancingDebit, timeout: 0 };
       const flags = Flag.pending | Flag.closingDebit;
       events.splice(first, 1, sweep, { ...sweep, amount: 0, flags, timeout: TIMEOUT_S });
     } else {
       const place = { row: this.#requests.count, member: first };
       const isHold = (transfer.flags & Flag.pending) !== 0;
       events.push(this.#transfer());
-      if (isHold && this.#chance(0.4)) events.push(this.#end({ ...transfer, place }));
+      if (isHold && this.#chance(0.4)) events.push(this.#resolve({ ...transfer, place }));
       else if (this.#chance(0.4)) events.push(this.#transfer());
     }
     this.#link(first);
@@ -219,19 +223,24 @@ export class ContendedMix {
   #transfer(): NewEvent {
     const { special = 0, overdrawing = 0, twoPhase, popularity } = this.#plan;
     if (popularity === 'one hot') return this.#payOrSweep(special);
-    const plain = { ...this.#sides(), amount: this.#amount(), flags: 0, timeout: 0 };
+    const simple = { ...this.#sides(), amount: this.#amount(), flags: 0, timeout: 0 };
     const timeout = this.#chance(0.7) ? TIMEOUT_S : 0;
-    const transfer = this.#chance(twoPhase) ? { ...plain, flags: Flag.pending, timeout } : plain;
+    const transfer = this.#chance(twoPhase) ? { ...simple, flags: Flag.pending, timeout } : simple;
     if (overdrawing > 0 && this.#chance(overdrawing))
       return { ...transfer, flags: transfer.flags | Flag.overdrawing };
     if (!this.#chance(special)) return transfer;
     if (this.#chance(0.15)) {
       const flags = Flag.pending | this.#random.pick([Flag.closingDebit, Flag.closingCredit]);
-      return { ...plain, amount: this.#chance(0.7) ? 0 : plain.amount, flags, timeout: TIMEOUT_S };
+      return {
+        ...simple,
+        amount: this.#chance(0.7) ? 0 : simple.amount,
+        flags,
+        timeout: TIMEOUT_S,
+      };
     }
     const { balancingDebit: debit, balancingCredit: credit } = Flag;
     const flags = transfer.flags | this.#random.pick([debit, debit, debit, credit, debit | credit]);
-    return { ...transfer, amount: this.#chance(0.6) ? ALL : plain.amount, flags };
+    return { ...transfer, amount: this.#chance(0.6) ? ALL_AMOUNT : simple.amount, flags };
   }
 
   /**
@@ -241,7 +250,7 @@ export class ContendedMix {
   #payOrSweep(sweeps: number): NewEvent {
     const [hot, other] = [this.#among[0]!, this.#random.pick(this.#among.slice(1))];
     return this.#chance(sweeps)
-      ? { debit: other, credit: hot, amount: ALL, flags: Flag.balancingCredit, timeout: 0 }
+      ? { debit: other, credit: hot, amount: ALL_AMOUNT, flags: Flag.balancingCredit, timeout: 0 }
       : { debit: hot, credit: other, amount: this.#amount(), flags: 0, timeout: 0 };
   }
 
@@ -251,7 +260,7 @@ export class ContendedMix {
     const debit = this.#among.includes(next) ? next : this.#random.pick(this.#among);
     const credit = this.#random.pick(this.#among.filter((account) => account !== debit));
     if (!this.#chance(this.#plan.nobodys ?? 0)) return { debit, credit };
-    const wrong = this.#random.pick([this.#accounts.nobodys, this.#accounts.foreign]);
+    const wrong = this.#random.pick([this.#accounts.missing, this.#accounts.foreign]);
     return this.#chance(0.7) ? { debit, credit: wrong } : { debit: wrong, credit };
   }
 
@@ -259,7 +268,7 @@ export class ContendedMix {
    * Draws a post or void of a pending transfer. A closing transfer is always voided, because a post
    * would close the account for good.
    */
-  #end(hold: Hold): NewEvent {
+  #resolve(hold: Hold): NewEvent {
     const { debit, credit, place: ends } = hold;
     const end = {
       debit,
@@ -270,7 +279,7 @@ export class ContendedMix {
     };
     if (closes(hold) || this.#chance(0.4))
       return { ...end, amount: 0, flags: Flag.voidPendingTransfer };
-    const amount = this.#chance(0.6) ? ALL : this.#amount() / 2;
+    const amount = this.#chance(0.6) ? ALL_AMOUNT : this.#amount() / 2;
     return { ...end, amount, flags: Flag.postPendingTransfer };
   }
 
@@ -305,7 +314,7 @@ export class ContendedMix {
    * both accounts swapped, so that one unit sees both. Returns whether it did. An id gets at most
    * one twin, and that of a post or void none.
    */
-  #addTwin({ debit, credit, ends, idOf }: NewEvent, place: EventPlace): boolean {
+  #addTwin({ debit, credit, ends, idOf }: NewEvent, place: EventRef): boolean {
     const key = `${place.row}.${place.member}`;
     const transfer = this.#transfer();
     if (closes(transfer) || ends !== undefined || idOf !== undefined || this.#twinned.has(key))
@@ -329,8 +338,12 @@ export class ContendedMix {
     const open = this.#recent.filter((row) => outcome[row] === Outcome.open);
     const of = this.#random.pick(open.length > 0 ? open : this.#recent);
     const isConsistent = this.#chance(this.#plan.consistent ?? 0);
-    const kind = this.#random.pick([RequestKind.look, RequestKind.statement, RequestKind.find]);
-    if (kind === RequestKind.find) {
+    const kind = this.#random.pick([
+      RequestKind.getAccount,
+      RequestKind.statement,
+      RequestKind.getTransfers,
+    ]);
+    if (kind === RequestKind.getTransfers) {
       const chain = open.findLast((row) => transfers[row]! > 1);
       return this.#find(isConsistent ? (chain ?? of) : of, isConsistent);
     }
@@ -349,7 +362,7 @@ export class ContendedMix {
   #find(of: number, isConsistent: boolean): NewRequest {
     const debit = this.#requests.debit[of]!;
     return {
-      kind: RequestKind.find,
+      kind: RequestKind.getTransfers,
       debit,
       credit: debit,
       amount: 0,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { LoadPlan, Plan } from '../plan/plan.ts';
+import type { LoadPlan, RunPlan } from '../plan/plan.ts';
 import { World } from '../world/world.ts';
 import { type RunningLoad, startLoad } from './load.ts';
 import { Outcome } from './request-log.ts';
@@ -16,7 +16,7 @@ const LOAD: LoadPlan = {
   shape: 'steady',
 };
 
-function planOf(load: Partial<LoadPlan>, durationMs = 400): Plan {
+function planOf(load: Partial<LoadPlan>, durationMs = 400): RunPlan {
   return {
     drill: 'test',
     seed: 1,
@@ -135,7 +135,7 @@ describe('an open-loop load', () => {
     finished(world, load, 62);
     const { count, outcome, answeredMs, dueMs } = load.log;
     expect(load.idle).toBe(true);
-    expect([...outcome.slice(0, count)]).toEqual(new Array(count).fill(Outcome.undone));
+    expect([...outcome.slice(0, count)]).toEqual(new Array(count).fill(Outcome.unapplied));
     for (let row = 0; row < count; row += 1) {
       expect(answeredMs[row]! - dueMs[row]!).toBeGreaterThan(59_000);
     }
@@ -153,7 +153,7 @@ describe('an open-loop load', () => {
   });
 });
 
-function worldOf(plan: Plan): World {
+function worldOf(plan: RunPlan): World {
   const world = new World({ seed: plan.seed, units: plan.units });
   world.start();
   return world;

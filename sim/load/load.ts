@@ -1,26 +1,26 @@
 import type { ServerId } from '../../consensus/types.ts';
 import { PauseHistory } from '../../proto/flow/pause-history.ts';
 import { slotOwners } from '../../server/core/topology.ts';
-import { isAboutCities, type Plan } from '../plan/plan.ts';
+import { isAboutCities, type RunPlan } from '../plan/plan.ts';
 import { Random } from '../world/random.ts';
 import { ZONES } from '../world/topologies.ts';
 import type { World } from '../world/world.ts';
-import { Accounts } from './accounts.ts';
+import { AccountCreator } from './account-creator.ts';
+import { LoadAccounts } from './accounts.ts';
+import { AnyAgeMix } from './any-age.ts';
 import { type Arrivals, SteadyArrivals } from './arrivals.ts';
 import { BankDayArrivals } from './bank-day.ts';
-import { Calls } from './calls.ts';
+import { UnaryCalls } from './calls.ts';
+import { RETRY_WINDOW_MS } from './client-policy.ts';
 import { CLIENTS, SURGING_CLIENTS } from './clients.ts';
 import { mixOf, type RequestSource } from './mix.ts';
 import { LoadNotes } from './notes.ts';
-import { OldMix } from './old.ts';
-import { Opening } from './opening.ts';
-import { RETRY_WINDOW_MS } from './policy.ts';
-import type { Reading } from './readings.ts';
+import { PromotionCutover, type PromotionNotice } from './promotion-cutover.ts';
+import type { LoadReadResult } from './read-results.ts';
 import { Outcome, type RequestLog } from './request-log.ts';
-import { type NewRequest, Requests } from './requests.ts';
-import { type ClientOptions, Stream } from './stream.ts';
-import { type Promised, Succession } from './succession.ts';
-import { Wire } from './wire.ts';
+import { type NewRequest, RequestTable } from './requests.ts';
+import { type ClientOptions, TransferStream } from './stream.ts';
+import { WireEncoder } from './wire.ts';
 
 const READY_MS_MAX = 60_000;
 /** Time after which a commit has reached the far city, if nothing fails. */
@@ -33,12 +33,12 @@ export interface RunningLoad {
   readonly startUs: number;
   /** A copy of the request log as it is now. */
   readonly log: RequestLog;
-  readonly requests: Requests;
-  readonly accounts: Accounts;
-  readonly wire: Wire;
+  readonly requests: RequestTable;
+  readonly accounts: LoadAccounts;
+  readonly wire: WireEncoder;
   readonly notes: LoadNotes;
   /** The results of the successful reads and erasures, in the order of their responses. */
-  readonly readings: readonly Reading[];
+  readonly readings: readonly LoadReadResult[];
   /**
    * Due time of the next request, in ms from the start, or Infinity if there is none. An idle load
    * does nothing until then.
@@ -57,16 +57,16 @@ export interface RunningLoad {
    * once, the others when they next reach it, and none switches back. Reads that the predecessor
    * cluster answered from `lostMs` on are discarded, because they may show lost data.
    */
-  succeeded(server: ServerId, promised: Promised, lostMs: number): void;
+  promoted(server: ServerId, notice: PromotionNotice, lostMs: number): void;
   /** Makes all remaining clients switch to the promoted server now. */
-  leaveFormer(): void;
+  switchAllClients(): void;
 }
 
 interface Client {
   readonly zone: number;
   readonly city: string;
-  readonly stream: Stream;
-  readonly calls: Calls;
+  readonly stream: TransferStream;
+  readonly calls: UnaryCalls;
   readonly addresses: ServerId[];
 }
 
@@ -74,11 +74,11 @@ interface Client {
  * Runs a started cluster until every unit has a leader and all accounts exist, and then starts the
  * plan's load.
  */
-export function startLoad(world: World, plan: Plan): RunningLoad {
+export function startLoad(world: World, plan: RunPlan): RunningLoad {
   const { scheduler } = world;
   const { units, spareUnits } = world.topology;
-  const accounts = new Accounts(plan.load.accounts, units, plan.load.contended, spareUnits);
-  const opening = new Opening(world, accounts, (plan.load.imports ?? 0) > 0);
+  const accounts = new LoadAccounts(plan.load.accounts, units, plan.load.contended, spareUnits);
+  const opening = new AccountCreator(world, accounts, (plan.load.imports ?? 0) > 0);
   const isReady = () => opening.isDone && areAllLed(world);
   scheduler.run(scheduler.nowUs + READY_MS_MAX * MS_US, isReady);
   if (!isReady()) throw new Error(`not all accounts and leaders within ${READY_MS_MAX} ms`);
@@ -88,7 +88,7 @@ export function startLoad(world: World, plan: Plan): RunningLoad {
 }
 
 /** Starts the plan's load at once. The accounts must exist. */
-export function beginLoad(world: World, plan: Plan, accounts: Accounts): RunningLoad {
+export function beginLoad(world: World, plan: RunPlan, accounts: LoadAccounts): RunningLoad {
   const load = new Load(world, plan, accounts);
   load.start();
   return load;
@@ -96,11 +96,11 @@ export function beginLoad(world: World, plan: Plan, accounts: Accounts): Running
 
 class Load implements RunningLoad {
   readonly startUs: number;
-  readonly requests = new Requests();
-  readonly accounts: Accounts;
-  readonly wire: Wire;
+  readonly requests = new RequestTable();
+  readonly accounts: LoadAccounts;
+  readonly wire: WireEncoder;
   readonly notes: LoadNotes;
-  readonly readings: Reading[] = [];
+  readonly readings: LoadReadResult[] = [];
   readonly #world: World;
   readonly #arrivals: Arrivals;
   /** Arrivals of the plan's surge, which come on top of the usual ones. Null without a surge. */
@@ -112,9 +112,9 @@ class Load implements RunningLoad {
   readonly #clients: readonly Client[];
   #successor: { readonly server: ServerId; readonly lostMs: number } | null = null;
   /** The clients that have switched to the promoted server. */
-  readonly #turned = new Set<number>();
+  readonly #switched = new Set<number>();
   /** Requests to resend at the next tick, because a disaster promotion may have lost them. */
-  readonly #again: NewRequest[] = [];
+  readonly #resends: NewRequest[] = [];
   sentAgain = 0;
   #nextUsualMs: number;
   #unanswered = 0;
@@ -126,20 +126,20 @@ class Load implements RunningLoad {
    */
   #hash = 0;
 
-  constructor(world: World, plan: Plan, accounts: Accounts) {
+  constructor(world: World, plan: RunPlan, accounts: LoadAccounts) {
     const { load, seed } = plan;
     const hasOld = (load.old ?? 0) > 0;
     this.#world = world;
     this.accounts = accounts;
     this.startUs = world.scheduler.nowUs;
-    this.wire = new Wire(this.requests, accounts, this.startUs / MS_US, seed, hasOld);
+    this.wire = new WireEncoder(this.requests, accounts, this.startUs / MS_US, seed, hasOld);
     this.notes = new LoadNotes(plan, this.requests, this.wire);
     this.#arrivals = arrivalsOf(plan);
     this.#nextUsualMs = this.#arrivals.next();
     this.#surge = surgeOf(plan);
     this.#nextOfSurgeMs = this.#surge?.next() ?? Infinity;
     const mix = mixOf(plan, accounts, this.requests);
-    this.#mix = hasOld ? new OldMix(mix, plan, this) : mix;
+    this.#mix = hasOld ? new AnyAgeMix(mix, plan, this) : mix;
     this.#random = new Random(seed, 'clients');
     const random = new Random(seed, 'retries');
     const { zones } = world.topology;
@@ -158,17 +158,17 @@ class Load implements RunningLoad {
         retryWindowMs: load.patienceMs ?? RETRY_WINDOW_MS,
         balances: load.balances ?? 0,
         batchMs: load.batchMs ?? 1,
-        bundleSlots: load.bundles === true ? slotOwners(plan.units, plan.spareUnits) : null,
+        coalesceSlots: load.bundles === true ? slotOwners(plan.units, plan.spareUnits) : null,
         addresses,
         reached: (server) => {
-          if (server === this.#successor?.server) this.#turn(client);
+          if (server === this.#successor?.server) this.#switchOver(client);
         },
         delayUs: (server) => delayUs(world, zone, server),
         nowMs: () => this.#nowMs(),
         settle: (row, outcome, afterUs) => this.#settle(row, outcome, afterUs),
       };
-      const stream = new Stream(options);
-      const calls = new Calls(options, this.readings, () => stream.preferred);
+      const stream = new TransferStream(options);
+      const calls = new UnaryCalls(options, this.readings, () => stream.preferred);
       return { zone, city: zones[zone]!.city, stream, calls, addresses };
     });
   }
@@ -182,7 +182,7 @@ class Load implements RunningLoad {
   }
 
   get idle(): boolean {
-    return this.#unanswered === 0 && this.#again.length === 0;
+    return this.#unanswered === 0 && this.#resends.length === 0;
   }
 
   get nextDueMs(): number {
@@ -198,31 +198,32 @@ class Load implements RunningLoad {
     this.#nextOfSurgeMs = Infinity;
   }
 
-  succeeded(server: ServerId, promised: Promised, lostMs: number): void {
-    this.requests.succession = new Succession(this.requests, promised);
+  promoted(server: ServerId, notice: PromotionNotice, lostMs: number): void {
+    this.requests.succession = new PromotionCutover(this.requests, notice);
     this.#successor = { server, lostMs };
     const own = this.#world.cityOf(this.#world.host(server).zone);
-    for (const [client, { city }] of this.#clients.entries()) if (city === own) this.#turn(client);
+    for (const [client, { city }] of this.#clients.entries())
+      if (city === own) this.#switchOver(client);
   }
 
-  leaveFormer(): void {
-    for (const client of this.#clients.keys()) this.#turn(client);
+  switchAllClients(): void {
+    for (const client of this.#clients.keys()) this.#switchOver(client);
   }
 
-  #turn(client: number): void {
-    if (this.#successor === null || this.#turned.has(client)) return;
-    this.#turned.add(client);
+  #switchOver(client: number): void {
+    if (this.#successor === null || this.#switched.has(client)) return;
+    this.#switched.add(client);
     const { server, lostMs } = this.#successor;
     const { client: clientOf, answeredMs, succession } = this.requests;
     this.#clients[client]!.addresses.splice(0, Infinity, server);
     for (const row of succession!.leave(client)) {
       const again = succession!.toSendAgain(row);
-      if (again !== null) this.#again.push(again);
+      if (again !== null) this.#resends.push(again);
     }
     let kept = 0;
-    for (const reading of this.readings)
-      if (clientOf[reading.row] !== client || answeredMs[reading.row]! < lostMs)
-        this.readings[kept++] = reading;
+    for (const read of this.readings)
+      if (clientOf[read.row] !== client || answeredMs[read.row]! < lostMs)
+        this.readings[kept++] = read;
     this.readings.length = kept;
     this.#schedule();
   }
@@ -245,7 +246,7 @@ class Load implements RunningLoad {
     };
     const inUs = Math.max(0, atUs - scheduler.nowUs);
     const what = `clients ${this.#hash}`;
-    if (this.idle) scheduler.appoint(inUs, what, tick);
+    if (this.idle) scheduler.afterFixed(inUs, what, tick);
     else scheduler.after(inUs, what, tick);
   }
 
@@ -260,8 +261,8 @@ class Load implements RunningLoad {
         this.#nextUsualMs = this.#arrivals.next();
       }
     }
-    this.sentAgain += this.#again.length;
-    for (const again of this.#again.splice(0)) this.#add(nowMs, CLIENTS, again);
+    this.sentAgain += this.#resends.length;
+    for (const again of this.#resends.splice(0)) this.#add(nowMs, CLIENTS, again);
     for (const { stream, calls } of this.#clients) {
       stream.tick();
       calls.tick();
@@ -299,7 +300,7 @@ class Load implements RunningLoad {
   }
 }
 
-function arrivalsOf({ load, seed, durationMs }: Plan): Arrivals {
+function arrivalsOf({ load, seed, durationMs }: RunPlan): Arrivals {
   const random = new Random(seed, 'arrivals');
   switch (load.shape) {
     case 'steady':
@@ -309,7 +310,7 @@ function arrivalsOf({ load, seed, durationMs }: Plan): Arrivals {
   }
 }
 
-function surgeOf({ load: { surge }, seed, durationMs }: Plan): Arrivals | null {
+function surgeOf({ load: { surge }, seed, durationMs }: RunPlan): Arrivals | null {
   if (surge === undefined) return null;
   const [fromMs, toMs] = [surge.from * durationMs, surge.to * durationMs];
   return new SteadyArrivals(new Random(seed, 'surge'), surge.perSecond, toMs, fromMs);

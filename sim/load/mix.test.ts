@@ -2,12 +2,12 @@ import { describe, expect, it } from 'vitest';
 import { RECORD_WORDS, TransferWord } from '../../ledger/layout.ts';
 import type { LoadPlan } from '../plan/plan.ts';
 import { Random } from '../world/random.ts';
-import { Accounts } from './accounts.ts';
-import { Mix } from './mix.ts';
-import { HOT_ACCOUNT, popularity } from './popularity.ts';
+import { LoadAccounts } from './accounts.ts';
+import { RequestMix } from './mix.ts';
+import { accountSampler, HOT_ACCOUNT } from './popularity.ts';
 import { Outcome } from './request-log.ts';
-import { NONE, RequestKind, Requests } from './requests.ts';
-import { Wire } from './wire.ts';
+import { NO_ROW, RequestKind, RequestTable } from './requests.ts';
+import { WireEncoder } from './wire.ts';
 
 const PLAN: LoadPlan = {
   perSecond: 1,
@@ -24,22 +24,22 @@ const DRAWS = 4_000;
 
 /** Each of the requests is answered with success at once. */
 function drawn(plan: LoadPlan) {
-  const accounts = new Accounts(plan.accounts, 4);
-  const requests = new Requests();
-  const mix = new Mix({ load: plan, seed: 1, durationMs: 0 }, accounts, requests);
+  const accounts = new LoadAccounts(plan.accounts, 4);
+  const requests = new RequestTable();
+  const mix = new RequestMix({ load: plan, seed: 1, durationMs: 0 }, accounts, requests);
   for (let i = 0; i < DRAWS; i += 1) {
     const request = mix.next(i);
     const row = requests.add(request, i, accounts.unitOf[request.debit]!, 0, 0);
     requests.outcome[row] = Outcome.ok;
     mix.booked(row);
   }
-  return { accounts, requests, wire: new Wire(requests, accounts, 500, 1) };
+  return { accounts, requests, wire: new WireEncoder(requests, accounts, 500, 1) };
 }
 
 describe('the mix of requests', () => {
   const { accounts, requests, wire } = drawn(PLAN);
   const rows = Array.from({ length: DRAWS }, (_, row) => row);
-  const first = rows.filter((row) => requests.again[row] === NONE);
+  const first = rows.filter((row) => requests.again[row] === NO_ROW);
   const ofKind = (...kinds: number[]) => first.filter((row) => kinds.includes(requests.kind[row]!));
   const crosses = (row: number) =>
     accounts.unitOf[requests.debit[row]!] !== accounts.unitOf[requests.credit[row]!];
@@ -48,7 +48,7 @@ describe('the mix of requests', () => {
     ['repetitions', 0.1, () => rows.length - first.length],
     ['two-phase requests', 0.2, () => ofKind(1, 2, 3).length],
     ['chains', 0.1, () => ofKind(RequestKind.chain).length],
-    ['reads', 0.1, () => ofKind(RequestKind.look, RequestKind.statement).length],
+    ['reads', 0.1, () => ofKind(RequestKind.getAccount, RequestKind.statement).length],
   ])('has its share of %s', (_, share, count) => {
     expect(count() / DRAWS).toBeGreaterThan(share * 0.8);
     expect(count() / DRAWS).toBeLessThan(share * 1.2);
@@ -77,7 +77,7 @@ describe('the mix of requests', () => {
   });
 
   it('repeats a request byte for byte', () => {
-    for (const row of rows.filter((other) => requests.again[other] !== NONE)) {
+    for (const row of rows.filter((other) => requests.again[other] !== NO_ROW)) {
       expect(wire.records(row)).toEqual(wire.records(requests.again[row]!));
     }
   });
@@ -95,7 +95,7 @@ describe('the mix of requests', () => {
     const transfers = first.reduce((sum, row) => sum + Math.max(1, requests.transfers[row]!), 0);
     expect(ids.size).toBe(transfers);
     id[1]! += 1;
-    expect(wire.rowOf(id, 0)).toBe(NONE);
+    expect(wire.rowOf(id, 0)).toBe(NO_ROW);
   });
 
   it('lets as many chains as asked for go over two or three units, between two accounts each', () => {
@@ -127,7 +127,7 @@ describe('the mix of requests', () => {
     const plan = { ...PLAN, twoPhase: 0.5, chains: 0.2, wideChains: 0.5 };
     const { requests } = drawn(plan);
     const leftMs = rows
-      .filter((row) => requests.transfers[row]! > 1 && requests.of[row] !== NONE)
+      .filter((row) => requests.transfers[row]! > 1 && requests.of[row] !== NO_ROW)
       .map((row) => {
         const of = requests.of[row]!;
         return requests.dueMs[of]! + requests.timeout[of]! * 1_000 - requests.dueMs[row]!;
@@ -138,7 +138,9 @@ describe('the mix of requests', () => {
 
   it('sends some posts and voids without their accounts, alone and in chains', () => {
     const { requests, wire } = drawn({ ...PLAN, chains: 0.2, wideChains: 0.5, unnamed: 0.5 });
-    const ends = rows.filter((row) => requests.of[row] !== NONE && requests.again[row] === NONE);
+    const ends = rows.filter(
+      (row) => requests.of[row] !== NO_ROW && requests.again[row] === NO_ROW,
+    );
     const sent = ends.map((row) => wire.records(row).subarray(wire.paymentOf(row) * RECORD_WORDS));
     const without = sent.filter(
       (record) =>
@@ -176,7 +178,7 @@ describe('the mix of requests', () => {
 
 describe('popularity', () => {
   const draw = (kind: LoadPlan['popularity']) => {
-    const next = popularity(kind, 100, new Random(1, 'test'));
+    const next = accountSampler(kind, 100, new Random(1, 'test'));
     const counts = new Array<number>(100).fill(0);
     for (let i = 0; i < 20_000; i += 1) counts[next()]! += 1;
     return counts;

@@ -1,14 +1,14 @@
-import type { LoadPlan, Plan } from '../plan/plan.ts';
+import type { LoadPlan, RunPlan } from '../plan/plan.ts';
 import { Random } from '../world/random.ts';
-import type { Accounts } from './accounts.ts';
+import type { LoadAccounts } from './accounts.ts';
 import { CLIENTS } from './clients.ts';
 import { ComplianceMix } from './compliance.ts';
 import { ContendedMix } from './contended.ts';
 import { NEW_ACCOUNTS_MAX } from './new-accounts.ts';
-import { Pendings } from './pendings.ts';
-import { type DrawAccount, popularity } from './popularity.ts';
+import { PendingPool } from './pending-pool.ts';
+import { accountSampler, type DrawAccount } from './popularity.ts';
 import { Outcome } from './request-log.ts';
-import { type NewRequest, NONE, RequestKind, type Requests } from './requests.ts';
+import { type NewRequest, NO_ROW, RequestKind, type RequestTable } from './requests.ts';
 import { CHAIN_MAX } from './wire.ts';
 
 const AMOUNT_MAX = 100;
@@ -57,23 +57,31 @@ interface PendingTransfer {
 }
 
 /** Generates the requests of a load. `booked` is called for each request that has succeeded. */
-export type RequestSource = Pick<Mix, 'next' | 'booked'>;
+export type RequestSource = Pick<RequestMix, 'next' | 'booked'>;
 
-export function mixOf(plan: Plan, accounts: Accounts, requests: Requests): RequestSource {
-  const mix = new (plan.load.contended === true ? ContendedMix : Mix)(plan, accounts, requests);
+export function mixOf(
+  plan: RunPlan,
+  accounts: LoadAccounts,
+  requests: RequestTable,
+): RequestSource {
+  const mix = new (plan.load.contended === true ? ContendedMix : RequestMix)(
+    plan,
+    accounts,
+    requests,
+  );
   return (plan.load.notes ?? 0) > 0 ? new ComplianceMix(mix, plan, accounts, requests) : mix;
 }
 
 /**
  * Draws the requests of an ordinary load, with each kind in the proportion that the plan specifies.
  */
-export class Mix {
+export class RequestMix {
   readonly #plan: LoadPlan;
-  readonly #accounts: Accounts;
-  readonly #requests: Requests;
+  readonly #accounts: LoadAccounts;
+  readonly #requests: RequestTable;
   readonly #random: Random;
   readonly #drawDebit: DrawAccount;
-  readonly #pendings: Pendings;
+  readonly #pendings: PendingPool;
   #rival: NewRequest | null = null;
   /**
    * Reads of just-acknowledged transfers, which test read-your-writes. They are sent before any
@@ -81,35 +89,35 @@ export class Mix {
    */
   readonly #readBacks: NewRequest[] = [];
   /** End of the import phase: requests that fall due earlier import historical transfers. */
-  readonly #nowFromMs: number;
+  readonly #importEndMs: number;
   readonly #spareFromMs: number;
-  #doSpareUnitsRest = false;
+  #avoidsSpares = false;
 
   constructor(
-    { load: plan, seed, durationMs }: Pick<Plan, 'load' | 'seed' | 'durationMs'>,
-    accounts: Accounts,
-    requests: Requests,
+    { load: plan, seed, durationMs }: Pick<RunPlan, 'load' | 'seed' | 'durationMs'>,
+    accounts: LoadAccounts,
+    requests: RequestTable,
   ) {
     this.#plan = plan;
-    this.#nowFromMs = (plan.imports ?? 0) * durationMs;
+    this.#importEndMs = (plan.imports ?? 0) * durationMs;
     this.#spareFromMs = (plan.spareRests ?? 0) * durationMs;
     this.#accounts = accounts;
     this.#requests = requests;
     this.#random = new Random(seed, 'requests');
     const { chains, wideChains = 0 } = plan;
-    this.#pendings = new Pendings(requests, this.#random, chains > 0 && wideChains > 0);
+    this.#pendings = new PendingPool(requests, this.#random, chains > 0 && wideChains > 0);
     const random = new Random(seed, 'popularity');
-    const draw = popularity(plan.popularity, accounts.count, random);
+    const draw = accountSampler(plan.popularity, accounts.count, random);
     this.#drawDebit = () => this.#inUse(draw());
   }
 
   #inUse(account: number): number {
-    return this.#doSpareUnitsRest ? this.#accounts.unchosen(account) : account;
+    return this.#avoidsSpares ? this.#accounts.unchosen(account) : account;
   }
 
   /** Draws the request that falls due at `dueMs`, in ms from the start of the load. */
   next(dueMs: number): NewRequest {
-    this.#doSpareUnitsRest = dueMs < this.#spareFromMs;
+    this.#avoidsSpares = dueMs < this.#spareFromMs;
     const request = this.#draw(dueMs);
     const { idClashes = 0 } = this.#plan;
     if (idClashes === 0 || !this.#random.chance(idClashes)) return request;
@@ -120,7 +128,7 @@ export class Mix {
 
   #hasOwnId(row: number): boolean {
     const { again, asked, idOf, transfers } = this.#requests;
-    return !asked.has(row) && transfers[row]! > 0 && again[row] === NONE && idOf[row] === row;
+    return !asked.has(row) && transfers[row]! > 0 && again[row] === NO_ROW && idOf[row] === row;
   }
 
   #draw(dueMs: number): NewRequest {
@@ -129,7 +137,7 @@ export class Mix {
     if (rival !== null) return rival;
     const readBack = this.#readBacks.shift();
     if (readBack !== undefined) return readBack;
-    if (dueMs < this.#nowFromMs) return this.#ofPast();
+    if (dueMs < this.#importEndMs) return this.#import();
     const { repeats, twoPhase, chains, reads, special = 0, newAccounts = 0 } = this.#plan;
     const expiring = this.#pendings.takeExpiring(dueMs);
     if (expiring !== null) return { ...this.#end(expiring), transfers: CHAIN_MAX };
@@ -170,7 +178,7 @@ export class Mix {
     const [next, other] = [1, 2].map((steps) => (client[row]! + steps) % CLIENTS);
     this.#readBacks.push(
       { ...read, kind: this.#kindOfRead(), client: next! },
-      { ...read, kind: RequestKind.find, of: this.#requests.origin(row), client: other! },
+      { ...read, kind: RequestKind.getTransfers, of: this.#requests.origin(row), client: other! },
     );
   }
 
@@ -182,7 +190,7 @@ export class Mix {
    * Draws an import of a historical transfer. One client sends them all in order, because a unit
    * refuses an import that is older than its newest row.
    */
-  #ofPast(): NewRequest {
+  #import(): NewRequest {
     const requests = this.#requests;
     requests.firstOfNow = requests.count + 1;
     const random = this.#random;
@@ -201,7 +209,7 @@ export class Mix {
   #drawSides(): { debit: number; credit: number } {
     const { spread = 0, nobodys = 0 } = this.#plan;
     if (nobodys > 0 && this.#random.chance(nobodys)) {
-      const [account, { nobodys: absent }] = [this.#drawDebit(), this.#accounts];
+      const [account, { missing: absent }] = [this.#drawDebit(), this.#accounts];
       return this.#random.chance(0.5)
         ? { debit: account, credit: absent }
         : { debit: absent, credit: account };
@@ -221,14 +229,14 @@ export class Mix {
     const others = notOfUnit[unit]!;
     const isAlone = ofUnit[unit]!.length < 2;
     const crosses = others.length > 0 && (isAlone || this.#random.chance(this.#plan.crossings));
-    const other = crosses ? this.#stranger(debit) : debit;
-    return { debit, credit: other === debit ? this.#neighbour(debit) : other };
+    const other = crosses ? this.#inOtherUnit(debit) : debit;
+    return { debit, credit: other === debit ? this.#inSameUnit(debit) : other };
   }
 
   /**
    * Draws another account in the same unit as `debit`. Returns `debit` if the unit has no other.
    */
-  #neighbour(debit: number): number {
+  #inSameUnit(debit: number): number {
     const own = this.#accounts.ofUnit[this.#accounts.unitOf[debit]!]!;
     if (own.length < 2) return debit;
     const at = this.#random.below(own.length - 1);
@@ -299,7 +307,7 @@ export class Mix {
     const transfers = 2 + this.#random.below(CHAIN_MAX - 1);
     if (this.#goesWide()) return this.#wideChain(transfers);
     const debit = this.#drawDebit();
-    const credit = this.#neighbour(debit);
+    const credit = this.#inSameUnit(debit);
     if (credit === debit) return this.#transfer();
     const { wideChains = 0 } = this.#plan;
     const kind = wideChains > 0 ? this.#kindOfChain(transfers) : RequestKind.chain;
@@ -318,7 +326,7 @@ export class Mix {
       return { ...end, transfers };
     }
     const debit = this.#drawDebit();
-    const credit = this.#stranger(debit);
+    const credit = this.#inOtherUnit(debit);
     if (credit === debit) return this.#transfer();
     const chain = { debit, credit, amount: this.#amount(), transfers };
     if (random.chance(0.5)) return { kind: this.#kindOfChain(transfers), ...chain };
@@ -339,7 +347,7 @@ export class Mix {
    * Draws an account in another unit than `account`. May return `account` itself if only one unit
    * is in use.
    */
-  #stranger(account: number): number {
+  #inOtherUnit(account: number): number {
     const others = this.#accounts.notOfUnit[this.#accounts.unitOf[account]!]!;
     return others.length === 0 ? account : this.#inUse(this.#random.pick(others));
   }
@@ -364,7 +372,7 @@ export class Mix {
   }
 
   #kindOfRead(): RequestKind {
-    return this.#random.chance(STATEMENTS) ? RequestKind.statement : RequestKind.look;
+    return this.#random.chance(STATEMENTS) ? RequestKind.statement : RequestKind.getAccount;
   }
 
   /**

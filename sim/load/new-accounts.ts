@@ -1,6 +1,6 @@
 import { AccountFlag, AccountWord, RECORD_WORDS } from '../../ledger/layout.ts';
-import { type Accounts, CODE, LEDGER } from './accounts.ts';
-import { NONE, type Requests } from './requests.ts';
+import { CODE, LEDGER, type LoadAccounts } from './accounts.ts';
+import { NO_ROW, type RequestTable } from './requests.ts';
 
 /** Maximum number of new accounts in one chain. */
 export const NEW_ACCOUNTS_MAX = 4;
@@ -40,18 +40,18 @@ export interface NewAccount {
  * account was steered into a spare unit, every second new account goes there too.
  */
 export function newAccountsOf(
-  { amount, debit }: Requests,
-  known: Accounts,
-  of: number,
+  { amount, debit }: RequestTable,
+  existing: LoadAccounts,
+  origin: number,
 ): NewAccount[] {
-  const count = amount[of]!;
+  const count = amount[origin]!;
   return Array.from({ length: count }, (_, i) => {
-    const isTaken = mustFail(of) && i === count - 1;
-    const isSpread = of % SPREAD_EVERY === 0 && i === 0;
-    const party = isSpread ? [0xffff_fffe, 0xffff_ffff] : [of * NEW_ACCOUNTS_MAX + i + 1, 0];
-    const id = Uint32Array.from(isTaken ? [1, 0, 0, 0] : [of + 1, 0, ...party]);
-    if (!isTaken && !isSpread && i % 2 === 0) known.chooseBeside(debit[of]!, id);
-    const flags = isSpread ? AccountFlag.spread : FLAGS[(of + i) % FLAGS.length]!;
+    const isTaken = mustFail(origin) && i === count - 1;
+    const isSpread = origin % SPREAD_EVERY === 0 && i === 0;
+    const party = isSpread ? [0xffff_fffe, 0xffff_ffff] : [origin * NEW_ACCOUNTS_MAX + i + 1, 0];
+    const id = Uint32Array.from(isTaken ? [1, 0, 0, 0] : [origin + 1, 0, ...party]);
+    if (!isTaken && !isSpread && i % 2 === 0) existing.chooseBeside(debit[origin]!, id);
+    const flags = isSpread ? AccountFlag.spread : FLAGS[(origin + i) % FLAGS.length]!;
     return { id, flags, isSpread, isTaken };
   });
 }
@@ -60,14 +60,14 @@ export function newAccountsOf(
  * Returns the index of the request that first tried to create the same accounts as `row`. A repeat
  * or a racing rival refers to an earlier request.
  */
-export function firstAskedBy(requests: Requests, row: number): number {
+export function firstRequestOf(requests: RequestTable, row: number): number {
   const origin = requests.origin(row);
   const of = requests.of[origin]!;
-  return of === NONE ? origin : of;
+  return of === NO_ROW ? origin : of;
 }
 
-export function mustFail(of: number): boolean {
-  return of % TAKEN_EVERY === 0;
+export function mustFail(origin: number): boolean {
+  return origin % TAKEN_EVERY === 0;
 }
 
 /**
@@ -75,9 +75,9 @@ export function mustFail(of: number): boolean {
  * request that races an earlier one for the same accounts) does so, unless the chain is meant to
  * fail.
  */
-export function isOneByOne(requests: Requests, row: number): boolean {
+export function isOneByOne(requests: RequestTable, row: number): boolean {
   const origin = requests.origin(row);
-  const of = firstAskedBy(requests, row);
+  const of = firstRequestOf(requests, row);
   return of !== origin && origin % 2 === 0 && !mustFail(of);
 }
 
@@ -85,9 +85,13 @@ export function isOneByOne(requests: Requests, row: number): boolean {
  * Returns the packed records of a request for new accounts. A rival sends them in reverse, so that
  * its chain may start in another unit.
  */
-export function newAccountRecords(requests: Requests, known: Accounts, row: number): Uint32Array {
-  const of = firstAskedBy(requests, row);
-  const accounts = newAccountsOf(requests, known, of);
+export function newAccountRecords(
+  requests: RequestTable,
+  existing: LoadAccounts,
+  row: number,
+): Uint32Array {
+  const of = firstRequestOf(requests, row);
+  const accounts = newAccountsOf(requests, existing, of);
   if (of !== requests.origin(row)) accounts.reverse();
   const isLinked = !isOneByOne(requests, row);
   const records = new Uint32Array(accounts.length * RECORD_WORDS);

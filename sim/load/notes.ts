@@ -4,10 +4,10 @@ import { contentOf, NOTED, NoteWord, noteWords } from '../../ledger/note.ts';
 import { TransferStatus } from '../../ledger/status.ts';
 import type { EvenkeelError } from '../../server/core/error.ts';
 import { concat } from '../../server/core/words.ts';
-import type { Plan } from '../plan/plan.ts';
-import { PASSING_ERRORS } from './policy.ts';
-import { NONE, type Requests } from './requests.ts';
-import type { Wire } from './wire.ts';
+import type { RunPlan } from '../plan/plan.ts';
+import { TRANSIENT_ERRORS } from './client-policy.ts';
+import { NO_ROW, type RequestTable } from './requests.ts';
+import type { WireEncoder } from './wire.ts';
 
 /** Fraction of repeated requests whose transfer notes differ from those of the original. */
 const OTHER_NOTES = 0.4;
@@ -41,11 +41,11 @@ export class LoadNotes {
   readonly differing = new Map<number, readonly number[]>();
   /** The errors that clients got, except transient ones (server unavailable or busy). */
   readonly errors: EvenkeelError[] = [];
-  readonly #requests: Requests;
-  readonly #wire: Wire;
+  readonly #requests: RequestTable;
+  readonly #wire: WireEncoder;
   readonly #seed: number;
 
-  constructor({ load, seed }: Plan, requests: Requests, wire: Wire) {
+  constructor({ load, seed }: RunPlan, requests: RequestTable, wire: WireEncoder) {
     this.share = load.notes ?? 0;
     this.#requests = requests;
     this.#wire = wire;
@@ -89,7 +89,7 @@ export class LoadNotes {
    */
   authorOf(row: number): number {
     const again = this.#requests.again[row]!;
-    return again === NONE || this.#draw(row, -1) < OTHER_NOTES ? row : again;
+    return again === NO_ROW || this.#draw(row, -1) < OTHER_NOTES ? row : again;
   }
 
   referenceOf(row: number): string {
@@ -129,7 +129,7 @@ export class LoadNotes {
   }
 
   failed(error: EvenkeelError): void {
-    if (this.share > 0 && !PASSING_ERRORS.has(error.code)) this.errors.push(error);
+    if (this.share > 0 && !TRANSIENT_ERRORS.has(error.code)) this.errors.push(error);
   }
 
   /** Hashes the seed, `a` and `b` to a number in [0, 1). */

@@ -6,7 +6,7 @@ export const HOT_ACCOUNT = 0;
 
 export type DrawAccount = () => number;
 
-export function popularity(
+export function accountSampler(
   kind: LoadPlan['popularity'],
   accounts: number,
   random: Random,

@@ -40,5 +40,5 @@ export const Outcome = {
   /** The client gave up, and does not know whether the request was applied. */
   failed: 3,
   /** The client gave up, and knows that the request was not applied. */
-  undone: 4,
+  unapplied: 4,
 } as const;

@@ -1,5 +1,5 @@
+import type { PromotionCutover } from './promotion-cutover.ts';
 import type { RequestLog } from './request-log.ts';
-import type { Succession } from './succession.ts';
 
 /** The kinds of request that the simulated clients send. */
 export const RequestKind = {
@@ -15,7 +15,7 @@ export const RequestKind = {
   /** A chain of linked transfers: a payment and 1 or 2 fees, as built in wire.ts. */
   chain: 4,
   /** A lookup of the account in the request's `debit`. */
-  look: 5,
+  getAccount: 5,
   /** A read of an account with its newest transfers. */
   statement: 6,
   /** A balancing transfer, which moves as much as the debit account has, up to the amount. */
@@ -30,7 +30,7 @@ export const RequestKind = {
   /** A chain that creates `amount` new accounts, as built in new-accounts.ts. */
   accounts: 13,
   /** A lookup, by id, of all transfers of an earlier request. */
-  find: 14,
+  getTransfers: 14,
   /** A chain that starts with a pending transfer, and whose last transfer posts a part of it. */
   bothPhases: 15,
   /** A request whose transfers are listed explicitly in its `events`. */
@@ -56,13 +56,13 @@ export const NOTE_READS = [
  * Identifies a transfer of the load by the index of its request (`row`) and its index in that
  * request (`member`).
  */
-export interface EventPlace {
+export interface EventRef {
   readonly row: number;
   readonly member: number;
 }
 
 /** Sentinel amount that is sent as 2^128 - 1, which means "as much as possible". */
-export const ALL = -1;
+export const ALL_AMOUNT = -1;
 
 /** One explicitly listed transfer of a request. `debit` and `credit` are account numbers. */
 export interface NewEvent {
@@ -72,13 +72,13 @@ export interface NewEvent {
   readonly flags: number;
   readonly timeout: number;
   /** For a post or void, the pending transfer that it resolves. */
-  readonly ends?: EventPlace;
+  readonly ends?: EventRef;
   readonly isUnnamed?: boolean;
   /**
    * An earlier transfer whose id this one deliberately reuses. The two share the debit account or
    * both accounts.
    */
-  readonly idOf?: EventPlace;
+  readonly idOf?: EventRef;
 }
 
 /** A request that the load has drawn. `debit` and `credit` are account numbers. */
@@ -123,49 +123,49 @@ export interface NewRequest {
 /** Value of the `status` column while a request has no response. */
 export const NO_STATUS = 0;
 /** Value of a column of request indexes that refers to no request. */
-export const NONE = -1;
+export const NO_ROW = -1;
 
-const ROWS_AT_FIRST = 1 << 14;
+const INITIAL_ROWS = 1 << 14;
 
 /**
  * Every request of a load with its outcome, in columns, because there may be millions. A request's
  * index (`row`) is its position in the order in which requests fell due.
  */
-export class Requests {
+export class RequestTable {
   count = 0;
   /**
    * Index of the first request after the import phase. Earlier requests import historical
    * transfers.
    */
   firstOfNow = 0;
-  dueMs = new Float64Array(ROWS_AT_FIRST);
-  answeredMs = new Float64Array(ROWS_AT_FIRST);
-  unit = new Uint16Array(ROWS_AT_FIRST);
-  zone = new Uint8Array(ROWS_AT_FIRST);
-  client = new Uint16Array(ROWS_AT_FIRST);
+  dueMs = new Float64Array(INITIAL_ROWS);
+  answeredMs = new Float64Array(INITIAL_ROWS);
+  unit = new Uint16Array(INITIAL_ROWS);
+  zone = new Uint8Array(INITIAL_ROWS);
+  client = new Uint16Array(INITIAL_ROWS);
   /** How often each request was sent, capped at 255. */
-  tries = new Uint8Array(ROWS_AT_FIRST);
-  sentMs = new Float64Array(ROWS_AT_FIRST);
-  sentAgainMs = new Float64Array(ROWS_AT_FIRST);
-  outcome = new Uint8Array(ROWS_AT_FIRST);
-  transfers = new Uint8Array(ROWS_AT_FIRST);
-  kind = new Uint8Array(ROWS_AT_FIRST);
+  tries = new Uint8Array(INITIAL_ROWS);
+  sentMs = new Float64Array(INITIAL_ROWS);
+  sentAgainMs = new Float64Array(INITIAL_ROWS);
+  outcome = new Uint8Array(INITIAL_ROWS);
+  transfers = new Uint8Array(INITIAL_ROWS);
+  kind = new Uint8Array(INITIAL_ROWS);
   /** Number of each request's debit account, as in `LoadAccounts`. */
-  debit = new Uint32Array(ROWS_AT_FIRST);
-  credit = new Uint32Array(ROWS_AT_FIRST);
-  amount = new Uint32Array(ROWS_AT_FIRST);
-  timeout = new Uint8Array(ROWS_AT_FIRST);
+  debit = new Uint32Array(INITIAL_ROWS);
+  credit = new Uint32Array(INITIAL_ROWS);
+  amount = new Uint32Array(INITIAL_ROWS);
+  timeout = new Uint8Array(INITIAL_ROWS);
   longestTimeoutSeconds = 0;
   /** Index of the earlier request that each request resolves, races or reads, or NO_ROW. */
-  of = new Int32Array(ROWS_AT_FIRST);
+  of = new Int32Array(INITIAL_ROWS);
   /** Index of the original request that each request repeats, or NO_ROW. */
-  again = new Int32Array(ROWS_AT_FIRST);
-  isUnnamed = new Uint8Array(ROWS_AT_FIRST);
+  again = new Int32Array(INITIAL_ROWS);
+  isUnnamed = new Uint8Array(INITIAL_ROWS);
   /**
    * Index of the request from which each request's ids are derived: its own, unless it deliberately
    * reuses an id.
    */
-  idOf = new Int32Array(ROWS_AT_FIRST);
+  idOf = new Int32Array(INITIAL_ROWS);
   /**
    * Indexes of the requests that share a transfer id with a different request, because one reuses
    * the other's id.
@@ -175,9 +175,9 @@ export class Requests {
    * The status in each request's response, or NO_STATUS. For a refused chain it is that of the
    * transfer that failed. The two timestamp columns belong to the same transfer.
    */
-  status = new Uint32Array(ROWS_AT_FIRST);
-  timestampLo = new Uint32Array(ROWS_AT_FIRST);
-  timestampHi = new Uint32Array(ROWS_AT_FIRST);
+  status = new Uint32Array(INITIAL_ROWS);
+  timestampLo = new Uint32Array(INITIAL_ROWS);
+  timestampHi = new Uint32Array(INITIAL_ROWS);
   /**
    * The status of each transfer in a response, by request index. Not set for requests with a single
    * transfer.
@@ -191,7 +191,7 @@ export class Requests {
   /** Indexes of the reads and erasures whose response said that something is archived. */
   readonly archived = new Set<number>();
   /** Decides which responses still count after a disaster promotion. Null until there is one. */
-  succession: Succession | null = null;
+  succession: PromotionCutover | null = null;
   /**
    * The full `NewRequest`, by request index, where the columns don't suffice: for explicit events,
    * consistent reads and statements with a start time.
@@ -216,8 +216,8 @@ export class Requests {
     this.amount[row] = request.amount;
     this.timeout[row] = request.timeout ?? 0;
     this.longestTimeoutSeconds = Math.max(this.longestTimeoutSeconds, this.timeout[row]!);
-    this.of[row] = request.of ?? NONE;
-    this.again[row] = request.again ?? NONE;
+    this.of[row] = request.of ?? NO_ROW;
+    this.again[row] = request.again ?? NO_ROW;
     this.isUnnamed[row] = Number(request.isUnnamed ?? false);
     this.idOf[row] = request.idOf ?? row;
     if (request.idOf !== undefined) this.clashing.add(row).add(request.idOf);
@@ -236,8 +236,8 @@ export class Requests {
    * repeat.
    */
   origin(row: number): number {
-    const again = this.again[row]!;
-    return again === NONE ? row : again;
+    const repeatOf = this.again[row]!;
+    return repeatOf === NO_ROW ? row : repeatOf;
   }
 
   /** Returns the timestamp that the response reported for each event of a request, in ns. */

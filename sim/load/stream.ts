@@ -1,28 +1,28 @@
 import type { ServerId } from '../../consensus/types.ts';
 import { ResultWord } from '../../ledger/layout.ts';
 import { TransferStatus } from '../../ledger/status.ts';
-import { Pace } from '../../proto/flow/pace.ts';
+import { AdaptiveLimit } from '../../proto/flow/adaptive-limit.ts';
 import type { PauseHistory } from '../../proto/flow/pause-history.ts';
 import type { EvenkeelError } from '../../server/core/error.ts';
 import type { Gateway, RequestHandle } from '../../server/core/gateway/api.ts';
-import { hasResult, isAboutOne, routeOf } from '../../server/core/gateway/bundle.ts';
+import { hasResult, isAboutOne, routeOf } from '../../server/core/gateway/coalescing.ts';
 import type { Server } from '../../server/core/server/server.ts';
 import type { Random } from '../world/random.ts';
 import type { World } from '../world/world.ts';
-import type { LoadNotes } from './notes.ts';
 import {
   connectTimeoutUs,
   FINAL_ERRORS,
-  PASSING_ERRORS,
   PING_US,
   retryDelayUs,
   SILENCE_TIMEOUT_US,
   STREAM_PACE,
   stallTimeoutUs,
-} from './policy.ts';
+  TRANSIENT_ERRORS,
+} from './client-policy.ts';
+import type { LoadNotes } from './notes.ts';
 import { Outcome } from './request-log.ts';
-import type { Requests } from './requests.ts';
-import type { Wire } from './wire.ts';
+import type { RequestTable } from './requests.ts';
+import type { WireEncoder } from './wire.ts';
 
 const CAUTIOUS_WINDOW = 16;
 const DEFECTS_MAX = 3;
@@ -38,8 +38,8 @@ export interface ClientOptions {
   readonly peer: string;
   readonly pauses: PauseHistory<ServerId>;
   readonly world: World;
-  readonly requests: Requests;
-  readonly wire: Wire;
+  readonly requests: RequestTable;
+  readonly wire: WireEncoder;
   readonly notes: LoadNotes;
   readonly random: Random;
   /** Time for which the client retries a request before it gives up. */
@@ -55,7 +55,7 @@ export interface ClientOptions {
    * The map from hash slots to units, by which a server splits a coalesced request (independent
    * single transfers sent together). Null if the client does not coalesce.
    */
-  readonly bundleSlots: Uint16Array | null;
+  readonly coalesceSlots: Uint16Array | null;
   /**
    * The servers to try, nearest first. After a disaster promotion the promoted server is the only
    * one.
@@ -73,7 +73,7 @@ export interface ClientOptions {
   settle(row: number, outcome: number, delayUs: number): void;
 }
 
-interface Sent {
+interface InFlight {
   readonly row: number;
   readonly sentUs: number;
   handle: RequestHandle | null;
@@ -95,7 +95,7 @@ interface Connection {
  * The pipelined stream over which one simulated client sends its single transfers, with keepalive,
  * failover and retries as in client/.
  */
-export class Stream {
+export class TransferStream {
   readonly #options: ClientOptions;
   /** Indexes of the requests to send. Those before `#head` have been sent or given up. */
   #queue: number[] = [];
@@ -103,18 +103,18 @@ export class Stream {
   /**
    * The unanswered requests on the current connection, oldest first. Every queued request is newer.
    */
-  readonly #sent = new Set<Sent>();
+  readonly #sent = new Set<InFlight>();
   #connection: Connection | null = null;
   #retryUs = 0;
   #failures = 0;
   /** Index of the address at which failover starts: the one that last responded. */
   #start = 0;
   #progressUs = 0;
-  readonly #pace = new Pace(STREAM_PACE);
+  readonly #pace = new AdaptiveLimit(STREAM_PACE);
   /**
    * Indexes of the requests that were sent earlier without a result, and so may have been applied.
    */
-  readonly #mayBeDone = new Set<number>();
+  readonly #mayBeApplied = new Set<number>();
   /**
    * Number of unexpected server errors so far, by request index. At DEFECTS_MAX the request is
    * given up.
@@ -192,7 +192,7 @@ export class Stream {
       return;
     }
     if (host.swallowsConnections) {
-      this.#startAnew();
+      this.#reset();
       return;
     }
     if (nowUs < connection.openUs) return;
@@ -219,7 +219,7 @@ export class Stream {
    * Drops the connection and forgets which servers responded, as if a new client process took over
    * the same requests.
    */
-  #startAnew(): void {
+  #reset(): void {
     this.#start = 0;
     this.#failures = 0;
     this.#reconnect(0);
@@ -236,7 +236,7 @@ export class Stream {
     this.#connection = null;
     const { outcome } = this.#options.requests;
     const sent = [...this.#sent];
-    for (const { row } of sent) this.#mayBeDone.add(row);
+    for (const { row } of sent) this.#mayBeApplied.add(row);
     const rows = [...sent.map(({ row }) => row), ...this.#queue.slice(this.#head)];
     this.#queue = rows.filter((row) => outcome[row] === Outcome.open);
     this.#head = 0;
@@ -246,7 +246,7 @@ export class Stream {
   }
 
   /** Cancels the requests of a dropped connection on its server, if that process still runs. */
-  #abandon({ to, process }: Connection, sent: readonly Sent[]): void {
+  #abandon({ to, process }: Connection, sent: readonly InFlight[]): void {
     if (this.#options.world.host(to).server !== process) return;
     for (const { handle } of sent) handle?.cancel();
   }
@@ -256,17 +256,17 @@ export class Stream {
   #flush(connection: Connection): void {
     const { batchMs, world } = this.#options;
     if (Math.round(this.#options.nowMs()) % batchMs !== 0) return;
-    const room = Math.max(Math.floor(this.#pace.limit) - this.#sent.size, 0);
-    const end = Math.min(this.#queue.length, this.#head + room);
+    const free = Math.max(Math.floor(this.#pace.limit) - this.#sent.size, 0);
+    const end = Math.min(this.#queue.length, this.#head + free);
     if (this.#head >= end) return;
     const { nowUs } = world.scheduler;
     if (this.#sent.size === 0) this.#progressUs = nowUs;
-    const batch: Sent[] = [];
+    const batch: InFlight[] = [];
     const nowMs = this.#options.nowMs();
     for (; this.#head < end; this.#head += 1) {
       const row = this.#queue[this.#head]!;
       this.#options.requests.sent(row, nowMs);
-      const sent: Sent = { row, sentUs: nowUs, handle: null };
+      const sent: InFlight = { row, sentUs: nowUs, handle: null };
       batch.push(sent);
       this.#sent.add(sent);
     }
@@ -274,10 +274,10 @@ export class Stream {
       this.#queue.splice(0, this.#head);
       this.#head = 0;
     }
-    if (connection.delayUs === 0) this.#hand(connection, batch);
+    if (connection.delayUs === 0) this.#deliver(connection, batch);
     else {
       world.scheduler.after(connection.delayUs, `clients at server ${connection.to}`, () =>
-        this.#hand(connection, batch),
+        this.#deliver(connection, batch),
       );
     }
   }
@@ -286,7 +286,7 @@ export class Stream {
    * Delivers messages to the server's gateway, unless the connection was dropped or the server has
    * restarted meanwhile.
    */
-  #hand(connection: Connection, batch: readonly Sent[]): void {
+  #deliver(connection: Connection, batch: readonly InFlight[]): void {
     if (this.#connection !== connection) return;
     const host = this.#options.world.host(connection.to);
     if (host.server !== connection.process) return;
@@ -296,18 +296,18 @@ export class Stream {
     host.serve(read, { peer: this.#options.peer, isStream: true });
   }
 
-  #submit(gateway: Gateway, connection: Connection, batch: readonly Sent[]): void {
-    const { balances, batchMs, bundleSlots, random, wire } = this.#options;
+  #submit(gateway: Gateway, connection: Connection, batch: readonly InFlight[]): void {
+    const { balances, batchMs, coalesceSlots, random, wire } = this.#options;
     const wantsBalances = (): boolean => balances > 0 && random.chance(balances);
-    if (bundleSlots === null) {
-      for (const request of batchMs > 1 ? this.#byPast(batch) : batch.map((sent) => [sent]))
+    if (coalesceSlots === null) {
+      for (const request of batchMs > 1 ? this.#splitImports(batch) : batch.map((sent) => [sent]))
         this.#request(gateway, connection, request, wantsBalances());
       return;
     }
     const hasBalances = wantsBalances();
     const byPairs = hasBalances || gateway.bundlesByDebitUnit !== true;
-    const route = ({ row }: Sent): number =>
-      routeOf(wire.records(row), 0, bundleSlots, byPairs) ?? -1 - row;
+    const route = ({ row }: InFlight): number =>
+      routeOf(wire.records(row), 0, coalesceSlots, byPairs) ?? -1 - row;
     for (const part of Map.groupBy(batch, route).values())
       this.#request(gateway, connection, part, hasBalances);
   }
@@ -316,9 +316,9 @@ export class Stream {
    * Submits transfers to the gateway as one request. A transfer that a coalesced request leaves
    * without a result is resent alone, as in server/api/services/submit.ts.
    */
-  #request(gateway: Gateway, connection: Connection, all: Sent[], balances: boolean): void {
+  #request(gateway: Gateway, connection: Connection, all: InFlight[], balances: boolean): void {
     const count = all.length;
-    const isBundle = this.#options.bundleSlots !== null && count > 1;
+    const isCoalesced = this.#options.coalesceSlots !== null && count > 1;
     const open = new Set(all.keys());
     const end = (
       some: readonly number[],
@@ -329,9 +329,9 @@ export class Stream {
       for (const i of some) {
         if (!open.delete(i)) throw new Error('a transfer of a bundle has ended twice');
         const isLeft =
-          isBundle && (error === null ? !hasResult(words, count, i) : isAboutOne(error));
-        if (isLeft && error === null) this.#mayBeDone.add(all[i]!.row);
-        if (isLeft) this.#hand(connection, [all[i]!]);
+          isCoalesced && (error === null ? !hasResult(words, count, i) : isAboutOne(error));
+        if (isLeft && error === null) this.#mayBeApplied.add(all[i]!.row);
+        if (isLeft) this.#deliver(connection, [all[i]!]);
         else
           this.#answered(connection, all[i]!, error, words.subarray(i * stride, (i + 1) * stride));
       }
@@ -341,19 +341,19 @@ export class Stream {
       count,
       balances,
       (error, words) => end([...open], error, words),
-      isBundle ? (some, words) => end(some, null, words) : undefined,
+      isCoalesced ? (some, words) => end(some, null, words) : undefined,
     );
-    for (const sent of isBundle ? all : all.slice(0, 1)) sent.handle = handle;
+    for (const sent of isCoalesced ? all : all.slice(0, 1)) sent.handle = handle;
   }
 
   /**
    * Splits a batch into imports and other transfers, because the ledger refuses a request that
    * mixes them.
    */
-  #byPast(batch: readonly Sent[]): Sent[][] {
+  #splitImports(batch: readonly InFlight[]): InFlight[][] {
     const { requests } = this.#options;
-    const isPast = ({ row }: Sent) => requests.origin(row) < requests.firstOfNow;
-    const both = [batch.filter(isPast), batch.filter((sent) => !isPast(sent))];
+    const isImport = ({ row }: InFlight) => requests.origin(row) < requests.firstOfNow;
+    const both = [batch.filter(isImport), batch.filter((sent) => !isImport(sent))];
     return both.filter(({ length }) => length > 0);
   }
 
@@ -361,7 +361,7 @@ export class Stream {
 
   #answered(
     connection: Connection,
-    sent: Sent,
+    sent: InFlight,
     error: EvenkeelError | null,
     words: Uint32Array,
   ): void {
@@ -370,7 +370,7 @@ export class Stream {
     sent.handle = null;
     if (error !== null) {
       notes.failed(error);
-      this.#ended(sent, error);
+      this.#onError(sent, error);
       return;
     }
     const { row } = sent;
@@ -380,7 +380,7 @@ export class Stream {
       requests.timestampHi[row] = words[ResultWord.timestamp + 1]!;
     }
     const status = requests.status[row]!;
-    this.#take(sent, isBooked(status) ? Outcome.ok : Outcome.refused, connection.delayUs);
+    this.#finish(sent, isBooked(status) ? Outcome.ok : Outcome.refused, connection.delayUs);
     this.#progressUs = world.scheduler.nowUs;
     connection.answeredSentUs = Math.max(connection.answeredSentUs, sent.sentUs);
     const tookUs = this.#progressUs + connection.delayUs - sent.sentUs;
@@ -391,31 +391,31 @@ export class Stream {
     this.#start = this.#options.addresses.indexOf(connection.to);
   }
 
-  #take(sent: Sent, outcome: number, delayUs: number): void {
+  #finish(sent: InFlight, outcome: number, delayUs: number): void {
     this.#sent.delete(sent);
     this.#defects.delete(sent.row);
-    this.#mayBeDone.delete(sent.row);
+    this.#mayBeApplied.delete(sent.row);
     this.#options.settle(sent.row, outcome, delayUs);
   }
 
   /**
    * Handles an error that the server returned for the message `sent`, which also ends the stream.
    */
-  #ended(sent: Sent, error: EvenkeelError): void {
+  #onError(sent: InFlight, error: EvenkeelError): void {
     if (FINAL_ERRORS.has(error.code)) {
-      this.#take(sent, this.#mayBeDone.has(sent.row) ? Outcome.failed : Outcome.undone, 0);
+      this.#finish(sent, this.#mayBeApplied.has(sent.row) ? Outcome.failed : Outcome.unapplied, 0);
       this.#pace.cap(CAUTIOUS_WINDOW);
       this.#reconnect(0);
       return;
     }
-    if (!PASSING_ERRORS.has(error.code)) {
+    if (!TRANSIENT_ERRORS.has(error.code)) {
       const defects = (this.#defects.get(sent.row) ?? 0) + 1;
       this.#defects.set(sent.row, defects);
-      if (defects >= DEFECTS_MAX) this.#take(sent, Outcome.failed, 0);
+      if (defects >= DEFECTS_MAX) this.#finish(sent, Outcome.failed, 0);
     }
-    const mayBeDone = error.code !== 'disk_full' || this.#mayBeDone.has(sent.row);
+    const mayBeApplied = error.code !== 'disk_full' || this.#mayBeApplied.has(sent.row);
     this.#failed(0);
-    if (!mayBeDone) this.#mayBeDone.delete(sent.row);
+    if (!mayBeApplied) this.#mayBeApplied.delete(sent.row);
   }
 
   /**
@@ -436,7 +436,7 @@ export class Stream {
     for (; this.#head < this.#queue.length; this.#head += 1) {
       const row = this.#queue[this.#head]!;
       if (requests.dueMs[row]! > unsentMs) break;
-      const outcome = this.#mayBeDone.delete(row) ? Outcome.failed : Outcome.undone;
+      const outcome = this.#mayBeApplied.delete(row) ? Outcome.failed : Outcome.unapplied;
       this.#options.settle(row, outcome, 0);
     }
   }
@@ -453,7 +453,7 @@ export function isDead(
   nowUs: number,
 ): boolean {
   if (silentUs <= SILENCE_TIMEOUT_US) return false;
-  return silentUs > SILENCE_TIMEOUT_US + pauses.patienceMs(server, nowUs / 1_000) * 1_000;
+  return silentUs > SILENCE_TIMEOUT_US + pauses.extraWaitMs(server, nowUs / 1_000) * 1_000;
 }
 
 export function isBooked(status: number): boolean {

@@ -4,9 +4,9 @@ import type { Server } from '../../server/core/server/server.ts';
 import type { World } from '../world/world.ts';
 
 /** Time without a response after which the next server is tried. */
-const PATIENCE_US = 2_000_000;
+const TIMEOUT_US = 2_000_000;
 
-interface Asked {
+interface Attempt {
   readonly process: Server;
   readonly untilUs: number;
   handle: RequestHandle | null;
@@ -25,7 +25,7 @@ export class TrialBalances {
   ended = false;
   readonly #world: World;
   readonly #everyUs: number;
-  #asked: Asked | null = null;
+  #attempt: Attempt | null = null;
   #next = 0;
   #isLast = false;
 
@@ -44,15 +44,15 @@ export class TrialBalances {
   #wait(): void {
     this.#world.scheduler.after(this.#everyUs, 'trial balance', () => {
       if (this.ended) return;
-      this.#ask();
+      this.#request();
       this.#wait();
     });
   }
 
-  #ask(): void {
+  #request(): void {
     const { hosts, scheduler } = this.#world;
-    if (this.#asked !== null) {
-      const { process, untilUs } = this.#asked;
+    if (this.#attempt !== null) {
+      const { process, untilUs } = this.#attempt;
       const isThere = hosts.some(({ server }) => server === process);
       if (isThere && scheduler.nowUs < untilUs) return;
       this.#drop();
@@ -60,13 +60,13 @@ export class TrialBalances {
     const host = hosts[this.#next % hosts.length]!;
     this.#next += 1;
     if (host.server === null) return;
-    const untilUs = scheduler.nowUs + PATIENCE_US;
-    const asked: Asked = { process: host.server, untilUs, handle: null };
-    this.#asked = asked;
+    const untilUs = scheduler.nowUs + TIMEOUT_US;
+    const attempt: Attempt = { process: host.server, untilUs, handle: null };
+    this.#attempt = attempt;
     host.serve((gateway) => {
-      if (this.#asked !== asked) return;
-      asked.handle = gateway.trialBalance(0, (_, balance) => {
-        if (this.#asked === asked) this.#answered(balance);
+      if (this.#attempt !== attempt) return;
+      attempt.handle = gateway.trialBalance(0, (_, balance) => {
+        if (this.#attempt === attempt) this.#answered(balance);
       });
     });
   }
@@ -76,7 +76,7 @@ export class TrialBalances {
    * server.
    */
   #answered(balance: TrialBalance | null): void {
-    this.#asked = null;
+    this.#attempt = null;
     if (balance === null) return;
     this.taken += 1;
     this.ended = this.#isLast;
@@ -84,10 +84,10 @@ export class TrialBalances {
   }
 
   #drop(): void {
-    const asked = this.#asked;
-    this.#asked = null;
-    if (asked === null) return;
-    const isThere = this.#world.hosts.some(({ server }) => server === asked.process);
-    if (isThere) asked.handle?.cancel();
+    const attempt = this.#attempt;
+    this.#attempt = null;
+    if (attempt === null) return;
+    const isThere = this.#world.hosts.some(({ server }) => server === attempt.process);
+    if (isThere) attempt.handle?.cancel();
   }
 }

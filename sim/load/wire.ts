@@ -1,7 +1,7 @@
 import { RECORD_WORDS, TransferFlag, TransferWord } from '../../ledger/layout.ts';
-import { type Accounts, CODE, LEDGER } from './accounts.ts';
-import { putPast } from './past.ts';
-import { ALL, type NewEvent, NONE, RequestKind, type Requests } from './requests.ts';
+import { CODE, LEDGER, type LoadAccounts } from './accounts.ts';
+import { putImportTime } from './import-time.ts';
+import { ALL_AMOUNT, type NewEvent, NO_ROW, RequestKind, type RequestTable } from './requests.ts';
 
 /** Start of the simulated wall clocks, 2026-01-01T00:00:00Z, in Unix ms. */
 const WALL_START_MS = 1_767_225_600_000;
@@ -33,23 +33,23 @@ const FLAGS: Readonly<Record<number, number>> = {
  * the form that client/id.ts generates, but their lowest 32 bits are the request index + 1, so that
  * any id can be traced to its request.
  */
-export class Wire {
-  readonly #requests: Requests;
-  readonly accounts: Accounts;
+export class WireEncoder {
+  readonly #requests: RequestTable;
+  readonly accounts: LoadAccounts;
   readonly #startMs: number;
   readonly #seed: number;
   readonly #hasTimeless: boolean;
   #slab = new Uint32Array(SLAB_RECORDS * RECORD_WORDS);
   #used = 0;
-  readonly #own = new Uint32Array(4);
+  readonly #scratch = new Uint32Array(4);
 
   /**
    * `startMs` is the simulated time at which the load started. With `hasTimeless`, 1 id in 4 has no
    * time in its high bits.
    */
   constructor(
-    requests: Requests,
-    accounts: Accounts,
+    requests: RequestTable,
+    accounts: LoadAccounts,
     startMs: number,
     seed: number,
     hasTimeless = false,
@@ -96,10 +96,10 @@ export class Wire {
    */
   rowOf(words: Uint32Array, at: number): number {
     const row = words[at]! - 1;
-    if (row < 0 || row >= this.#requests.count) return NONE;
-    const own = this.#own;
+    if (row < 0 || row >= this.#requests.count) return NO_ROW;
+    const own = this.#scratch;
     this.putId(row, own, 0, words[at + 2]! & 0xf);
-    for (let word = 0; word < 4; word += 1) if (own[word] !== words[at + word]) return NONE;
+    for (let word = 0; word < 4; word += 1) if (own[word] !== words[at + word]) return NO_ROW;
     return row;
   }
 
@@ -138,7 +138,7 @@ export class Wire {
       this.accounts.putId(event.debit, words, at + TransferWord.debitAccountId);
       this.accounts.putId(event.credit, words, at + TransferWord.creditAccountId);
     }
-    if (amount === ALL)
+    if (amount === ALL_AMOUNT)
       words.fill(0xffff_ffff, at + TransferWord.amount, at + TransferWord.pendingId);
     else words[at + TransferWord.amount] = amount;
     if (ends !== undefined) this.putId(ends.row, words, at + TransferWord.pendingId, ends.member);
@@ -176,14 +176,14 @@ export class Wire {
     words[at + TransferWord.amount] = isPayment ? requests.amount[origin]! : 1;
     const postsOwn = this.postsOwn(origin, member);
     const of = requests.of[origin]!;
-    if (of !== NONE && isPayment) this.putId(of, words, at + TransferWord.pendingId);
+    if (of !== NO_ROW && isPayment) this.putId(of, words, at + TransferWord.pendingId);
     if (postsOwn) this.putId(origin, words, at + TransferWord.pendingId);
     if (isPayment) words[at + TransferWord.timeout] = requests.timeout[origin]!;
     words[at + TransferWord.ledger] = LEDGER;
     const isLinked = member < requests.transfers[origin]! - 1;
     const own = isPayment ? (FLAGS[kind] ?? 0) : postsOwn ? TransferFlag.postPendingTransfer : 0;
     const isPast = origin < requests.firstOfNow;
-    if (isPast) putPast(this.accounts.count + origin, words, at + TransferWord.timestamp);
+    if (isPast) putImportTime(this.accounts.count + origin, words, at + TransferWord.timestamp);
     const flags = own | (isLinked ? TransferFlag.linked : 0) | (isPast ? TransferFlag.imported : 0);
     words[at + TransferWord.codeAndFlags] = (flags << 16) | CODE;
   }
@@ -196,7 +196,7 @@ export class Wire {
    */
   paymentOf(row: number): number {
     const origin = this.#requests.origin(row);
-    const isReversed = this.#requests.of[origin] !== NONE && origin % 2 === 1;
+    const isReversed = this.#requests.of[origin] !== NO_ROW && origin % 2 === 1;
     return isReversed ? this.#requests.transfers[origin]! - 1 : 0;
   }
 

@@ -2,20 +2,20 @@ import { z } from 'zod';
 import { SERVER_ID_MAX } from '../../consensus/types.ts';
 import { SERVERS_MAX, ZONES_MAX } from '../../server/core/limits.ts';
 import { decide } from '../../server/core/placement/decide.ts';
-import { type Decision, isRefusal } from '../../server/core/placement/decision.ts';
+import { isRefusal, type LayoutDecision } from '../../server/core/placement/decision.ts';
 import { KEEPERS_MAX } from '../../server/core/placement/keepers.ts';
 import { Planner } from '../../server/core/placement/planner.ts';
 import type { LayoutChange } from '../../server/core/placement/request.ts';
 import { revised } from '../../server/core/placement/revision.ts';
 import { REPLICAS_BY_DEFAULT, sitesOf, type Topology } from '../../server/core/topology.ts';
 import { BUCKET_URL } from '../world/bucket.ts';
-import { type Cluster, foundingOf } from '../world/topologies.ts';
+import { presetOptions, type TopologySpec } from '../world/topologies.ts';
 import { CITY, NEW_ZONE, WEIGHT } from './faults.ts';
-import type { Plan } from './plan.ts';
+import type { RunPlan } from './plan.ts';
 
 /** The fields of a run's plan that describe the cluster. */
-export type Stage = Pick<
-  Plan,
+export type ClusterSpec = Pick<
+  RunPlan,
   'topology' | 'weights' | 'copies' | 'units' | 'spareUnits' | 'survives' | 'arbiter'
 >;
 
@@ -36,7 +36,7 @@ const PLACEMENT = z.strictObject({
 });
 
 /** Schema of a custom topology, which a plan may have instead of a built-in one's name. */
-export const CLUSTER = z.strictObject({
+export const TOPOLOGY_SPEC = z.strictObject({
   zones: z.array(z.strictObject({ name: NEW_ZONE, city: CITY, ...WEIGHT })).max(ZONES_MAX),
   servers: z.array(z.strictObject({ id: ID, zone: ZONE })).max(SERVERS_MAX),
   roundTrips: z.array(ROUND_TRIP).optional(),
@@ -64,14 +64,16 @@ export function clusterOf({
   topology,
   weights = '1:1:0',
   copies,
-}: Pick<Stage, 'topology' | 'weights' | 'copies'>): Cluster & { readonly copies?: number } {
-  if (typeof topology === 'string') return foundingOf(topology, weights, copies);
+}: Pick<ClusterSpec, 'topology' | 'weights' | 'copies'>): TopologySpec & {
+  readonly copies?: number;
+} {
+  if (typeof topology === 'string') return presetOptions(topology, weights, copies);
   return { ...topology, copies: copies ?? REPLICAS_BY_DEFAULT };
 }
 
 /** Returns the number of servers in each zone, as in `2-2-1`. */
-export function topologyText(stage: Stage): string {
-  const { zones, servers } = clusterOf(stage);
+export function topologyText(spec: ClusterSpec): string {
+  const { zones, servers } = clusterOf(spec);
   return zones.map(({ name }) => servers.filter(({ zone }) => zone === name).length).join('-');
 }
 
@@ -79,26 +81,26 @@ export function topologyText(stage: Stage): string {
  * Returns the topology when the load starts, with the units placed by the production placement
  * code.
  */
-export function restingOf(stage: Stage): Topology {
-  const { zones, servers, copies = servers.length, layout } = clusterOf(stage);
+export function initialTopology(spec: ClusterSpec): Topology {
+  const { zones, servers, copies = servers.length, layout } = clusterOf(spec);
   let topology: Topology = {
     zones,
     servers,
     copies,
     ledgers: [],
-    units: stage.units,
-    spareUnits: stage.spareUnits ?? 0,
+    units: spec.units,
+    spareUnits: spec.spareUnits ?? 0,
   };
   if (layout === undefined && copies < servers.length) {
     const spread = decided(topology, { change: 'balance' });
     if (!isRefusal(spread)) topology = revised(topology, spread);
-  } else if (isLaidOut(layout)) topology = revised(topology, layout);
-  if (stage.survives === undefined) return topology;
-  topology = revised(topology, { survives: stage.survives });
+  } else if (hasLayout(layout)) topology = revised(topology, layout);
+  if (spec.survives === undefined) return topology;
+  topology = revised(topology, { survives: spec.survives });
   const planner = new Planner(topology, sitesOf(topology), () => true);
   const placements = topology.layout!.placements.map((one) => ({
     ...one,
-    servers: planner.mended(one.unit),
+    servers: planner.repaired(one.unit),
   }));
   return revised(topology, { placements });
 }
@@ -107,30 +109,32 @@ export function restingOf(stage: Stage): Topology {
  * Returns the topology without its explicit placements, so that units go where a new cluster would
  * put them.
  */
-export function unplaced(topology: Stage['topology']): Stage['topology'] {
+export function unplaced(topology: ClusterSpec['topology']): ClusterSpec['topology'] {
   if (typeof topology === 'string') return topology;
   const { layout: _, ...others } = topology;
   return others;
 }
 
 /** Whether the layout names any full replica or any unit's placement. */
-export function isLaidOut(layout: Cluster['layout']): layout is NonNullable<Cluster['layout']> {
+export function hasLayout(
+  layout: TopologySpec['layout'],
+): layout is NonNullable<TopologySpec['layout']> {
   return layout !== undefined && layout.keepers.length + layout.placements.length > 0;
 }
 
 /** Returns why the cluster would refuse the plan's two-city commit rule or its arbiter, or null. */
-export function ruleProblem({ survives, arbiter, ...stage }: Stage): string | null {
+export function ruleProblem({ survives, arbiter, ...spec }: ClusterSpec): string | null {
   if (survives === undefined) return null;
   const change = { change: 'survive', survives, ...(arbiter && { arbiter: BUCKET_URL }) } as const;
-  const decision = decided(restingOf(stage), change);
+  const decision = decided(initialTopology(spec), change);
   return isRefusal(decision) ? decision.message : null;
 }
 
 /** Returns the registry's decision on a layout change, assuming that all servers are healthy. */
-function decided(topology: Topology, change: LayoutChange): Decision {
-  const isWell = (): boolean => true;
+function decided(topology: Topology, change: LayoutChange): LayoutDecision {
+  const isHealthy = (): boolean => true;
   return decide(
-    { topology, siteOf: sitesOf(topology), isHeard: isWell, isAvailable: isWell },
+    { topology, siteOf: sitesOf(topology), isHeard: isHealthy, isAvailable: isHealthy },
     change,
   );
 }
@@ -140,7 +144,7 @@ function decided(topology: Topology, change: LayoutChange): Decision {
  * each prefixed with its path in the plan.
  */
 export function clusterProblems(
-  { zones, servers, roundTrips = [], layout }: Cluster,
+  { zones, servers, roundTrips = [], layout }: TopologySpec,
   units: number,
 ): string[] {
   const names = zones.map(({ name }) => name);
@@ -148,14 +152,14 @@ export function clusterProblems(
   const { keepers = [], placements = [] } = layout ?? {};
   const problems: string[] = [];
   const check = <T extends string | number>(
-    place: string,
+    path: string,
     values: readonly T[],
     known: readonly T[],
   ): void => {
     for (const [i, value] of values.entries()) {
       if (!known.includes(value))
-        problems.push(`${place}: no ${JSON.stringify(value)}; there are ${known.join(', ')}`);
-      else if (values.indexOf(value) < i) problems.push(`${place}: name ${value} only once`);
+        problems.push(`${path}: no ${JSON.stringify(value)}; there are ${known.join(', ')}`);
+      else if (values.indexOf(value) < i) problems.push(`${path}: name ${value} only once`);
     }
   };
   check('zones', names, names);

@@ -1,6 +1,6 @@
 import type { Random } from '../world/random.ts';
 import type { Fault } from './faults.ts';
-import type { Plan, TimedFault } from './plan.ts';
+import type { RunPlan, TimedFault } from './plan.ts';
 
 const FIRST_CITY = { city: 'hz' };
 const FAR = { city: 'sh' };
@@ -15,10 +15,10 @@ export const DEPOSED_MS = 2_600;
  * Draws the faults that end a run with the loss of the first city, and the disaster promotion of
  * the server in the far city. They are added to the plan's other faults.
  */
-export function drawPromotion(random: Random, { durationMs }: Plan): TimedFault[] {
+export function drawPromotion(random: Random, { durationMs }: RunPlan): TimedFault[] {
   const atMs = durationMs - 200 - random.below(Math.floor(durationMs / 5));
   const lostMs = atMs - random.below(random.chance(0.5) ? 20 : 200);
-  const faults = [slowLine(random, random.pick([60, 60, 250])), ...farTrouble(random, lostMs)];
+  const faults = [slowLink(random, random.pick([60, 60, 250])), ...farOutages(random, lostMs)];
   if (random.chance(0.3)) {
     // Without this link the far server completes no round of commit-index queries, while the other
     // zone's leaders keep booking.
@@ -38,9 +38,9 @@ export function drawPromotion(random: Random, { durationMs }: Plan): TimedFault[
  * first city goes on alone and then rejoins. In the last partition, both cities ask the arbiter at
  * about the same time.
  */
-export function drawSplits(random: Random, { durationMs }: Plan): TimedFault[] {
+export function drawSplits(random: Random, { durationMs }: RunPlan): TimedFault[] {
   const splitMs = durationMs - 500 - random.below(100);
-  const faults = [slowLine(random, 20), ...farTrouble(random, splitMs)];
+  const faults = [slowLink(random, 20), ...farOutages(random, splitMs)];
   // It takes most of a second until the arbiter's record says `both` again.
   for (let left = splitMs > 1_000 ? 1 + random.below(2) : 0; left > 0; left -= 1) {
     const what = random.pick<Fault>([
@@ -84,7 +84,7 @@ export function drawSplits(random: Random, { durationMs }: Plan): TimedFault[] {
 }
 
 /** Draws up to 2 commands of an operator: one removes the arbiter, and the next sets it again. */
-export function drawRuleChanges(random: Random, { durationMs }: Plan): TimedFault[] {
+export function drawRuleChanges(random: Random, { durationMs }: RunPlan): TimedFault[] {
   const changes: Fault[] = [
     { kind: 'survive', survives: random.pick(['zone', 'city']) },
     { kind: 'survive', survives: 'city', arbiter: true },
@@ -99,7 +99,7 @@ export function drawRuleChanges(random: Random, { durationMs }: Plan): TimedFaul
  * Returns a delay on one near zone's link to the far city, for the whole run. With equal links, all
  * logs of the far server end at about the same moment, which hides most bugs.
  */
-function slowLine(random: Random, spreadMs: number): TimedFault {
+function slowLink(random: Random, spreadMs: number): TimedFault {
   const ms = 10 + random.below(spreadMs);
   const what: Fault = { kind: 'delay', from: nearZone(random), to: FAR, ms, jitterMs: 0 };
   return { atMs: 0, forMs: null, what: random.chance(0.5) ? what : { ...what, oneWay: true } };
@@ -109,14 +109,14 @@ function slowLine(random: Random, spreadMs: number): TimedFault {
  * Draws outages of the far city's server that end before `beforeMs`. It must then catch up,
  * possibly from a snapshot.
  */
-function farTrouble(random: Random, beforeMs: number): TimedFault[] {
-  const troubles: Fault[] = [
+function farOutages(random: Random, beforeMs: number): TimedFault[] {
+  const outages: Fault[] = [
     { kind: 'crash', at: FAR, books: random.pick(['lost', 'kept']) },
     { kind: 'stop', at: FAR },
     { kind: 'cut', ...BETWEEN },
     { kind: 'slow books', at: FAR, times: 2 + random.below(200) },
   ];
-  return troubles
+  return outages
     .filter(() => random.chance(0.12))
     .map((what) => {
       const atMs = random.below(beforeMs);

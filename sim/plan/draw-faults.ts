@@ -1,11 +1,11 @@
 import type { ServerId } from '../../consensus/types.ts';
 import type { Random } from '../world/random.ts';
 import { clusterOf } from './cluster.ts';
-import type { BooksInFlight, Direction, Fault, FaultKind, Target } from './faults.ts';
-import type { Plan, TimedFault } from './plan.ts';
-import { FORGETFUL_DOWN_MS } from './survivable.ts';
+import type { BooksInFlight, Fault, FaultKind, FaultTarget, LinkTarget } from './faults.ts';
+import type { RunPlan, TimedFault } from './plan.ts';
+import { AMNESIA_DOWN_MS } from './survivable.ts';
 
-type Frame = Pick<Plan, 'topology' | 'units' | 'durationMs'>;
+type Scope = Pick<RunPlan, 'topology' | 'units' | 'durationMs'>;
 
 const TEN_SECONDS_MS = 10_000;
 /** Time from when a disk starts to ignore syncs until the power cut that loses those writes. */
@@ -19,27 +19,27 @@ const HUNT_MS = 2_000;
  * Draws a random run's faults, sorted by time. In about 8 % of runs that are long enough, one
  * server loses synced writes without noticing, and little else happens. The rest mix any faults.
  */
-export function drawFaults(random: Random, frame: Frame): TimedFault[] {
-  const drawer = new Drawer(random, frame);
-  const canForget = frame.durationMs >= LIE_MS + FORGETFUL_DOWN_MS;
-  const faults = canForget && random.chance(0.08) ? drawer.forgetful() : drawer.anything();
+export function drawFaults(random: Random, scope: Scope): TimedFault[] {
+  const drawer = new FaultDrawer(random, scope);
+  const canForget = scope.durationMs >= LIE_MS + AMNESIA_DOWN_MS;
+  const faults = canForget && random.chance(0.08) ? drawer.amnesia() : drawer.mixed();
   return faults.toSorted((a, b) => a.atMs - b.atMs);
 }
 
-class Drawer {
+class FaultDrawer {
   readonly #random: Random;
-  readonly #frame: Frame;
+  readonly #scope: Scope;
   readonly #servers: readonly ServerId[];
   readonly #zones: readonly string[];
   readonly #cities: readonly string[];
   /** The only server that may lose durable state, such as votes and acknowledged entries. */
   readonly #victim: ServerId;
 
-  constructor(random: Random, frame: Frame) {
+  constructor(random: Random, scope: Scope) {
     this.#random = random;
-    this.#frame = frame;
-    this.#servers = clusterOf(frame).servers.map(({ id }) => id);
-    const { zones } = clusterOf(frame);
+    this.#scope = scope;
+    this.#servers = clusterOf(scope).servers.map(({ id }) => id);
+    const { zones } = clusterOf(scope);
     this.#zones = zones.map(({ name }) => name);
     this.#cities = [...new Set(zones.map(({ city }) => city))];
     this.#victim = this.#random.pick(this.#servers);
@@ -49,11 +49,11 @@ class Drawer {
    * Draws a mix of faults from a random subset of the patterns (swarm testing), because a fault
    * that is always present hides the bugs that show only without it.
    */
-  anything(): TimedFault[] {
+  mixed(): TimedFault[] {
     const patterns = PATTERNS.filter(() => this.#random.chance(0.4));
     if (patterns.length === 0) patterns.push(this.#random.pick(PATTERNS));
     const count = 1 + this.#random.below(this.#random.chance(0.2) ? 16 : 7);
-    const faults = this.#weather();
+    const faults = this.#background();
     // Few hunts make the logs diverge, so hunts are frequent.
     if (this.#random.chance(0.25)) faults.push(...this.#leaderHunt());
     for (let i = 0; i < count; i += 1) faults.push(...this.#pattern(this.#random.pick(patterns)));
@@ -64,17 +64,17 @@ class Drawer {
    * Draws a run in which one server's disk ignores syncs, its power fails, and it returns late. No
    * other fault is added that could stop the other servers.
    */
-  forgetful(): TimedFault[] {
-    const { durationMs } = this.#frame;
+  amnesia(): TimedFault[] {
+    const { durationMs } = this.#scope;
     const at = { server: this.#victim };
-    const atMs = this.#random.below(durationMs - LIE_MS - FORGETFUL_DOWN_MS + 1);
+    const atMs = this.#random.below(durationMs - LIE_MS - AMNESIA_DOWN_MS + 1);
     const faults: TimedFault[] = [
       { atMs, forMs: null, what: { kind: 'lying disk', at } },
-      { atMs: atMs + LIE_MS, forMs: FORGETFUL_DOWN_MS, what: { kind: 'crash', at } },
+      { atMs: atMs + LIE_MS, forMs: AMNESIA_DOWN_MS, what: { kind: 'crash', at } },
     ];
     if (this.#random.chance(0.5)) {
-      faults.push(this.#timed({ kind: 'slow books', at: this.#target(), times: this.#times() }));
-      faults.push(this.#timed({ kind: 'duplicate', ...this.#way(), share: this.#share() }));
+      faults.push(this.#timed({ kind: 'slow books', at: this.#target(), times: this.#slowdown() }));
+      faults.push(this.#timed({ kind: 'duplicate', ...this.#direction(), share: this.#share() }));
     }
     return faults;
   }
@@ -82,11 +82,11 @@ class Drawer {
   #pattern(pattern: Pattern): TimedFault[] {
     switch (pattern) {
       case 'zone goes dark':
-        return this.#zoneGoesDark();
+        return this.#zoneOutage();
       case 'flapping link':
-        return this.#again(2 + this.#random.below(6), { kind: 'cut', ...this.#way() });
+        return this.#repeated(2 + this.#random.below(6), { kind: 'cut', ...this.#direction() });
       case 'restart loop':
-        return this.#again(2 + this.#random.below(4), { kind: 'crash', at: this.#server() });
+        return this.#repeated(2 + this.#random.below(4), { kind: 'crash', at: this.#server() });
       case 'swizzle':
         return this.#swizzle();
       case 'power flickers':
@@ -107,7 +107,7 @@ class Drawer {
   }
 
   /** Cuts a zone's links and then its power, so that no peer sees a connection close. */
-  #zoneGoesDark(): TimedFault[] {
+  #zoneOutage(): TimedFault[] {
     const zone = this.#random.pick(this.#zones);
     const { atMs, forMs } = this.#timed({ kind: 'crash', at: { zone } });
     const others = this.#zones.filter((other) => other !== zone);
@@ -121,7 +121,7 @@ class Drawer {
   }
 
   /** Repeats a fault `times` times, with pauses of about its own length in between. */
-  #again(times: number, what: Fault): TimedFault[] {
+  #repeated(times: number, what: Fault): TimedFault[] {
     const { atMs, forMs } = this.#timed(what);
     const stepMs = forMs / times;
     return Array.from({ length: times }, (_, i) => ({
@@ -136,7 +136,7 @@ class Drawer {
    * releases them in a different order.
    */
   #swizzle(): TimedFault[] {
-    const { durationMs } = this.#frame;
+    const { durationMs } = this.#scope;
     const half = Math.floor(durationMs / 2);
     const some = this.#servers.filter(() => this.#random.chance(0.5));
     return (some.length > 0 ? some : this.#servers).flatMap((server) => {
@@ -160,7 +160,7 @@ class Drawer {
     );
     if (this.#random.chance(0.5)) return upgrades;
     const back = this.#timed({ kind: 'downgrade', at: this.#server() });
-    const atMs = this.#frame.durationMs - back.forMs;
+    const atMs = this.#scope.durationMs - back.forMs;
     return [...upgrades, this.#random.chance(0.5) ? back : { ...back, atMs }];
   }
 
@@ -169,7 +169,7 @@ class Drawer {
    * This makes the Raft logs diverge, each with a tail that the others don't have.
    */
   #leaderHunt(): TimedFault[] {
-    const { durationMs, units } = this.#frame;
+    const { durationMs, units } = this.#scope;
     const leader = { leaderOf: this.#random.below(units + 1) };
     const cuts = this.#cities.map((city): Fault => ({ kind: 'cut', from: leader, to: { city } }));
     const lost: Fault[] = this.#random.chance(0.7) ? cuts : [{ kind: 'crash', at: leader }];
@@ -189,7 +189,7 @@ class Drawer {
    * catch-up.
    */
   #powerFlickers(): TimedFault[] {
-    const { durationMs } = this.#frame;
+    const { durationMs } = this.#scope;
     const faults: TimedFault[] = [];
     let atMs = this.#random.below(durationMs);
     for (let left = 2 + this.#random.below(8); left > 0 && atMs < durationMs; left -= 1) {
@@ -205,21 +205,21 @@ class Drawer {
    * Draws background faults that last for the whole run: slow disks, and duplicated or reordered
    * messages.
    */
-  #weather(): TimedFault[] {
+  #background(): TimedFault[] {
     const random = this.#random;
-    const weather: Fault[] = [];
+    const faults: Fault[] = [];
     if (random.chance(0.3)) {
       const times = 10 + random.below(150);
-      for (const zone of this.#zones) weather.push({ kind: 'slow disk', at: { zone }, times });
+      for (const zone of this.#zones) faults.push({ kind: 'slow disk', at: { zone }, times });
     }
     if (random.chance(0.3)) {
       const share = this.#share();
       this.#zones.forEach((zone, i) => {
-        const way = { from: { zone }, to: { zone: this.#zones[(i + 1) % this.#zones.length]! } };
-        weather.push({ kind: 'duplicate', ...way, share }, { kind: 'reorder', ...way, share });
+        const link = { from: { zone }, to: { zone: this.#zones[(i + 1) % this.#zones.length]! } };
+        faults.push({ kind: 'duplicate', ...link, share }, { kind: 'reorder', ...link, share });
       });
     }
-    return weather.map((what) => ({ atMs: 0, forMs: null, what }));
+    return faults.map((what) => ({ atMs: 0, forMs: null, what }));
   }
 
   /**
@@ -241,7 +241,7 @@ class Drawer {
    * the sync failed to store.
    */
   #failedSync(): TimedFault[] {
-    const { durationMs } = this.#frame;
+    const { durationMs } = this.#scope;
     const at = this.#target();
     const sync = this.#timed({ kind: 'failed sync', at });
     // By then the restarted process has read data that may not be on disk, and has acknowledged it.
@@ -259,24 +259,29 @@ class Drawer {
       case 'slow cpu':
       case 'slow disk':
       case 'slow books':
-        return { kind, at: this.#target(), times: this.#times() };
+        return { kind, at: this.#target(), times: this.#slowdown() };
       case 'stop':
       case 'pause':
       case 'stalled disk':
       case 'full disk':
         return { kind, at: this.#target() };
       case 'delay':
-        return { kind, ...this.#way(), ms: 1 + random.below(300), jitterMs: random.below(100) };
+        return {
+          kind,
+          ...this.#direction(),
+          ms: 1 + random.below(300),
+          jitterMs: random.below(100),
+        };
       case 'loss':
       case 'duplicate':
       case 'reorder':
-        return { kind, ...this.#way(), share: this.#share() };
+        return { kind, ...this.#direction(), share: this.#share() };
       case 'bandwidth':
-        return { kind, ...this.#way(), bytesPerMs: 2 ** (1 + random.below(12)) };
+        return { kind, ...this.#direction(), bytesPerMs: 2 ** (1 + random.below(12)) };
       case 'cut':
       case 'half-open':
       case 'clog':
-        return { kind, ...this.#way() };
+        return { kind, ...this.#direction() };
       case 'clock jump':
         return { kind, at: this.#target(), ms: random.below(2 * TEN_SECONDS_MS) - TEN_SECONDS_MS };
       case 'clock drift': {
@@ -290,7 +295,7 @@ class Drawer {
 
   /** Gives a fault a random start and length within the run. Most faults are short. */
   #timed(what: Fault): TimedFault & { readonly forMs: number } {
-    const { durationMs } = this.#frame;
+    const { durationMs } = this.#scope;
     const most = this.#random.pick([40, 900, 900, 3_000]);
     const forMs = Math.min(durationMs, 2 + this.#random.below(most));
     const early = this.#random.chance(0.2) ? Math.min(1_000, durationMs) : durationMs;
@@ -299,13 +304,13 @@ class Drawer {
     return { atMs: Math.min(atMs, durationMs - 1), forMs, what };
   }
 
-  #target(): Target {
+  #target(): FaultTarget {
     if (this.#random.chance(0.6)) return this.#server();
-    return this.#random.pick<Target>([
+    return this.#random.pick<FaultTarget>([
       { zone: this.#random.pick(this.#zones) },
       { city: 'hz' },
       { rank: this.#random.below(2) },
-      { leaderOf: this.#random.below(this.#frame.units + 1) },
+      { leaderOf: this.#random.below(this.#scope.units + 1) },
     ]);
   }
 
@@ -313,24 +318,24 @@ class Drawer {
     return { server: this.#random.pick(this.#servers) };
   }
 
-  #way(): Direction {
+  #direction(): LinkTarget {
     const oneWay = this.#random.chance(0.4) ? { oneWay: true } : {};
-    const [from, to] = this.#two(this.#random.chance(0.3) ? this.#zones : null);
+    const [from, to] = this.#twoTargets(this.#random.chance(0.3) ? this.#zones : null);
     if (this.#random.chance(0.1)) return { from: { city: 'hz' }, to: { city: 'sh' }, ...oneWay };
     return { from, to, ...oneWay };
   }
 
   /** Draws 2 different zones from `zones`, or 2 different servers if it is null. */
-  #two(zones: readonly string[] | null): readonly [Target, Target] {
+  #twoTargets(zones: readonly string[] | null): readonly [FaultTarget, FaultTarget] {
     const count = zones?.length ?? this.#servers.length;
     const first = this.#random.below(count);
     const second = (first + 1 + this.#random.below(count - 1)) % count;
-    const target = (i: number): Target =>
+    const target = (i: number): FaultTarget =>
       zones === null ? { server: this.#servers[i]! } : { zone: zones[i]! };
     return [target(first), target(second)];
   }
 
-  #times(): number {
+  #slowdown(): number {
     return 2 + this.#random.below(this.#random.pick([8, 50, 500]));
   }
 

@@ -2,13 +2,13 @@
 // stream, so that adding one doesn't change the rest of a seed's plan.
 
 import { Random } from '../world/random.ts';
-import { FIVE_ROOMS, isSpread } from '../world/topologies.ts';
+import { FIVE_ZONES, placesUnits } from '../world/topologies.ts';
 import { clusterOf } from './cluster.ts';
+import { drawAdminOps } from './draw-admin-ops.ts';
 import { DEPOSED_MS, drawPromotion, drawRuleChanges, drawSplits } from './draw-cities.ts';
 import { drawFaults } from './draw-faults.ts';
-import { drawOrders } from './draw-orders.ts';
-import { isOrder } from './faults.ts';
-import { hasOlderRelease, type LoadPlan, type Plan, type TimedFault } from './plan.ts';
+import { isAdminOp } from './faults.ts';
+import { hasOlderRelease, type LoadPlan, type RunPlan, type TimedFault } from './plan.ts';
 import { DAMAGE, unsurvivable } from './survivable.ts';
 
 /**
@@ -17,17 +17,17 @@ import { DAMAGE, unsurvivable } from './survivable.ts';
  */
 export const SWARM = 'swarm';
 /** Fraction of uncontended plans whose servers are short of CPU. */
-const BUSY_SHARE = 0.08;
+const STARVED_SHARE = 0.08;
 /**
  * Fraction of ordinary plans that get a redrawn, often larger topology and administrative commands.
  */
-const ROOMS_SHARE = 0.5;
+const LAYOUT_SHARE = 0.5;
 /** Fraction of plans in which all clients compete for a few accounts. */
 const CONTENDED_SHARE = 0.3;
 /** Fraction of contended plans whose accounts always have a cross-unit transfer in progress. */
-const NEVER_QUIET_SHARE = 0.1;
+const NONSTOP_SHARE = 0.1;
 /** Fraction of the remaining contended plans whose load is mostly reads. */
-const MUCH_READ_SHARE = 0.3;
+const READ_HEAVY_SHARE = 0.3;
 /** Fraction of plans with faults that end with the loss of a city and a disaster promotion. */
 const PROMOTION_SHARE = 0.12;
 /** Fraction of eligible plans that partition two cities with an arbiter (tie-breaker). */
@@ -52,18 +52,18 @@ const SURGE_MS = 700;
  * Generates a short random run as a pure function of the seed. It contains only faults that the
  * cluster must survive, so a failing run has found a bug.
  */
-export function drawPlan(seed: number): Plan {
+export function drawPlan(seed: number): RunPlan {
   return withCorruption(withHorizons(withNotes(withSpareUnits(drawAnyPlan(seed))), HORIZONS_SHARE));
 }
 
-function drawAnyPlan(seed: number): Plan {
+function drawAnyPlan(seed: number): RunPlan {
   const plan = drawWithinCluster(seed);
   if (plan.faults.length === 0 || plan.load.shape !== 'steady') return plan;
   const random = new Random(seed, 'two cities');
   const mayHaveArbiter =
-    !isSpread(plan.topology) &&
+    !placesUnits(plan.topology) &&
     plan.weights === '1:1:0' &&
-    plan.faults.every(({ what }) => !isOrder(what));
+    plan.faults.every(({ what }) => !isAdminOp(what));
   let more = plan;
   if (random.chance(PROMOTION_SHARE)) more = withFaults(plan, drawPromotion(random, plan));
   else if (mayHaveArbiter && random.chance(SPLIT_SHARE))
@@ -80,17 +80,17 @@ export const SMALL_PLANS = {
   promotions: (seed: number) => withNotes(withSpareUnits(drawPromotionPlan(seed))),
   splits: (seed: number) => withCorruption(withNotes(withSpareUnits(drawSplitPlan(seed)))),
   horizons: (seed: number) =>
-    withCorruption(withHorizons(withNotes(withSpareUnits(drawAgingPlan(seed))), 1)),
+    withCorruption(withHorizons(withNotes(withSpareUnits(drawArchivePlan(seed))), 1)),
   disks: (seed: number) =>
     withHorizons(withNotes(withSpareUnits(drawDiskPlan(seed))), HORIZONS_SHARE),
 } as const;
-export type SmallPlans = keyof typeof SMALL_PLANS;
+export type SwarmMode = keyof typeof SMALL_PLANS;
 
 /**
  * Randomly adds transfer notes, erasures and account blocks (freezes) to a plan's load. They have
  * their own random stream, so the rest of the plan doesn't depend on them.
  */
-function withNotes(plan: Plan): Plan {
+function withNotes(plan: RunPlan): RunPlan {
   const random = new Random(plan.seed, 'notes');
   const isLarge = plan.load.surge !== undefined || plan.load.perSecond >= 1_000;
   if (isLarge || !random.chance(NOTES_SHARE)) return plan;
@@ -99,7 +99,7 @@ function withNotes(plan: Plan): Plan {
   return { ...plan, load: { ...plan.load, notes, erasures, blocks } };
 }
 
-export function withoutNotes(plan: Plan): Plan {
+export function withoutNotes(plan: RunPlan): RunPlan {
   return { ...plan, load: { ...plan.load, notes: 0, erasures: 0, blocks: 0 } };
 }
 
@@ -107,7 +107,7 @@ export function withoutNotes(plan: Plan): Plan {
  * Randomly makes some of a plan's units spare (nearly empty, reserved for growth). Under half of
  * the uncontended loads, those get their first transfer late in the run.
  */
-function withSpareUnits(plan: Plan): Plan {
+function withSpareUnits(plan: RunPlan): RunPlan {
   const random = new Random(plan.seed, 'spare units');
   if (plan.units === 1 || hasOlderRelease(plan) || !random.chance(SPARE_SHARE)) return plan;
   const spareUnits = random.pick([plan.units - 1, 1 + random.below(plan.units - 1)]);
@@ -119,12 +119,12 @@ function withSpareUnits(plan: Plan): Plan {
  * Returns the plan without coalesced requests, in which clients send independent transfers
  * together.
  */
-export function withoutBundles(plan: Plan): Plan {
+export function withoutCoalescing(plan: RunPlan): RunPlan {
   const { bundles, batchMs: _, ...load } = plan.load;
   return bundles === true ? { ...plan, load } : plan;
 }
 
-export function withoutSpareUnits(plan: Plan): Plan {
+export function withoutSpareUnits(plan: RunPlan): RunPlan {
   const { spareUnits: _, ...even } = plan;
   return even;
 }
@@ -132,7 +132,7 @@ export function withoutSpareUnits(plan: Plan): Plan {
 /**
  * Randomly adds corruption of one server's SQLite books to a plan, if the cluster must survive it.
  */
-function withCorruption(plan: Plan): Plan {
+function withCorruption(plan: RunPlan): RunPlan {
   const random = new Random(plan.seed, 'corruption');
   if (plan.faults.length === 0 || !random.chance(CORRUPTION_SHARE)) return plan;
   const at = { server: random.pick(clusterOf(plan).servers).id };
@@ -145,7 +145,7 @@ function withCorruption(plan: Plan): Plan {
  * With probability `share`, adds 1 to 3 rounds of archiving, and requests about old transfers, to a
  * plan that has faults and a steady load.
  */
-function withHorizons(plan: Plan, share: number): Plan {
+function withHorizons(plan: RunPlan, share: number): RunPlan {
   const random = new Random(plan.seed, 'horizons');
   const { faults, load, durationMs } = plan;
   if (faults.length === 0 || load.shape !== 'steady' || !random.chance(share)) return plan;
@@ -162,7 +162,7 @@ function withHorizons(plan: Plan, share: number): Plan {
   return withFaults({ ...plan, load: { ...load, old: random.pick([0.15, 0.4]) } }, archives);
 }
 
-export function withoutHorizons(plan: Plan): Plan {
+export function withoutHorizons(plan: RunPlan): RunPlan {
   const faults = plan.faults.filter(({ what }) => what.kind !== 'archive');
   return { ...plan, load: { ...plan.load, old: 0 }, faults };
 }
@@ -172,7 +172,7 @@ export function withoutHorizons(plan: Plan): Plan {
  * hasn't got. The first archiving comes before the crash, because a cluster accepts its first
  * archive horizon only while all servers respond.
  */
-function drawAgingPlan(seed: number): Plan {
+function drawArchivePlan(seed: number): RunPlan {
   const random = new Random(seed, 'aging plan');
   const at = { server: 1 + random.below(3) };
   const [atMs, books] = [500 + random.below(400), random.pick(['lost', 'kept', 'kept'] as const)];
@@ -187,7 +187,7 @@ function drawAgingPlan(seed: number): Plan {
 /**
  * Draws a plan in which one server's disk corrupts pages 1 to 3 times, while it runs or is down.
  */
-function drawDiskPlan(seed: number): Plan {
+function drawDiskPlan(seed: number): RunPlan {
   const random = new Random(seed, 'disk plan');
   const at = { server: random.pick([1, 1, 2, 3]) };
   const faults = Array.from({ length: 1 + random.below(3) }, (_, i): TimedFault[] => {
@@ -218,10 +218,10 @@ function drawMoves(random: Random, nearMs: number): TimedFault[] {
   ];
 }
 
-function drawPromotionPlan(seed: number): Plan {
+function drawPromotionPlan(seed: number): RunPlan {
   const random = new Random(seed, 'promotion plan');
   const durationMs = random.chance(0.1) ? Math.ceil(1.4 * DEPOSED_MS) : 1_300;
-  const plan: Plan = {
+  const plan: RunPlan = {
     ...drawSmall(random, seed, durationMs),
     // A server that leads is not promotable, but a promotion that isn't refused must still be
     // correct.
@@ -231,7 +231,7 @@ function drawPromotionPlan(seed: number): Plan {
   return withFaults(plan, drawPromotion(random, plan));
 }
 
-function drawSplitPlan(seed: number): Plan {
+function drawSplitPlan(seed: number): RunPlan {
   const random = new Random(seed, 'split plan');
   const plan = drawSmall(random, seed, random.pick([900, 2_000]));
   // The arbiter concerns commits, whatever they contain. Holds would only make the run wait for
@@ -244,7 +244,7 @@ function drawSplitPlan(seed: number): Plan {
  * Draws a small plan with many cross-unit transfers, and without faults that destroy data or change
  * a server's release.
  */
-function drawSmall(random: Random, seed: number, durationMs: number): Plan {
+function drawSmall(random: Random, seed: number, durationMs: number): RunPlan {
   const topology = random.chance(0.15) ? '2-2-1' : '1-1-1';
   const base = { ...drawContendedPlan(seed), topology, weights: '1:1:0', durationMs } as const;
   const mixed = { ...drawLoad(random, seed, base.units), crossings: 0.7, shape: 'steady' } as const;
@@ -256,27 +256,27 @@ function drawSmall(random: Random, seed: number, durationMs: number): Plan {
   };
 }
 
-function withSplits(random: Random, plan: Plan): Plan {
+function withSplits(random: Random, plan: RunPlan): RunPlan {
   return withFaults({ ...plan, survives: 'city', arbiter: true }, drawSplits(random, plan));
 }
 
-function withFaults(plan: Plan, more: readonly TimedFault[]): Plan {
+function withFaults(plan: RunPlan, more: readonly TimedFault[]): RunPlan {
   return { ...plan, faults: [...plan.faults, ...more].toSorted((a, b) => a.atMs - b.atMs) };
 }
 
 /** Draws a plan's topology, load and faults, without a disaster promotion or an arbiter. */
-function drawWithinCluster(seed: number): Plan {
+function drawWithinCluster(seed: number): RunPlan {
   const contended = new Random(seed, 'contended');
   if (contended.chance(CONTENDED_SHARE)) {
-    if (contended.chance(NEVER_QUIET_SHARE)) return drawNeverQuiet(seed);
-    return contended.chance(MUCH_READ_SHARE) ? drawMuchRead(seed) : drawContendedPlan(seed);
+    if (contended.chance(NONSTOP_SHARE)) return drawNonstop(seed);
+    return contended.chance(READ_HEAVY_SHARE) ? drawReadHeavy(seed) : drawContendedPlan(seed);
   }
   const random = new Random(seed, 'plan');
   const topology = random.chance(0.3) ? '2-2-1' : '1-1-1';
   const units = random.pick([1, 2, 3, 4, 4, 8]);
   // Most runs are short.
   const durationMs = random.pick([1_500, 3_000, 4_000, 5_000, 6_000, 9_000]);
-  const plan: Plan = {
+  const plan: RunPlan = {
     drill: SWARM,
     seed,
     topology,
@@ -287,9 +287,9 @@ function drawWithinCluster(seed: number): Plan {
     faults: drawFaults(new Random(seed, 'faults'), { topology, units, durationMs }),
   };
   const busy = new Random(seed, 'busy');
-  if (busy.chance(BUSY_SHARE)) return drawBusy(busy, plan);
-  const rooms = new Random(seed, 'rooms');
-  const drawn = rooms.chance(ROOMS_SHARE) ? drawRooms(rooms, plan) : plan;
+  if (busy.chance(STARVED_SHARE)) return drawStarved(busy, plan);
+  const layout = new Random(seed, 'rooms');
+  const drawn = layout.chance(LAYOUT_SHARE) ? drawLayout(layout, plan) : plan;
   const problem = unsurvivable(drawn);
   if (problem !== null) throw new Error(`the plan of seed ${seed} asks too much: ${problem}`);
   return drawn;
@@ -299,11 +299,11 @@ function drawWithinCluster(seed: number): Plan {
  * Draws a plan in which all clients compete for a few accounts in several units, under any faults.
  * It is small, so that thousands can be run.
  */
-function drawContendedPlan(seed: number): Plan {
+function drawContendedPlan(seed: number): RunPlan {
   const random = new Random(seed, 'contended plan');
   // Each feature is absent from some loads, so that it can't hide a bug in another.
   const share = (most: number) => (random.chance(0.2) ? 0 : (most * (20 + random.below(81))) / 100);
-  const frame = {
+  const scope = {
     topology: '1-1-1',
     units: random.pick([2, 3, 3, 4]),
     durationMs: 1_500,
@@ -311,7 +311,7 @@ function drawContendedPlan(seed: number): Plan {
   return {
     drill: SWARM,
     seed,
-    ...frame,
+    ...scope,
     weights: random.chance(0.5) ? '1:1:1' : '1:1:0',
     load: {
       contended: true,
@@ -333,7 +333,7 @@ function drawContendedPlan(seed: number): Plan {
       consistent: share(0.8),
       overdrawing: share(0.2),
     },
-    faults: drawFaults(new Random(seed, 'faults'), frame),
+    faults: drawFaults(new Random(seed, 'faults'), scope),
   };
 }
 
@@ -341,7 +341,7 @@ function drawContendedPlan(seed: number): Plan {
  * Draws a plan without faults in which payments on 2 accounts never pause. It tests that the rare
  * transfers that sweep a whole balance don't starve.
  */
-function drawNeverQuiet(seed: number): Plan {
+function drawNonstop(seed: number): RunPlan {
   const plan = drawContendedPlan(seed);
   const none = { crossings: 0, twoPhase: 0, chains: 0, reads: 0, repeats: 0 };
   const few = { contended: true, accounts: 2, popularity: 'one hot', shape: 'steady' } as const;
@@ -358,7 +358,7 @@ function drawNeverQuiet(seed: number): Plan {
  * Draws a contended plan of mostly reads. Some leaders are far away, so that several reads fall
  * between the debit and the credit of one cross-unit transfer.
  */
-function drawMuchRead(seed: number): Plan {
+function drawReadHeavy(seed: number): RunPlan {
   const plan = drawContendedPlan(seed);
   const load = { ...plan.load, perSecond: 900, reads: 0.9, consistent: 0.2 };
   return { ...plan, weights: '1:1:1', load };
@@ -368,21 +368,21 @@ function drawMuchRead(seed: number): Plan {
  * Redraws a plan's topology and faults, and adds administrative commands as far as the cluster must
  * survive the combination.
  */
-function drawRooms(random: Random, base: Plan): Plan {
-  const topology = random.pick(['1-1-1', '2-2-1', '3-3-3', FIVE_ROOMS, FIVE_ROOMS] as const);
+function drawLayout(random: Random, base: RunPlan): RunPlan {
+  const topology = random.pick(['1-1-1', '2-2-1', '3-3-3', FIVE_ZONES, FIVE_ZONES] as const);
   const durationMs = Math.max(base.durationMs, 3_000);
   // Each replica slows the simulation, and all 9 servers start with all units.
   const units = topology === '3-3-3' ? Math.min(base.units, 4) : base.units;
-  const frame = { topology, units, durationMs };
-  const faults = drawFaults(new Random(base.seed, 'faults'), frame);
-  const hasFive = topology === FIVE_ROOMS && random.chance(0.25);
-  let plan: Plan = { ...base, ...frame, ...(hasFive && { copies: 5 }), faults };
-  const addIfSurvivable = (more: Partial<Plan>) => {
+  const scope = { topology, units, durationMs };
+  const faults = drawFaults(new Random(base.seed, 'faults'), scope);
+  const hasFive = topology === FIVE_ZONES && random.chance(0.25);
+  let plan: RunPlan = { ...base, ...scope, ...(hasFive && { copies: 5 }), faults };
+  const addIfSurvivable = (more: Partial<RunPlan>) => {
     if (unsurvivable({ ...plan, ...more }) === null) plan = { ...plan, ...more };
   };
   if (random.chance(0.15)) addIfSurvivable({ survives: 'city' });
-  for (const orders of drawOrders(random, plan))
-    addIfSurvivable({ faults: [...plan.faults, ...orders] });
+  for (const ops of drawAdminOps(random, plan))
+    addIfSurvivable({ faults: [...plan.faults, ...ops] });
   return { ...plan, faults: plan.faults.toSorted((a, b) => a.atMs - b.atMs) };
 }
 
@@ -390,7 +390,7 @@ function drawRooms(random: Random, base: Plan): Plan {
  * Starves a plan's servers of CPU, and in half of the cases adds an overload surge. All faults are
  * removed, so any repeated work is caused by the servers themselves.
  */
-function drawBusy(random: Random, plan: Plan): Plan {
+function drawStarved(random: Random, plan: RunPlan): RunPlan {
   const servers = clusterOf(plan).servers.length;
   const cores = (servers * random.pick([13, 15, 20])) / 100;
   const surge = { perSecond: SURGE_PER_SECOND, from: 0.2, to: 0.2 + SURGE_MS / plan.durationMs };

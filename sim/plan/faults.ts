@@ -6,7 +6,7 @@ import { ZONE_NAME } from '../../server/core/topology.ts';
 
 /** Schema of a fraction from 0 to 1. */
 export const SHARE = z.number().min(0).max(1, 'a share goes from 0 to 1, so write 0.99 for 99 %');
-const TIMES = z.number().min(1).max(1_000_000);
+const FACTOR = z.number().min(1).max(1_000_000);
 
 const TARGET = z.union(
   [
@@ -37,7 +37,7 @@ const PROCESSES = [
   // The machine freezes, and afterwards handles everything overdue at once. With `swallows`,
   // connection attempts get no response, and the clients that were connected to it restart.
   fault('pause', { ...AT, swallows: z.literal(true).optional() }),
-  fault('slow cpu', { ...AT, times: TIMES }),
+  fault('slow cpu', { ...AT, times: FACTOR }),
   // The disk is lost. When the fault ends, operators replace the server with a new one in its zone.
   fault('wipe', AT),
   // The server stops, and restarts as the newer or the older release. A plan with an upgrade starts
@@ -69,7 +69,7 @@ const LINKS = [
 ] as const;
 
 const DISKS = [
-  fault('slow disk', { ...AT, times: TIMES }),
+  fault('slow disk', { ...AT, times: FACTOR }),
   // No operation completes until the fault ends.
   fault('stalled disk', AT),
   // Free space drops to less than half of the server's reserve.
@@ -90,7 +90,7 @@ const DISKS = [
   // A page of any file of the log is flipped, zeroed, cut off, stale or overwritten by another.
   fault('corrupt log', AT),
   // Each commit to the SQLite books takes `times` as long.
-  fault('slow books', { ...AT, times: TIMES }),
+  fault('slow books', { ...AT, times: FACTOR }),
 ] as const;
 
 const CLOCKS = [
@@ -120,7 +120,7 @@ const OPERATORS = [fault('drain', ZONE)] as const;
  * Schemas of the administrative commands. An operator retries each until it is accepted or its time
  * in the plan is over. An accepted change is permanent.
  */
-const ORDERS = [
+const ADMIN_OPS = [
   fault('add zone', { zone: NEW_ZONE, city: CITY.optional(), ...WEIGHT }),
   fault('remove zone', ZONE),
   fault('weight', { ...ZONE, ...WEIGHT }),
@@ -193,7 +193,7 @@ export const FAULT = z.discriminatedUnion('kind', [
   ...DISKS,
   ...CLOCKS,
   ...OPERATORS,
-  ...ORDERS,
+  ...ADMIN_OPS,
   ...BUCKET,
   PROMOTE,
   ARCHIVE,
@@ -205,9 +205,9 @@ export type FaultKind = Fault['kind'];
  * The servers that a fault applies to. It is resolved when the fault starts, because it may depend
  * on who leads then.
  */
-export type Target = Readonly<z.infer<typeof TARGET>>;
+export type FaultTarget = Readonly<z.infer<typeof TARGET>>;
 /** The network links that a fault applies to: both directions, unless `oneWay` is true. */
-export type Direction = Pick<Extract<Fault, { kind: 'cut' }>, 'from' | 'to' | 'oneWay'>;
+export type LinkTarget = Pick<Extract<Fault, { kind: 'cut' }>, 'from' | 'to' | 'oneWay'>;
 /** What a power cut does to an SQLite commit that is in progress. */
 export type BooksInFlight = NonNullable<Extract<Fault, { kind: 'crash' }>['books']>;
 
@@ -219,11 +219,11 @@ export const FAULT_KINDS: readonly string[] = FAULT.options.map(
  * An administrative command that changes the zones, the servers, the placement of units or the
  * commit rule.
  */
-export type Order = Readonly<z.infer<(typeof ORDERS)[number]>>;
+export type AdminOp = Readonly<z.infer<(typeof ADMIN_OPS)[number]>>;
 
-export type Promote = Extract<Fault, { kind: 'promote' }>;
+export type PromoteFault = Extract<Fault, { kind: 'promote' }>;
 
-export type Archive = Extract<Fault, { kind: 'archive' }>;
+export type ArchiveFault = Extract<Fault, { kind: 'archive' }>;
 
 export function needsArbiter(what: Fault): boolean {
   if (what.kind === 'promote') return what.whenAloneMs !== undefined || what.acceptLoss === true;
@@ -231,8 +231,8 @@ export function needsArbiter(what: Fault): boolean {
   return BUCKET.some(({ shape }) => shape.kind.safeParse(what.kind).success);
 }
 
-export function isOrder(what: Fault): what is Order {
-  return ORDERS.some(({ shape }) => shape.kind.safeParse(what.kind).success);
+export function isAdminOp(what: Fault): what is AdminOp {
+  return ADMIN_OPS.some(({ shape }) => shape.kind.safeParse(what.kind).success);
 }
 
 function fault<Kind extends string, Fields extends z.core.$ZodLooseShape>(

@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { PlanError } from './error.ts';
 import { FAULT_KINDS } from './faults.ts';
 import { parsePlan, parsePlanText } from './parse.ts';
-import type { Plan } from './plan.ts';
+import type { RunPlan } from './plan.ts';
 
-const PLAN: Plan = {
+const PLAN: RunPlan = {
   drill: 'test',
   seed: 7,
   topology: '2-2-1',

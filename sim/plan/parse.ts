@@ -1,13 +1,13 @@
 import { z } from 'zod';
 import { majority } from '../../consensus/quorum.ts';
 import { parseJson } from '../../server/core/json-text.ts';
-import { FIVE_ROOMS, isSpread, TOPOLOGIES, ZONES } from '../world/topologies.ts';
+import { FIVE_ZONES, placesUnits, TOPOLOGIES, ZONES } from '../world/topologies.ts';
 import { BOUNDS } from './bounds.ts';
-import { CLUSTER, clusterOf, clusterProblems, ruleProblem } from './cluster.ts';
+import { clusterOf, clusterProblems, ruleProblem, TOPOLOGY_SPEC } from './cluster.ts';
 import { PlanError } from './error.ts';
-import { COPIES, FAULT, FAULT_KINDS, isOrder, needsArbiter, SHARE } from './faults.ts';
-import { hasOlderRelease, type LoadPlan, type Plan, type TimedFault } from './plan.ts';
-import { directionProblem, orderProblem, targetProblem, zoneProblem } from './targets.ts';
+import { COPIES, FAULT, FAULT_KINDS, isAdminOp, needsArbiter, SHARE } from './faults.ts';
+import { hasOlderRelease, type LoadPlan, type RunPlan, type TimedFault } from './plan.ts';
+import { adminOpProblem, directionProblem, targetProblem, zoneProblem } from './targets.ts';
 
 /** Maximum number of units in a plan, as in a real cluster. */
 const UNITS_MAX = 256;
@@ -24,7 +24,7 @@ const CORES_MAX = 1_024;
  * Longest client timeout in a plan. After the load ends, a run waits no longer than this for
  * answers.
  */
-const PATIENCE_MS_MAX = 60_000;
+const TIMEOUT_MS_MAX = 60_000;
 
 /**
  * Maximum number of accounts in a contended load, because one consistent read asks for the
@@ -80,7 +80,7 @@ const loadPlan = z.strictObject({
     .strictObject({ perSecond: z.number().min(1).max(PER_SECOND_MAX), from: SHARE, to: SHARE })
     .refine(({ from, to }) => from < to, 'it must end after it begins')
     .optional(),
-  patienceMs: z.number().min(100).max(PATIENCE_MS_MAX).optional(),
+  patienceMs: z.number().min(100).max(TIMEOUT_MS_MAX).optional(),
 });
 
 const plan = z.strictObject({
@@ -113,21 +113,21 @@ const plan = z.strictObject({
 });
 
 /** Schema of a plan with a custom topology. It has no `weights`, because each zone has its own. */
-const ownPlan = plan.omit({ weights: true }).extend({ topology: CLUSTER });
+const customPlan = plan.omit({ weights: true }).extend({ topology: TOPOLOGY_SPEC });
 
 /** Validates the parsed JSON of a plan. Throws a `PlanError` that lists all problems. */
-export function parsePlan(input: unknown): Plan {
-  const isOwn = typeof (input as Partial<Plan> | null)?.topology === 'object';
-  const parsed = (isOwn ? ownPlan : plan).safeParse(input, { error: fieldMessage });
+export function parsePlan(input: unknown): RunPlan {
+  const isCustom = typeof (input as Partial<RunPlan> | null)?.topology === 'object';
+  const parsed = (isCustom ? customPlan : plan).safeParse(input, { error: fieldMessage });
   if (!parsed.success) throw new PlanError(parsed.error.issues.map(messageOf));
   // The cast is safe: in JSON an optional field is absent, never undefined.
-  const checked = parsed.data as Plan;
+  const checked = parsed.data as RunPlan;
   const problems = planProblems(checked);
   if (problems.length > 0) throw new PlanError(problems);
   return checked;
 }
 
-export function parsePlanText(text: string): Plan {
+export function parsePlanText(text: string): RunPlan {
   let input: unknown;
   try {
     input = parseJson(text);
@@ -142,7 +142,7 @@ export function parsePlanText(text: string): Plan {
  * Checks that the well-formed fields of a plan are consistent with each other. Returns the
  * problems, or an empty list.
  */
-export function planProblems(checked: Plan): string[] {
+export function planProblems(checked: RunPlan): string[] {
   const { load, topology, bounds = {} } = checked;
   const problems: string[] = [];
   if (typeof topology !== 'string') {
@@ -150,7 +150,7 @@ export function planProblems(checked: Plan): string[] {
     if (wrong.length > 0) return wrong;
     const refusal = ruleProblem(checked);
     if (refusal !== null) problems.push(`survives: ${refusal}`);
-  } else if (checked.copies !== undefined && !isSpread(topology))
+  } else if (checked.copies !== undefined && !placesUnits(topology))
     problems.push(`copies: in ${topology} all units are on all servers`);
   for (const name of SURGE_BOUNDS.filter((one) => one in bounds && load.surge === undefined))
     problems.push(`bounds.${name}: it needs a "surge" in the load`);
@@ -171,12 +171,12 @@ export function planProblems(checked: Plan): string[] {
     problems.push('spareUnits: the older release of an upgrade or a downgrade has none');
   if (checked.arbiter && checked.survives === undefined)
     problems.push('arbiter: it needs commits in two cities, "survives": "city"');
-  if (checked.arbiter && checked.topology === FIVE_ROOMS)
-    problems.push(`arbiter: it is for two cities, and ${FIVE_ROOMS} has three`);
+  if (checked.arbiter && checked.topology === FIVE_ZONES)
+    problems.push(`arbiter: it is for two cities, and ${FIVE_ZONES} has three`);
   if (checked.faults.filter(({ what }) => what.kind === 'promote').length > 1)
     problems.push('faults: a plan has one promotion at most');
   checked.faults.forEach((timed, i) => {
-    const problem = timeProblem(timed, checked.durationMs) ?? placeProblem(timed, checked);
+    const problem = timeProblem(timed, checked.durationMs) ?? faultProblem(timed, checked);
     if (problem !== null) problems.push(`faults[${i}] (${timed.what.kind}): ${problem}`);
   });
   return problems;
@@ -205,14 +205,14 @@ function timeProblem({ atMs, forMs }: TimedFault, durationMs: number): string | 
 }
 
 /** Returns why a fault doesn't fit the plan's cluster, such as an unknown server, or null. */
-function placeProblem({ what }: TimedFault, checked: Plan): string | null {
+function faultProblem({ what }: TimedFault, checked: RunPlan): string | null {
   if (!checked.arbiter && needsArbiter(what)) return 'it needs "arbiter": true';
   if (what.kind === 'promote' || what.kind === 'archive') return null;
   if (what.kind === 'survive' && what.arbiter && what.survives !== 'city')
     return 'an arbiter needs "survives": "city"';
   if ('at' in what) return targetProblem(what.at, checked);
   if ('from' in what) return directionProblem(what, checked);
-  if (isOrder(what)) return orderProblem(what, checked);
+  if (isAdminOp(what)) return adminOpProblem(what, checked);
   return zoneProblem(what.zone, clusterOf(checked).zones);
 }
 

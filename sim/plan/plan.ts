@@ -1,4 +1,4 @@
-import type { Cluster, TopologyName, WeightsName } from '../world/topologies.ts';
+import type { TopologyName, TopologySpec, WeightsName } from '../world/topologies.ts';
 import type { Bounds } from './bounds.ts';
 import type { Fault } from './faults.ts';
 
@@ -7,7 +7,7 @@ import type { Fault } from './faults.ts';
  * data, so it can be saved, shrunk and replayed. Times are in ms from the start of the load, when
  * all units have leaders and all accounts exist.
  */
-export interface Plan {
+export interface RunPlan {
   /** Name of the drill, or `swarm` for a randomly generated plan. */
   readonly drill: string;
   /** One sentence that says what should hold, and that a run can refute. */
@@ -15,7 +15,7 @@ export interface Plan {
   /** Pass criteria, such as availability and recovery time. Without them only safety is checked. */
   readonly bounds?: Bounds;
   readonly seed: number;
-  readonly topology: TopologyName | Cluster;
+  readonly topology: TopologyName | TopologySpec;
   /** Leader weights of a built-in topology's zones, as hz1:hz2:sh1. */
   readonly weights?: WeightsName;
   /** Replicas per unit, in topologies that spread units over the servers. Defaults to 3. */
@@ -44,12 +44,12 @@ export interface Plan {
 }
 
 /** Whether the plan has a disaster promotion or an arbiter between two cities. */
-export function isAboutCities({ arbiter, faults }: Pick<Plan, 'arbiter' | 'faults'>): boolean {
+export function isAboutCities({ arbiter, faults }: Pick<RunPlan, 'arbiter' | 'faults'>): boolean {
   return arbiter === true || faults.some(({ what }) => what.kind === 'promote');
 }
 
 /** Whether the plan upgrades or downgrades a server, so that the older release runs for a time. */
-export function hasOlderRelease({ faults }: Pick<Plan, 'faults'>): boolean {
+export function hasOlderRelease({ faults }: Pick<RunPlan, 'faults'>): boolean {
   return faults.some(({ what }) => what.kind === 'upgrade' || what.kind === 'downgrade');
 }
 
@@ -138,7 +138,7 @@ export interface LoadPlan {
   readonly overdrawing?: number;
   /**
    * Fraction of requests that repeat, resolve or read transfers of any age, to test archiving
-   * (sim/load/old.ts). Above 0, some ids contain no timestamp.
+   * (sim/load/any-age.ts). Above 0, some ids contain no timestamp.
    */
   readonly old?: number;
   /**
@@ -151,12 +151,12 @@ export interface LoadPlan {
    */
   readonly shape: 'steady' | 'bank day';
   /** A temporary overload, from all clients except a few small ones. */
-  readonly surge?: Surge;
+  readonly surge?: LoadSurge;
   /** Time for which a client retries a request before it gives up. Defaults to 1 minute. */
   readonly patienceMs?: number;
 }
 
-export interface Surge {
+export interface LoadSurge {
   /** Extra requests per second, on top of the normal rate. */
   readonly perSecond: number;
   /** Start of the surge, as a fraction of the run. */
@@ -173,7 +173,7 @@ export interface TimedFault {
 }
 
 /** The record of a fault as it actually happened in a run. */
-export interface FaultSeen {
+export interface FaultRecord {
   readonly atMs: number;
   /** When the fault ended, at the latest with the load. Null if the run was aborted before that. */
   readonly endedMs: number | null;

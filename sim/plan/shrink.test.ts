@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { Plan, TimedFault } from './plan.ts';
+import type { RunPlan, TimedFault } from './plan.ts';
 import { shrink } from './shrink.ts';
 
-const PLAN: Plan = {
+const PLAN: RunPlan = {
   drill: 'swarm',
   seed: 7,
   topology: '2-2-1',
@@ -32,7 +32,10 @@ function fault(i: number): TimedFault {
   };
 }
 
-function smallest(plan: Plan, fails: (plan: Plan) => boolean): { plan: Plan; tries: number } {
+function smallest(
+  plan: RunPlan,
+  fails: (plan: RunPlan) => boolean,
+): { plan: RunPlan; tries: number } {
   const search = shrink(plan);
   let step = search.next();
   let tries = 0;
@@ -43,7 +46,7 @@ function smallest(plan: Plan, fails: (plan: Plan) => boolean): { plan: Plan; tri
   return { plan: step.value, tries };
 }
 
-const has = (plan: Plan, i: number) =>
+const has = (plan: RunPlan, i: number) =>
   plan.faults.some(({ atMs }) => atMs === PLAN.faults[i]!.atMs);
 
 describe('shrinking a failing plan', () => {

@@ -1,17 +1,17 @@
 import type { Fault } from './faults.ts';
-import type { LoadPlan, Plan, TimedFault } from './plan.ts';
+import type { LoadPlan, RunPlan, TimedFault } from './plan.ts';
 
 /**
  * Minimizes a failing plan. It yields candidates, and the caller runs each and passes back whether
  * it fails the same check as the original. An invalid candidate counts as not failing. Returns the
  * smallest failing plan that it found.
  */
-export function* shrink(failing: Plan): Generator<Plan, Plan, boolean> {
+export function* shrink(failing: RunPlan): Generator<RunPlan, RunPlan, boolean> {
   let plan = failing;
   for (;;) {
     const before = plan;
     plan = yield* fewerFaults(plan);
-    for (const simplify of SIMPLER) plan = yield* whileItFails(plan, simplify);
+    for (const simplify of SIMPLIFICATIONS) plan = yield* whileItFails(plan, simplify);
     for (let i = 0; i < plan.faults.length; i += 1) {
       plan = yield* whileItFails(plan, (from) => simplerFault(from, i));
     }
@@ -20,7 +20,7 @@ export function* shrink(failing: Plan): Generator<Plan, Plan, boolean> {
 }
 
 /** Removes faults by delta debugging: halves, then quarters, down to single faults. */
-function* fewerFaults(plan: Plan): Generator<Plan, Plan, boolean> {
+function* fewerFaults(plan: RunPlan): Generator<RunPlan, RunPlan, boolean> {
   let size = Math.ceil(plan.faults.length / 2);
   while (size >= 1) {
     let from = 0;
@@ -38,9 +38,9 @@ function* fewerFaults(plan: Plan): Generator<Plan, Plan, boolean> {
 
 /** Applies `simpler` repeatedly, until it returns null or the plan stops failing. */
 function* whileItFails(
-  plan: Plan,
-  simpler: (plan: Plan) => Plan | null,
-): Generator<Plan, Plan, boolean> {
+  plan: RunPlan,
+  simpler: (plan: RunPlan) => RunPlan | null,
+): Generator<RunPlan, RunPlan, boolean> {
   for (;;) {
     const next = simpler(plan);
     if (next === null || !(yield next)) return plan;
@@ -49,9 +49,9 @@ function* whileItFails(
 }
 
 /** The simplifications to try. Each returns a smaller plan, or null if it doesn't apply. */
-const SIMPLER: readonly ((plan: Plan) => Plan | null)[] = [
-  (plan) => (plan.durationMs > 500 ? lasting(plan, Math.ceil(plan.durationMs / 2)) : null),
-  (plan) => (plan.durationMs > 500 ? lasting(plan, Math.ceil(plan.durationMs * 0.8)) : null),
+const SIMPLIFICATIONS: readonly ((plan: RunPlan) => RunPlan | null)[] = [
+  (plan) => (plan.durationMs > 500 ? truncated(plan, Math.ceil(plan.durationMs / 2)) : null),
+  (plan) => (plan.durationMs > 500 ? truncated(plan, Math.ceil(plan.durationMs * 0.8)) : null),
   ({ copies, ...plan }) => (copies === undefined ? null : plan),
   ({ spareUnits, ...plan }) => (spareUnits === undefined ? null : plan),
   ({ arbiter, ...plan }) => (arbiter === undefined ? null : plan),
@@ -100,7 +100,7 @@ const SIMPLER: readonly ((plan: Plan) => Plan | null)[] = [
       'crossings',
     ] as const
   ).map(
-    (share) => (plan: Plan) =>
+    (share) => (plan: RunPlan) =>
       (plan.load[share] ?? 0) === 0 ? null : withLoad(plan, { [share]: 0 }),
   ),
   (plan) =>
@@ -111,12 +111,12 @@ const SIMPLER: readonly ((plan: Plan) => Plan | null)[] = [
     plan.load.accounts > 4 ? withLoad(plan, { accounts: Math.ceil(plan.load.accounts / 2) }) : null,
 ];
 
-function withLoad(plan: Plan, load: Partial<LoadPlan>): Plan {
+function withLoad(plan: RunPlan, load: Partial<LoadPlan>): RunPlan {
   return { ...plan, load: { ...plan.load, ...load } };
 }
 
 /** Shortens a plan to `durationMs`, dropping or truncating the faults that don't fit. */
-function lasting(plan: Plan, durationMs: number): Plan {
+function truncated(plan: RunPlan, durationMs: number): RunPlan {
   const faults = plan.faults
     .filter(({ atMs }) => atMs < durationMs)
     .map((fault) =>
@@ -130,7 +130,7 @@ function lasting(plan: Plan, durationMs: number): Plan {
 /**
  * Halves one fault's length or, if that isn't possible, its strength. Returns null if neither is.
  */
-function simplerFault(plan: Plan, index: number): Plan | null {
+function simplerFault(plan: RunPlan, index: number): RunPlan | null {
   const fault = plan.faults[index]!;
   const simpler = shorter(fault) ?? weaker(fault);
   return simpler && { ...plan, faults: plan.faults.with(index, simpler) };

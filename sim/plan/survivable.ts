@@ -1,8 +1,8 @@
 import type { ServerId } from '../../consensus/types.ts';
-import { cityOf, FIVE_ROOMS } from '../world/topologies.ts';
+import { cityOf, FIVE_ZONES } from '../world/topologies.ts';
 import { clusterOf } from './cluster.ts';
-import { type FaultKind, isOrder } from './faults.ts';
-import type { Plan, TimedFault } from './plan.ts';
+import { type FaultKind, isAdminOp } from './faults.ts';
+import type { RunPlan, TimedFault } from './plan.ts';
 
 /**
  * The kinds of faults that destroy data that a server had stored durably, whether or not it
@@ -26,7 +26,7 @@ export const MILD: readonly FaultKind[] = ['slow books', 'duplicate', 'reorder']
  * Minimum downtime of a server whose disk has silently lost synced writes. The other servers need
  * this time to elect a leader and to replicate all committed entries among themselves.
  */
-export const FORGETFUL_DOWN_MS = 3_000;
+export const AMNESIA_DOWN_MS = 3_000;
 
 /**
  * Returns why a cluster need not survive a plan, or null if it must.
@@ -45,7 +45,7 @@ export const FORGETFUL_DOWN_MS = 3_000;
  * removed server runs until no Raft group needs it.
  */
 export function unsurvivable(
-  plan: Pick<Plan, 'faults'> & Partial<Pick<Plan, 'topology' | 'survives'>>,
+  plan: Pick<RunPlan, 'faults'> & Partial<Pick<RunPlan, 'topology' | 'survives'>>,
 ): string | null {
   const { faults } = plan;
   const victims = new Set<ServerId>();
@@ -57,8 +57,8 @@ export function unsurvivable(
   if (victims.size > 1)
     return `servers ${[...victims].join(' and ')} lose their votes and acknowledged entries`;
   if (faults.some(({ what }) => what.kind === 'promote')) {
-    const places = clusterOf({ topology: plan.topology ?? '1-1-1' }).servers;
-    if (places.some(({ id, zone }) => victims.has(id) && cityOf(zone) === 'sh'))
+    const servers = clusterOf({ topology: plan.topology ?? '1-1-1' }).servers;
+    if (servers.some(({ id, zone }) => victims.has(id) && cityOf(zone) === 'sh'))
       return 'the server that is to be promoted may lose acknowledged entries';
     if (faults.some(({ what }) => what.kind === 'upgrade' || what.kind === 'downgrade'))
       return 'a promotion beside an older release';
@@ -66,17 +66,17 @@ export function unsurvivable(
   const needsTwoCities =
     plan.survives === 'city' ||
     faults.some(({ what }) => what.kind === 'survive' && what.survives === 'city');
-  const staysInThree = plan.topology === FIVE_ROOMS && !faults.some(({ what }) => isOrder(what));
-  const isForgetful = ({ what }: TimedFault) =>
+  const staysInThree = plan.topology === FIVE_ZONES && !faults.some(({ what }) => isAdminOp(what));
+  const losesState = ({ what }: TimedFault) =>
     DAMAGE.includes(what.kind) && what.kind !== 'corrupt books';
-  if (faults.some(isForgetful) && needsTwoCities && !staysInThree)
+  if (faults.some(losesState) && needsTwoCities && !staysInThree)
     return `server ${[...victims][0]} loses its votes and acknowledged entries, and may be all of a second city`;
   const lying = faults.find(({ what }) => what.kind === 'lying disk');
-  return lying === undefined ? null : besideLying(faults, lying, [...victims][0]!);
+  return lying === undefined ? null : lyingDiskProblem(faults, lying, [...victims][0]!);
 }
 
 /** Returns why the other faults can't be combined with the victim's lying disk, or null. */
-function besideLying(
+function lyingDiskProblem(
   faults: readonly TimedFault[],
   lying: TimedFault,
   victim: ServerId,
@@ -86,8 +86,8 @@ function besideLying(
     if (fault === lying || MILD.includes(what.kind) || what.kind === 'archive') continue;
     const isItsCrash = what.kind === 'crash' && 'server' in what.at && what.at.server === victim;
     if (!isItsCrash) return `${what.kind} beside a lying disk`;
-    if (forMs === null || forMs < FORGETFUL_DOWN_MS)
-      return `server ${victim} is back within ${FORGETFUL_DOWN_MS} ms, and has forgotten`;
+    if (forMs === null || forMs < AMNESIA_DOWN_MS)
+      return `server ${victim} is back within ${AMNESIA_DOWN_MS} ms, and has forgotten`;
   }
   return null;
 }

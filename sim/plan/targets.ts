@@ -1,11 +1,11 @@
 import type { ServerId } from '../../consensus/types.ts';
 import { preferredLeader, type Topology } from '../../server/core/topology.ts';
 import { ALL_ZONES, citiesOf, cityOf } from '../world/topologies.ts';
-import { clusterOf, type Stage, unitsUpTo } from './cluster.ts';
-import type { Direction, Order, Target } from './faults.ts';
-import type { Plan } from './plan.ts';
+import { type ClusterSpec, clusterOf, unitsUpTo } from './cluster.ts';
+import type { AdminOp, FaultTarget, LinkTarget } from './faults.ts';
+import type { RunPlan } from './plan.ts';
 
-export interface Link {
+export interface ServerLink {
   readonly from: ServerId;
   readonly to: ServerId;
 }
@@ -14,7 +14,7 @@ export interface Link {
  * The servers of a cluster and who leads what, from which fault targets are resolved. Both
  * simulated and real clusters provide it.
  */
-export interface Standing {
+export interface ClusterView {
   readonly topology: Pick<Topology, 'zones'>;
   readonly hosts: readonly {
     readonly id: ServerId;
@@ -35,16 +35,16 @@ interface Led {
  * Returns the ids of the servers that a fault target currently means, in ascending order. The list
  * is empty for the leader of a unit that has none.
  */
-export function serversOf(world: Standing, target: Target): ServerId[] {
+export function serversOf(view: ClusterView, target: FaultTarget): ServerId[] {
   if ('server' in target) return [target.server];
-  if ('zone' in target) return idsWhere(world, (zone) => zone === target.zone);
+  if ('zone' in target) return idsWhere(view, (zone) => zone === target.zone);
   if ('city' in target)
-    return idsWhere(world, (zone) => cityOf(zone, world.topology.zones) === target.city);
+    return idsWhere(view, (zone) => cityOf(zone, view.topology.zones) === target.city);
   if ('leaderOf' in target) {
-    const leader = world.hosts.find(({ server }) => leads(server, target.leaderOf));
+    const leader = view.hosts.find(({ server }) => leads(server, target.leaderOf));
     return leader === undefined ? [] : [leader.id];
   }
-  const led = world.hosts.map(({ id, server }) => ({
+  const led = view.hosts.map(({ id, server }) => ({
     id,
     count: server?.units.filter(({ group }) => group.serving).length ?? 0,
   }));
@@ -57,17 +57,17 @@ export function serversOf(world: Standing, target: Target): ServerId[] {
  * Returns the directed links that a network fault currently affects. Links within `from` are left
  * out, so that a zone can be partitioned from the rest of its city.
  */
-export function linksOf(world: Standing, { from, to, oneWay }: Direction): Link[] {
-  const senders = serversOf(world, from);
-  const receivers = serversOf(world, to).filter((id) => !senders.includes(id));
+export function linksOf(view: ClusterView, { from, to, oneWay }: LinkTarget): ServerLink[] {
+  const senders = serversOf(view, from);
+  const receivers = serversOf(view, to).filter((id) => !senders.includes(id));
   const forth = senders.flatMap((a) => receivers.map((b) => ({ from: a, to: b })));
   if (oneWay === true) return forth;
   return [...forth, ...forth.map((link) => ({ from: link.to, to: link.from }))];
 }
 
 /** Returns the units that any of the servers leads, in ascending order. */
-export function unitsLedBy(world: Standing, servers: readonly ServerId[]): number[] {
-  const units = world.hosts
+export function unitsLedBy(view: ClusterView, servers: readonly ServerId[]): number[] {
+  const units = view.hosts
     .filter(({ id }) => servers.includes(id))
     .flatMap(({ server }) => server?.units ?? [])
     .filter(({ group }) => group.serving)
@@ -78,7 +78,7 @@ export function unitsLedBy(world: Standing, servers: readonly ServerId[]): numbe
 /**
  * Returns the view of a cluster in which all servers run and every unit has its preferred leader.
  */
-export function standingAtRest(topology: Topology): Standing {
+export function viewAtRest(topology: Topology): ClusterView {
   const hosts = topology.servers.map(({ id, zone }) => {
     const led = (unit: number) => ({
       unit,
@@ -90,8 +90,8 @@ export function standingAtRest(topology: Topology): Standing {
 }
 
 /** Returns why the cluster has no such fault target, or null if it has. */
-export function targetProblem(target: Target, stage: Stage): string | null {
-  const { zones, servers } = clusterOf(stage);
+export function targetProblem(target: FaultTarget, spec: ClusterSpec): string | null {
+  const { zones, servers } = clusterOf(spec);
   const ids = servers.map(({ id }) => id);
   if ('server' in target)
     return ids.includes(target.server)
@@ -104,19 +104,19 @@ export function targetProblem(target: Target, stage: Stage): string | null {
       ? null
       : `no city ${JSON.stringify(target.city)}; there are ${cities.join(', ')}`;
   }
-  if ('leaderOf' in target) return unitProblem(target.leaderOf, stage);
+  if ('leaderOf' in target) return unitProblem(target.leaderOf, spec);
   return target.rank < servers.length
     ? null
     : `no rank ${target.rank}; there are ${servers.length} servers, from rank 0`;
 }
 
-export function directionProblem(direction: Direction, stage: Stage): string | null {
+export function directionProblem(direction: LinkTarget, spec: ClusterSpec): string | null {
   const { from, to } = direction;
-  const problem = targetProblem(from, stage) ?? targetProblem(to, stage);
+  const problem = targetProblem(from, spec) ?? targetProblem(to, spec);
   // Who leads is known only during the run.
   if (problem !== null || [from, to].some((end) => 'rank' in end || 'leaderOf' in end))
     return problem;
-  const topology = clusterOf(stage);
+  const topology = clusterOf(spec);
   const hosts = topology.servers.map((place) => ({ ...place, server: null }));
   return linksOf({ topology, hosts }, direction).length > 0
     ? null
@@ -127,21 +127,21 @@ export function directionProblem(direction: Direction, stage: Stage): string | n
  * Returns which server, zone or unit of an administrative command is unknown, or null. Zones that
  * the plan adds count as known. Whether the command can succeed is left to the cluster.
  */
-export function orderProblem(order: Order, plan: Plan): string | null {
-  if ('server' in order) return targetProblem({ server: order.server }, plan);
+export function adminOpProblem(op: AdminOp, plan: RunPlan): string | null {
+  if ('server' in op) return targetProblem({ server: op.server }, plan);
   const { topology, faults } = plan;
-  if (order.kind === 'add zone' && order.city === undefined && typeof topology !== 'string')
+  if (op.kind === 'add zone' && op.city === undefined && typeof topology !== 'string')
     return 'name the "city" of the new zone';
   const added = faults.flatMap(({ what }) =>
     what.kind === 'add zone' && what.city ? [{ name: what.zone, city: what.city }] : [],
   );
   const known = [...(typeof topology === 'string' ? ALL_ZONES : topology.zones), ...added];
-  const zones = 'zone' in order ? [order.zone] : 'zones' in order ? order.zones : [];
+  const zones = 'zone' in op ? [op.zone] : 'zones' in op ? op.zones : [];
   const problem = zones.map((zone) => zoneProblem(zone, known)).find((one) => one !== null);
-  return problem ?? ('unit' in order ? unitProblem(order.unit ?? 0, plan) : null);
+  return problem ?? ('unit' in op ? unitProblem(op.unit ?? 0, plan) : null);
 }
 
-function unitProblem(unit: number, { units }: Stage): string | null {
+function unitProblem(unit: number, { units }: ClusterSpec): string | null {
   return unit <= units ? null : `no unit ${unit}; there are ${units}`;
 }
 
@@ -152,12 +152,12 @@ export function zoneProblem(zone: string, zones: typeof ALL_ZONES): string | nul
     : `no zone ${JSON.stringify(zone)}; there are ${names.join(', ')}`;
 }
 
-function leads(server: Standing['hosts'][number]['server'], unit: number): boolean {
+function leads(server: ClusterView['hosts'][number]['server'], unit: number): boolean {
   if (server === null) return false;
   const led = unit === 0 ? server.registry : server.units.find((held) => held.unit === unit);
   return led?.group.serving === true;
 }
 
-function idsWhere(world: Standing, isIn: (zone: string) => boolean): ServerId[] {
-  return world.hosts.filter(({ zone }) => isIn(zone)).map(({ id }) => id);
+function idsWhere(view: ClusterView, isIn: (zone: string) => boolean): ServerId[] {
+  return view.hosts.filter(({ zone }) => isIn(zone)).map(({ id }) => id);
 }

@@ -1,43 +1,49 @@
 import type { ServerId } from '../../consensus/types.ts';
-import { type Direction, type Fault, isOrder, type Order, type Target } from './faults.ts';
+import {
+  type AdminOp,
+  type Fault,
+  type FaultTarget,
+  isAdminOp,
+  type LinkTarget,
+} from './faults.ts';
 
 /** Describes a fault in words, including the `servers` that it affected. */
 export function faultText(what: Fault, servers: readonly ServerId[]): string {
   if (what.kind === 'drain') return `drain of zone ${what.zone}`;
   if (what.kind === 'archive') return `horizon, ${what.ageMs} ms after its base`;
-  if (isOrder(what)) return orderText(what);
+  if (isAdminOp(what)) return adminOpText(what);
   if (what.kind === 'promote') {
     const when = what.whenAloneMs === undefined ? '' : ` when alone for ${what.whenAloneMs} ms`;
     return `promotion of the far server${when}${what.crash ? ', after a power cut' : ''}`;
   }
   const text = `${what.kind}${sizeText(what)}`;
-  const met = servers.length === 0 ? 'no server' : `server ${servers.join(', ')}`;
-  if ('at' in what) return `${text} at ${targetText(what.at)} (${met})`;
-  return `${text} ${directionText(what)} (${met})`;
+  const hit = servers.length === 0 ? 'no server' : `server ${servers.join(', ')}`;
+  if ('at' in what) return `${text} at ${targetText(what.at)} (${hit})`;
+  return `${text} ${directionText(what)} (${hit})`;
 }
 
-function orderText(order: Order): string {
-  switch (order.kind) {
+function adminOpText(op: AdminOp): string {
+  switch (op.kind) {
     case 'add zone':
     case 'remove zone':
-      return `${order.kind} ${order.zone}`;
+      return `${op.kind} ${op.zone}`;
     case 'add server':
     case 'remove server':
-      return `${order.kind} in zone ${order.zone}`;
+      return `${op.kind} in zone ${op.zone}`;
     case 'weight':
-      return `leader weight ${order.leaderWeight} for zone ${order.zone}`;
+      return `leader weight ${op.leaderWeight} for zone ${op.zone}`;
     case 'move': {
-      const units = order.unit === undefined ? 'every unit' : `unit ${order.unit}`;
-      return `move of replica ${order.place + 1} of ${units}${order.andBack ? ', and back' : ''}`;
+      const units = op.unit === undefined ? 'every unit' : `unit ${op.unit}`;
+      return `move of replica ${op.place + 1} of ${units}${op.andBack ? ', and back' : ''}`;
     }
     case 'balance':
-      return order.copies === undefined ? 'balance' : `balance with ${order.copies} replicas`;
+      return op.copies === undefined ? 'balance' : `balance with ${op.copies} replicas`;
     case 'limit':
-      return `limit of unit ${order.unit} to ${order.zones.join(', ') || 'any zones'}`;
+      return `limit of unit ${op.unit} to ${op.zones.join(', ') || 'any zones'}`;
     case 'keeper':
-      return `server ${order.server} as a keeper`;
+      return `server ${op.server} as a keeper`;
     case 'survive':
-      return `survive ${order.survives}${order.arbiter ? ' with an arbiter' : ''}`;
+      return `survive ${op.survives}${op.arbiter ? ' with an arbiter' : ''}`;
   }
 }
 
@@ -56,13 +62,13 @@ function sizeText(what: Fault): string {
   return parts.join('');
 }
 
-function directionText({ from, to, oneWay }: Direction): string {
+function directionText({ from, to, oneWay }: LinkTarget): string {
   return oneWay === true
     ? `from ${targetText(from)} to ${targetText(to)}`
     : `between ${targetText(from)} and ${targetText(to)}`;
 }
 
-function targetText(target: Target): string {
+function targetText(target: FaultTarget): string {
   if ('server' in target) return `server ${target.server}`;
   if ('zone' in target) return `zone ${target.zone}`;
   if ('city' in target) return `city ${target.city}`;

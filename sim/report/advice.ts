@@ -1,14 +1,14 @@
 import type { ServerId } from '../../consensus/types.ts';
 import { canCommit } from '../../server/core/placement/risk.ts';
 import { isRemote, sitesOf, zoneOfServer } from '../../server/core/topology.ts';
-import { goesOnWithout, type Roles, rolesOf, votersOf } from '../drills/roles.ts';
+import { type ClusterRoles, rolesOf, survivesLossOf, votersOf } from '../drills/roles.ts';
 import { clusterOf, unitsUpTo } from '../plan/cluster.ts';
-import type { Plan } from '../plan/plan.ts';
-import { linksOf, serversOf, standingAtRest } from '../plan/targets.ts';
+import type { RunPlan } from '../plan/plan.ts';
+import { linksOf, serversOf, viewAtRest } from '../plan/targets.ts';
 import type { RunRecord } from '../run/record.ts';
-import { USUAL_TIMEOUTS } from '../world/topologies.ts';
-import { msText, timeText } from './html/figure-text.ts';
-import type { RunMarks } from './marks.ts';
+import { DEFAULT_TIMEOUTS } from '../world/topologies.ts';
+import { msText, timeText } from './html/format.ts';
+import type { RunMilestones } from './milestones.ts';
 
 const DOWN: readonly string[] = [
   'crash',
@@ -24,11 +24,11 @@ const DOWN: readonly string[] = [
 const SILENT: readonly string[] = ['cut', 'half-open', 'clog'];
 
 /** Returns advice on what to change in a cluster whose run has missed a bound. */
-export function adviceOf(record: RunRecord, marks: RunMarks): string {
+export function adviceOf(record: RunRecord, marks: RunMilestones): string {
   const { plan } = record;
   const roles = rolesOf(plan);
-  const mustGoOn = plan.bounds?.stops === undefined && plan.bounds?.promoted === undefined;
-  for (const { atMs } of mustGoOn ? plan.faults.toReversed() : []) {
+  const mustServe = plan.bounds?.stops === undefined && plan.bounds?.promoted === undefined;
+  for (const { atMs } of mustServe ? plan.faults.toReversed() : []) {
     const advice = quorumAdvice(plan, roles, atMs);
     if (advice !== null) return advice;
   }
@@ -39,18 +39,18 @@ export function adviceOf(record: RunRecord, marks: RunMarks): string {
 }
 
 /** Returns advice if the faults active at `nowMs` leave some unit without a quorum, else null. */
-function quorumAdvice(plan: Plan, roles: Roles, nowMs: number): string | null {
+function quorumAdvice(plan: RunPlan, roles: ClusterRoles, nowMs: number): string | null {
   const { topology } = roles;
   const siteOf = sitesOf(topology);
-  const standing = standingAtRest(topology);
+  const view = viewAtRest(topology);
   const active = plan.faults
     .filter(({ atMs, forMs }) => atMs <= nowMs && nowMs < atMs + (forMs ?? Infinity))
     .map(({ what }) => what);
   const down = active.flatMap((what) =>
-    'at' in what && DOWN.includes(what.kind) ? serversOf(standing, what.at) : [],
+    'at' in what && DOWN.includes(what.kind) ? serversOf(view, what.at) : [],
   );
   const cuts = active.flatMap((what) =>
-    'from' in what && SILENT.includes(what.kind) ? linksOf(standing, what) : [],
+    'from' in what && SILENT.includes(what.kind) ? linksOf(view, what) : [],
   );
   const sends = (a: ServerId, b: ServerId): boolean =>
     !down.includes(a) && !cuts.some(({ from, to }) => from === a && to === b);
@@ -73,7 +73,7 @@ function quorumAdvice(plan: Plan, roles: Roles, nowMs: number): string | null {
  * Suggests how to keep a quorum. `city` is the one city that all the faults affect, if there is
  * one.
  */
-function remedy({ survives, arbiter }: Plan, roles: Roles, city?: string): string {
+function remedy({ survives, arbiter }: RunPlan, roles: ClusterRoles, city?: string): string {
   const { zones, cities, mainCity } = roles;
   if (zones.length < 3)
     return "Put servers into three zones, with 'evenkeel zone add' and 'evenkeel member add'.";
@@ -83,7 +83,7 @@ function remedy({ survives, arbiter }: Plan, roles: Roles, city?: string): strin
     return survives === undefined
       ? "Run 'evenkeel survive city', which leaves no majority in one city. --survive city tries that in a drill."
       : `Add servers outside ${city}, so that it holds no majority.`;
-  if (city !== mainCity && !goesOnWithout(roles, city))
+  if (city !== mainCity && !survivesLossOf(roles, city))
     return `${city} has the majority. Let it lead, with 'evenkeel zone set', or add a zone in a third city.`;
   if (city === mainCity || survives === undefined)
     return `Add a zone in a third city, and run 'evenkeel survive city'. With two cities, the loss of ${city} takes a promotion.`;
@@ -98,8 +98,8 @@ function remedy({ survives, arbiter }: Plan, roles: Roles, city?: string): strin
  */
 function timeoutAdvice(
   { plan, candidacies }: RunRecord,
-  { topology }: Roles,
-  { incidents }: RunMarks,
+  { topology }: ClusterRoles,
+  { incidents }: RunMilestones,
 ): string | null {
   const waits = incidents.flatMap(({ incident: { atMs }, marks: { T2, T4 } }) =>
     T2.atMs !== null && T4.atMs !== null && T2.atMs - atMs > T4.atMs - T2.atMs
@@ -108,7 +108,7 @@ function timeoutAdvice(
   );
   const [wait] = waits.sort((a, b) => b.ms - a.ms);
   if (wait === undefined) return null;
-  const { consensus = USUAL_TIMEOUTS } = clusterOf(plan);
+  const { consensus = DEFAULT_TIMEOUTS } = clusterOf(plan);
   const waited = `The first election began ${msText(wait.ms)} after the fault.`;
   if (plan.faults.some(({ what }) => what.kind === 'slow disk' || what.kind === 'stalled disk'))
     return `${waited} Lower consensus.stallMs, which is ${consensus.stallMs} ms.`;

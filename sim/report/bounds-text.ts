@@ -1,5 +1,5 @@
 import type { Bounds } from '../plan/bounds.ts';
-import { percent } from './html/figure-text.ts';
+import { percent } from './html/format.ts';
 
 /**
  * Describes each of a run's pass criteria in words. Safety comes first, because it always applies.

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { CLASSES, classOf } from './rates.ts';
+import { classOf, FAULT_CLASSES } from './fault-classes.ts';
 import { reportOf } from './report.ts';
 import { failover, faultSeen } from './testing/failover.ts';
 
@@ -58,12 +58,12 @@ describe('the class of an event', () => {
   const cut = { kind: 'cut', from: { zone: 'hz1' }, to: { zone: 'hz2' } } as const;
 
   it('is the rarest among the faults that start together', () => {
-    expect(classOf([cut, zone('hz1')])).toBe(CLASSES.zone);
-    expect(classOf([cut])).toBe(CLASSES.cut);
-    expect(classOf([zone('hz1'), zone('hz2'), cut])).toBe(CLASSES.cities);
-    expect(classOf([{ kind: 'crash', at: { leaderOf: 1 } }])).toBe(CLASSES.server);
-    expect(classOf([{ kind: 'bit rot', at: { rank: 0 }, places: 1 }])).toBe(CLASSES.disk);
-    expect(classOf([{ kind: 'drain', zone: 'hz1' }])).toBe(CLASSES.planned);
+    expect(classOf([cut, zone('hz1')])).toBe(FAULT_CLASSES.zone);
+    expect(classOf([cut])).toBe(FAULT_CLASSES.cut);
+    expect(classOf([zone('hz1'), zone('hz2'), cut])).toBe(FAULT_CLASSES.cities);
+    expect(classOf([{ kind: 'crash', at: { leaderOf: 1 } }])).toBe(FAULT_CLASSES.server);
+    expect(classOf([{ kind: 'bit rot', at: { rank: 0 }, places: 1 }])).toBe(FAULT_CLASSES.disk);
+    expect(classOf([{ kind: 'drain', zone: 'hz1' }])).toBe(FAULT_CLASSES.planned);
   });
 });
 

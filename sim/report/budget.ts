@@ -1,14 +1,14 @@
 import type { RunRecord } from '../run/record.ts';
+import { classOf, type FaultClass } from './fault-classes.ts';
 import { incidentsOf } from './incidents.ts';
-import type { Seen } from './metrics.ts';
-import { classOf, type FaultClass } from './rates.ts';
+import type { RunAnalysis } from './metrics.ts';
 import { sumWindows, WINDOW_MS } from './windows.ts';
 
 /**
  * Error budget: a run's downtime against what availability targets allow, and what a year of such
  * faults would cost.
  */
-export interface Budget {
+export interface ErrorBudget {
   /**
    * Downtime of the whole cluster. One unit's outage counts in proportion: 1 s in one of 4 units is
    * 250 ms.
@@ -51,7 +51,7 @@ const YEAR_MS = 365.25 * 24 * 3_600_000;
  * Computes a run's error budget. A failed 100 ms window of one unit counts as 100 ms divided by the
  * number of units. Downtime is attributed to the most recent incident.
  */
-export function budgetOf({ record, pairs }: Seen): Budget {
+export function budgetOf({ record, pairs }: RunAnalysis): ErrorBudget {
   const { plan, loadEndedMs } = record;
   const downOf = (failed: number) => (failed * WINDOW_MS) / plan.units;
   const downMs = downOf(sumWindows(pairs.weighted, 0, Number.POSITIVE_INFINITY));

@@ -7,7 +7,7 @@ import { WINDOW_MS } from './windows.ts';
  * Finds the seconds of a run in which errors or slow answers exceeded their normal level. A second
  * is a sliding window that moves in steps of 100 ms.
  */
-export interface Calm {
+export interface CalmFinder {
   /**
    * Returns the start of the first abnormal second between `fromMs` and `toMs`, or null if there is
    * none.
@@ -17,7 +17,7 @@ export interface Calm {
   calmMs(fromMs: number): number | null;
 }
 
-const WINDOWS_A_SECOND = 1_000 / WINDOW_MS;
+const WINDOWS_PER_SECOND = 1_000 / WINDOW_MS;
 
 /**
  * Classifies each second of a run as normal (calm) or disturbed. `badMs` returns when a request
@@ -30,9 +30,9 @@ export function calmOf(
   beforeMs: number,
   badMs: (row: number) => number,
   shareMin: number,
-): Calm {
+): CalmFinder {
   const shares = sharesOf(record, badMs);
-  const whole = Math.floor(beforeMs / WINDOW_MS) - WINDOWS_A_SECOND + 1;
+  const whole = Math.floor(beforeMs / WINDOW_MS) - WINDOWS_PER_SECOND + 1;
   const before = shares.slice(0, Math.max(0, whole)).filter((share) => !Number.isNaN(share));
   const shareMax = before.reduce((a, b) => Math.max(a, b), shareMin);
   const find = (from: number, toMs: number, is: (share: number) => boolean): number | null => {
@@ -64,13 +64,13 @@ function sharesOf({ requests: log, loadEndedMs }: RunRecord, badMs: (row: number
     const seen = Math.floor(badMs(row) / WINDOW_MS);
     if (seen < windows) bad[seen]! += 1;
   }
-  const shares = new Float64Array(Math.max(0, windows - WINDOWS_A_SECOND + 1));
+  const shares = new Float64Array(Math.max(0, windows - WINDOWS_PER_SECOND + 1));
   return shares.map((_, i) => sum(bad, i) / (sum(total, i) || Number.NaN));
 }
 
 function sum(windows: Uint32Array, from: number): number {
   let total = 0;
-  for (let i = from; i < from + WINDOWS_A_SECOND; i++) total += windows[i]!;
+  for (let i = from; i < from + WINDOWS_PER_SECOND; i++) total += windows[i]!;
   return total;
 }
 

@@ -1,19 +1,23 @@
 import type { Bounds } from '../plan/bounds.ts';
-import type { CitiesSeen } from '../run/record.ts';
-import { count, msText, timeText } from './html/figure-text.ts';
-import type { Check } from './verdict.ts';
+import type { PromotionSummary } from '../run/record.ts';
+import { count, msText, timeText } from './html/format.ts';
+import type { VerdictRow } from './verdict.ts';
 
 /**
  * Checks a run against its bounds on disaster promotion, data loss and split brain. A bound fails
  * if the run didn't measure it.
  */
 export function cityChecks(
-  seen: CitiesSeen | undefined,
+  seen: PromotionSummary | undefined,
   { promoted, rpoMs, banks }: Bounds,
-): Check[] {
-  const checks: Check[] = [];
-  const add = (check: string, bound: string, judge: (of: CitiesSeen) => [string, boolean]) => {
-    const [measured, pass] = seen === undefined ? ['not measured', false] : judge(seen);
+): VerdictRow[] {
+  const checks: VerdictRow[] = [];
+  const add = (
+    check: string,
+    bound: string,
+    measure: (of: PromotionSummary) => [string, boolean],
+  ) => {
+    const [measured, pass] = seen === undefined ? ['not measured', false] : measure(seen);
     checks.push({ check, bound, measured, pass });
   };
   if (promoted !== undefined)
@@ -40,7 +44,7 @@ export function cityChecks(
  * Returns the label and value of each fact about a disaster promotion, for the text and HTML
  * reports.
  */
-export function cityFacts(seen: CitiesSeen, rtoMs: number | null): [string, string][] {
+export function cityFacts(seen: PromotionSummary, rtoMs: number | null): [string, string][] {
   return [
     ['promotion', outcomeText(seen)],
     ['recovery point (RPO)', lossText(seen)],
@@ -51,16 +55,16 @@ export function cityFacts(seen: CitiesSeen, rtoMs: number | null): [string, stri
   ];
 }
 
-function outcomeText({ promotedMs, refusal }: CitiesSeen): string {
+function outcomeText({ promotedMs, refusal }: PromotionSummary): string {
   if (promotedMs !== null) return `made at ${timeText(promotedMs)}`;
   return refusal === null ? 'none' : `refused with ${refusal}`;
 }
 
-export function lossText({ lost, rpoMs }: CitiesSeen): string {
+export function lossText({ lost, rpoMs }: PromotionSummary): string {
   if (lost === 0) return 'nothing lost';
   return `${count(lost)} acknowledged ${lost === 1 ? 'transfer' : 'transfers'} of the last ${msText(rpoMs)} lost`;
 }
 
-function banksText({ twoBanksMs }: CitiesSeen): string {
+function banksText({ twoBanksMs }: PromotionSummary): string {
   return twoBanksMs > 0 ? `2, for ${msText(twoBanksMs)}` : '1';
 }

@@ -1,4 +1,4 @@
-import type { FaultSeen } from '../plan/plan.ts';
+import type { FaultRecord } from '../plan/plan.ts';
 import type { RunRecord } from '../run/record.ts';
 
 /** A group of faults that started together, such as the loss of a zone's links and of its power. */
@@ -8,7 +8,7 @@ export interface Incident {
   readonly endedMs: number | null;
   /** Whether the incident lasted until the load ended, so that no request was made after it. */
   readonly lasted: boolean;
-  readonly faults: readonly FaultSeen[];
+  readonly faults: readonly FaultRecord[];
   /** The units whose leader a fault affected, in ascending order. */
   readonly unitsHit: readonly number[];
   /**
@@ -25,7 +25,7 @@ const SPAN_MS_MIN = 5_000;
 
 /** Groups a run's faults into incidents by their start times, in chronological order. */
 export function incidentsOf(record: RunRecord): Incident[] {
-  const groups: FaultSeen[][] = [];
+  const groups: FaultRecord[][] = [];
   for (const fault of [...record.faults].sort((a, b) => a.atMs - b.atMs)) {
     const group = groups.at(-1);
     if (group !== undefined && fault.atMs - group[0]!.atMs <= TOGETHER_MS) group.push(fault);

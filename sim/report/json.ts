@@ -1,6 +1,6 @@
 import { topologyText } from '../plan/cluster.ts';
-import type { Report } from './report.ts';
-import type { Check } from './verdict.ts';
+import type { RunReport } from './report.ts';
+import type { VerdictRow } from './verdict.ts';
 
 /**
  * A run's result as `--json` prints it. A time of null means "never". docs/reference/drills.md
@@ -16,7 +16,7 @@ export interface JsonReport {
   readonly safety_only: boolean;
   /** Advice on what to change in the cluster, or null if the run met all its bounds. */
   readonly advice: string | null;
-  readonly checks: readonly Check[];
+  readonly checks: readonly VerdictRow[];
   readonly offered_per_second: number;
   readonly transfers_per_second: number;
   readonly availability: number;
@@ -59,7 +59,7 @@ export function jsonOf({
   verdict,
   isSafetyOnly,
   advice,
-}: Report): JsonReport {
+}: RunReport): JsonReport {
   const { cities } = record;
   return {
     drill: record.plan.drill,
@@ -95,6 +95,6 @@ export function jsonOf({
   };
 }
 
-export function jsonLine(report: Report): string {
+export function jsonLine(report: RunReport): string {
   return JSON.stringify(jsonOf(report));
 }

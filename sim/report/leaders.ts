@@ -2,7 +2,7 @@ import type { ServerId } from '../../consensus/types.ts';
 import type { LeaderChange, RunRecord } from '../run/record.ts';
 
 /** Answers which server led each unit at any time of a recorded run. */
-export class Leaders {
+export class LeaderHistory {
   readonly #changes: readonly LeaderChange[][];
   readonly #zones: ReadonlyMap<ServerId, string>;
 

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import { Outcome } from '../load/request-log.ts';
-import type { FaultSeen } from '../plan/plan.ts';
+import type { FaultRecord } from '../plan/plan.ts';
 import type { RunRecord } from '../run/record.ts';
-import { lookAt, metricsOf } from './metrics.ts';
-import { PLAN, type Row, recordOf, steady } from './testing/records.ts';
+import { analyze, metricsOf } from './metrics.ts';
+import { PLAN, recordOf, steady, type TestRequest } from './testing/records.ts';
 
-const measure = (rows: readonly Row[], change: Partial<RunRecord> = {}) =>
-  metricsOf(lookAt(recordOf(rows, change)));
+const measure = (rows: readonly TestRequest[], change: Partial<RunRecord> = {}) =>
+  metricsOf(analyze(recordOf(rows, change)));
 
-function fault(atMs: number, endedMs: number | null, unitsHit: number[]): FaultSeen {
+function fault(atMs: number, endedMs: number | null, unitsHit: number[]): FaultRecord {
   return { atMs, endedMs, unitsHit, text: 'hz1 goes', bit: true };
 }
 
@@ -29,7 +29,7 @@ const LOSS = {
 
 describe('rates', () => {
   it('counts what was offered, and the transfers that were booked while the load lasted', () => {
-    const rows: Row[] = [
+    const rows: TestRequest[] = [
       { due: 0, done: 10, transfers: 3 },
       { due: 10, done: 20, transfers: 0 },
       { due: 20, done: 30, outcome: Outcome.refused },
@@ -84,7 +84,7 @@ describe('availability', () => {
 
 describe('answered within 2 s', () => {
   it('takes all that was offered, retries included, and what failed or stayed open as not answered', () => {
-    const rows: Row[] = [
+    const rows: TestRequest[] = [
       { due: 0, done: 2_000, retries: 2 },
       { due: 0, done: 2_001 },
       { due: 0, done: null },
@@ -128,7 +128,7 @@ describe('gaps and recovery', () => {
   });
 
   it('does not end a gap when a client gives up', () => {
-    const rows: Row[] = [
+    const rows: TestRequest[] = [
       { due: 100, done: 300, outcome: Outcome.failed },
       { due: 500, done: 510 },
     ];

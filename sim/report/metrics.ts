@@ -5,13 +5,13 @@ import { lengthMs, outagesOf, type UnitOutages } from './outages.ts';
 import { quantile } from './quantile.ts';
 import { rowsByUnit, servedMs } from './requests.ts';
 import { msUp, perSecond, shareDown } from './round.ts';
-import { type Pairs, pairsOf } from './windows.ts';
+import { countWindows, type WindowCounts } from './windows.ts';
 
 /**
  * What clients observed in a run, already rounded for all outputs. docs/reference/drills.md defines
  * each metric.
  */
-export interface Metrics {
+export interface RunMetrics {
   readonly requests: RequestCounts;
   readonly offeredPerSecond: number;
   /** Transfers booked per second while the load lasted. */
@@ -33,7 +33,7 @@ export interface Metrics {
   readonly rtoMs: number | null;
   readonly longestGapMs: number;
   readonly units: readonly UnitMetrics[];
-  readonly latencyMs: Latency;
+  readonly latencyMs: Percentiles;
 }
 
 export interface RequestCounts {
@@ -59,7 +59,7 @@ export interface UnitMetrics {
  * Latency percentiles in ms, from a request's scheduled time to its answer. Unserved requests count
  * as the slowest, and a percentile that falls on one of them is null.
  */
-export interface Latency {
+export interface Percentiles {
   readonly p50: number | null;
   readonly p99: number | null;
   readonly p999: number | null;
@@ -69,14 +69,14 @@ export interface Latency {
  * A run's record with the availability windows and outages derived from it, which several metrics
  * share.
  */
-export interface Seen {
+export interface RunAnalysis {
   readonly record: RunRecord;
-  readonly pairs: Pairs;
+  readonly pairs: WindowCounts;
   readonly outages: readonly UnitOutages[];
 }
 
 /** Derives the availability windows and each unit's outages from a run's writes. */
-export function lookAt(record: RunRecord): Seen {
+export function analyze(record: RunRecord): RunAnalysis {
   const { requests, plan } = record;
   const byUnit = rowsByUnit(requests, plan.units);
   // Ignore reads: a leader may keep answering them while commits stall, which would hide the
@@ -85,14 +85,14 @@ export function lookAt(record: RunRecord): Seen {
   const watched = byUnit.map((rows) => rows.filter(isWatched));
   return {
     record,
-    pairs: pairsOf(requests, watched, record.loadEndedMs, plan.spareUnits ?? 0),
+    pairs: countWindows(requests, watched, record.loadEndedMs, plan.spareUnits ?? 0),
     outages: outagesOf(record, watched, incidentsOf(record)),
   };
 }
 
 const WITHIN_MS = 2_000;
 
-export function metricsOf({ record, pairs, outages }: Seen): Metrics {
+export function metricsOf({ record, pairs, outages }: RunAnalysis): RunMetrics {
   const { requests: log, loadEndedMs, endedMs, acknowledged } = record;
   const counted = sum(pairs.counted);
   const failed = sum(pairs.failed);
@@ -137,7 +137,7 @@ function countRequests(log: RequestLog): RequestCounts {
     offered: log.count,
     booked: of[Outcome.ok]!,
     refused: of[Outcome.refused]!,
-    failed: of[Outcome.failed]! + of[Outcome.undone]!,
+    failed: of[Outcome.failed]! + of[Outcome.unapplied]!,
     open: of[Outcome.open]!,
     sentAgain,
   };
@@ -160,7 +160,7 @@ function answeredWithin(log: RequestLog, ms: number): number {
   return answered;
 }
 
-function latencyOf(log: RequestLog): Latency {
+function latencyOf(log: RequestLog): Percentiles {
   const latencies = new Float64Array(log.count);
   for (let row = 0; row < log.count; row++) {
     latencies[row] = servedMs(log, row) - log.dueMs[row]!;

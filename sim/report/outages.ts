@@ -1,9 +1,9 @@
 import type { RequestLog } from '../load/request-log.ts';
 import { clusterOf } from '../plan/cluster.ts';
 import type { LeaderChange, RunRecord } from '../run/record.ts';
-import { USUAL_TIMEOUTS } from '../world/topologies.ts';
+import { DEFAULT_TIMEOUTS } from '../world/topologies.ts';
 import { type Incident, incidentsOf } from './incidents.ts';
-import { Leaders } from './leaders.ts';
+import { LeaderHistory } from './leaders.ts';
 import { isServed, servedMs } from './requests.ts';
 import { WINDOW_MS } from './windows.ts';
 
@@ -11,33 +11,33 @@ export interface UnitOutages {
   readonly unit: number;
   /** Whether any fault affected the unit's leader. */
   readonly hit: boolean;
-  readonly longest: Gap | null;
+  readonly longest: ServiceGap | null;
   /** For each incident of the run, in order, the outage that it caused in this unit, or null. */
-  readonly interruptions: readonly (Gap | null)[];
+  readonly interruptions: readonly (ServiceGap | null)[];
 }
 
 /** A unit that has another definite outage within this time hasn't recovered: both count as one. */
-const BACK_FOR_MS = 1_000;
+const STABLE_MS = 1_000;
 
 /** A period in which a unit had requests waiting and served none, or had no leader. */
-export interface Gap {
+export interface ServiceGap {
   readonly fromMs: number;
   /** When the unit served again, or Infinity if it never did. */
   readonly toMs: number;
 }
 
-interface Stop extends Gap {
+interface Outage extends ServiceGap {
   /**
    * Whether this is definitely an outage: the leader changed, or at least 5 requests waited.
    * Otherwise a single request may just have been slow.
    */
-  readonly isSure: boolean;
+  readonly isCertain: boolean;
 }
 
 /** Number of waiting requests from which a gap in service is definitely an outage. */
 const CROWD = 5;
 /** Longest time that a client needs to abandon an unresponsive server for another one. */
-const DETOUR_MS_MAX = 2_000;
+const FAILOVER_MS_MAX = 2_000;
 
 /**
  * Finds each unit's longest gap in service, and its outage in each incident. `byUnit` has the
@@ -48,24 +48,24 @@ export function outagesOf(
   byUnit: readonly Uint32Array[],
   incidents: readonly Incident[] = incidentsOf(record),
 ): UnitOutages[] {
-  const leaders = new Leaders(record);
-  const askedMs = askedTimes(record, leaders);
-  const { stallMs, candidacyRemoteMs } = clusterOf(record.plan).consensus ?? USUAL_TIMEOUTS;
+  const leaders = new LeaderHistory(record);
+  const startMs = waitStarts(record, leaders);
+  const { stallMs, candidacyRemoteMs } = clusterOf(record.plan).consensus ?? DEFAULT_TIMEOUTS;
   const noticedMs = stallMs + candidacyRemoteMs.max;
   return byUnit.slice(1).map((rows, i) => {
     const unit = i + 1;
     const changesMs = leaders.of(unit).map(({ atMs }) => atMs);
-    const asks = Float64Array.from(rows, (row) => askedMs[row]!).sort();
+    const starts = Float64Array.from(rows, (row) => startMs[row]!).sort();
     const ends = endsOf(record.requests, rows);
-    let longest: Gap | null = null;
-    const kept: Stop[] = [];
+    let longest: ServiceGap | null = null;
+    const kept: Outage[] = [];
     let change = 0;
-    eachGap(asks, ends, (gap, crowdedMs) => {
+    eachGap(starts, ends, (gap, crowdedMs) => {
       longest = longer(longest, gap);
       while (change < changesMs.length && changesMs[change]! < gap.fromMs) change += 1;
       const leaderChanged = change < changesMs.length && changesMs[change]! <= gap.toMs;
-      const isSure = leaderChanged || gap.toMs - crowdedMs > WINDOW_MS;
-      if (lengthMs(gap) > WINDOW_MS || leaderChanged) kept.push({ ...gap, isSure });
+      const isCertain = leaderChanged || gap.toMs - crowdedMs > WINDOW_MS;
+      if (lengthMs(gap) > WINDOW_MS || leaderChanged) kept.push({ ...gap, isCertain });
     });
     const interruptions = incidents.map((incident) => {
       const election = electionOf(incident, leaders.of(unit), ends.successes, noticedMs);
@@ -88,7 +88,7 @@ export function outagesOf(
  * time, unless its client was still failing over from an unresponsive server while later writes
  * were served. Under a light load, that wait would be mistaken for an outage of the unit.
  */
-function askedTimes({ requests: log, faults }: RunRecord, leaders: Leaders): Float64Array {
+function waitStarts({ requests: log, faults }: RunRecord, leaders: LeaderHistory): Float64Array {
   // A paused gateway may resume before its client has left it. A fault's text begins with its kind.
   const pauses = faults.filter(({ text }) => text.startsWith('pause'));
   const resumedMs = (row: number): number => {
@@ -99,16 +99,16 @@ function askedTimes({ requests: log, faults }: RunRecord, leaders: Leaders): Flo
       pause.unitsHit.includes(unit) && leaders.at(unit, dueMs) === leaders.at(unit, pause.atMs);
     return leads ? 0 : pause.endedMs!;
   };
-  const askedMs = log.dueMs.slice();
+  const startMs = log.dueMs.slice();
   let overtakenMs = Number.POSITIVE_INFINITY;
   for (let row = log.count - 1; row >= 0; row--) {
     const sentMs =
       log.retries[row]! > 0 ? log.sentAgainMs[row]! : Math.max(log.sentMs[row]!, resumedMs(row));
-    const isDetour = overtakenMs < sentMs && sentMs - log.dueMs[row]! <= DETOUR_MS_MAX;
-    if (isDetour && sentMs < log.answeredMs[row]!) askedMs[row] = sentMs;
+    const isDetour = overtakenMs < sentMs && sentMs - log.dueMs[row]! <= FAILOVER_MS_MAX;
+    if (isDetour && sentMs < log.answeredMs[row]!) startMs[row] = sentMs;
     if (log.transfers[row]! > 0) overtakenMs = Math.min(overtakenMs, servedMs(log, row));
   }
-  return askedMs;
+  return startMs;
 }
 
 /**
@@ -121,7 +121,7 @@ function electionOf(
   changes: readonly LeaderChange[],
   successes: Float64Array,
   noticedMs: number,
-): Stop[] {
+): Outage[] {
   const later = changes.filter(
     (change) => change.atMs >= atMs && (change.atMs > 0 || change.server === 0),
   );
@@ -131,7 +131,11 @@ function electionOf(
     lostMs > atMs + noticedMs || successes.some((ms) => ms > atMs + WINDOW_MS && ms < lostMs);
   const toMs = later.find(({ server }) => server !== 0)?.atMs ?? Number.POSITIVE_INFINITY;
   return [
-    { fromMs: hasServed || !unitsHit.includes(later[0]!.unit) ? lostMs : atMs, toMs, isSure: true },
+    {
+      fromMs: hasServed || !unitsHit.includes(later[0]!.unit) ? lostMs : atMs,
+      toMs,
+      isCertain: true,
+    },
   ];
 }
 
@@ -140,31 +144,31 @@ function electionOf(
  * than 1 s of service continues the previous one. A gap that starts within 100 ms of the fault
  * counts from the fault, because answers that were already in flight are not service.
  */
-function interruption({ atMs, spanEndsMs }: Incident, gaps: readonly Stop[]): Gap | null {
-  let longest: Gap | null = null;
-  let current: Gap | null = null;
+function interruption({ atMs, spanEndsMs }: Incident, gaps: readonly Outage[]): ServiceGap | null {
+  let longest: ServiceGap | null = null;
+  let current: ServiceGap | null = null;
   for (const gap of gaps) {
     if (gap.toMs <= atMs) continue;
     // A gap that starts just before the next incident, and extends into it, belongs to that one.
     const next = gap.toMs > spanEndsMs && gap.fromMs >= spanEndsMs - WINDOW_MS;
     if (next || gap.fromMs >= spanEndsMs) break;
     const backMs: number = gap.fromMs - (current?.toMs ?? Number.NEGATIVE_INFINITY);
-    const joins = backMs < (gap.isSure ? BACK_FOR_MS : 0);
+    const joins = backMs < (gap.isCertain ? STABLE_MS : 0);
     const fromMs = gap.fromMs <= atMs + WINDOW_MS ? atMs : gap.fromMs;
-    const whole: Gap = joins
+    const whole: ServiceGap = joins
       ? { fromMs: current!.fromMs, toMs: Math.max(current!.toMs, gap.toMs) }
       : { fromMs, toMs: gap.toMs };
-    if (joins || gap.isSure) current = whole;
+    if (joins || gap.isCertain) current = whole;
     longest = longer(longest, whole);
   }
   return longest;
 }
 
-function longer(a: Gap | null, b: Gap): Gap {
+function longer(a: ServiceGap | null, b: ServiceGap): ServiceGap {
   return a === null || lengthMs(b) > lengthMs(a) ? b : a;
 }
 
-export function lengthMs({ fromMs, toMs }: Gap): number {
+export function lengthMs({ fromMs, toMs }: ServiceGap): number {
   return toMs - fromMs;
 }
 
@@ -174,23 +178,23 @@ export function lengthMs({ fromMs, toMs }: Gap): number {
  * gives up doesn't end it. `crowdedMs` is when the 5th request since the previous success arrived.
  */
 function eachGap(
-  asks: Float64Array,
+  starts: Float64Array,
   { successes, failures }: ReturnType<typeof endsOf>,
-  onGap: (gap: Gap, crowdedMs: number) => void,
+  onGap: (gap: ServiceGap, crowdedMs: number) => void,
 ): void {
   let first = 0;
-  const crowdedMs = (): number => asks[first + CROWD - 1] ?? Number.POSITIVE_INFINITY;
+  const crowdedMs = (): number => starts[first + CROWD - 1] ?? Number.POSITIVE_INFINITY;
   let due = 0;
   let success = 0;
   let failure = 0;
   let open = 0;
   let sinceMs = Number.NaN;
   for (;;) {
-    const dueMs = asks[due] ?? Number.POSITIVE_INFINITY;
+    const dueMs = starts[due] ?? Number.POSITIVE_INFINITY;
     const successMs = successes[success] ?? Number.POSITIVE_INFINITY;
     const failureMs = failures[failure] ?? Number.POSITIVE_INFINITY;
     if (dueMs <= successMs && dueMs <= failureMs) {
-      if (due === asks.length) break;
+      if (due === starts.length) break;
       due += 1;
       open += 1;
       if (Number.isNaN(sinceMs)) sinceMs = dueMs;

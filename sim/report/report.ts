@@ -1,15 +1,15 @@
 import type { Bounds } from '../plan/bounds.ts';
-import type { Plan } from '../plan/plan.ts';
+import type { RunPlan } from '../plan/plan.ts';
 import type { RunRecord } from '../run/record.ts';
 import { adviceOf } from './advice.ts';
-import { type Budget, budgetOf } from './budget.ts';
-import { timeText } from './html/figure-text.ts';
-import { marksOf, type RunMarks } from './marks.ts';
-import { lookAt, type Metrics, metricsOf } from './metrics.ts';
-import { type Check, checksOfAnyRun, checksOfBounds } from './verdict.ts';
+import { budgetOf, type ErrorBudget } from './budget.ts';
+import { timeText } from './html/format.ts';
+import { analyze, metricsOf, type RunMetrics } from './metrics.ts';
+import { milestonesOf, type RunMilestones } from './milestones.ts';
+import { checksOfAnyRun, checksOfBounds, type VerdictRow } from './verdict.ts';
 
 /** What a run is judged against: its hypothesis and bounds, with the command that repeats it. */
-export interface Judged {
+export interface RunCriteria {
   readonly hypothesis: string;
   readonly bounds: Bounds;
   /** The command line that repeats the run. */
@@ -17,12 +17,12 @@ export interface Judged {
 }
 
 /** Everything that the text, JSON and HTML reports of a run show. */
-export interface Report extends Judged {
+export interface RunReport extends RunCriteria {
   readonly record: RunRecord;
-  readonly metrics: Metrics;
-  readonly marks: RunMarks;
-  readonly budget: Budget;
-  readonly checks: readonly Check[];
+  readonly metrics: RunMetrics;
+  readonly marks: RunMilestones;
+  readonly budget: ErrorBudget;
+  readonly checks: readonly VerdictRow[];
   readonly verdict: 'pass' | 'fail';
   /** Whether the run had no bounds, so that a pass says nothing about availability. */
   readonly isSafetyOnly: boolean;
@@ -30,16 +30,16 @@ export interface Report extends Judged {
   readonly advice: string | null;
 }
 
-export function judgedBy({ hypothesis, bounds = {} }: Plan, again: string): Judged {
-  const usual =
+export function criteriaOf({ hypothesis, bounds = {} }: RunPlan, again: string): RunCriteria {
+  const fallback =
     Object.keys(bounds).length > 0
       ? 'The cluster keeps the bounds of this plan.'
       : 'Whatever fails, the books stay safe.';
-  return { hypothesis: hypothesis ?? usual, bounds, again };
+  return { hypothesis: hypothesis ?? fallback, bounds, again };
 }
 
 /** Returns the summary that replaces "pass" for a run in which only safety was checked. */
-export function safeText({ metrics }: Report): string {
+export function safeText({ metrics }: RunReport): string {
   return `The books were safe. Availability was not judged, because the plan has no bounds. The longest outage lasted ${timeText(metrics.longestGapMs)}.`;
 }
 
@@ -47,23 +47,23 @@ export function safeText({ metrics }: Report): string {
  * Returns a warning to append to the verdict if availability had no bound, as in a light or short
  * run, else an empty string.
  */
-export function unboundedText({ bounds }: Report): string {
+export function unboundedText({ bounds }: RunReport): string {
   return bounds.availability === undefined ? ' Availability had no bound.' : '';
 }
 
 /** Computes a recorded run's metrics, checks and verdict. */
-export function reportOf(record: RunRecord, judged: Judged): Report {
-  const seen = lookAt(record);
-  const metrics = metricsOf(seen);
-  const marks = marksOf(seen);
-  const bounded = checksOfBounds(record, metrics, marks.run, judged.bounds);
+export function reportOf(record: RunRecord, criteria: RunCriteria): RunReport {
+  const analysis = analyze(record);
+  const metrics = metricsOf(analysis);
+  const marks = milestonesOf(analysis);
+  const bounded = checksOfBounds(record, metrics, marks.run, criteria.bounds);
   const checks = [...bounded, ...checksOfAnyRun(record, metrics)];
   return {
-    ...judged,
+    ...criteria,
     record,
     metrics,
     marks,
-    budget: budgetOf(seen),
+    budget: budgetOf(analysis),
     checks,
     verdict: checks.every(({ pass }) => pass) ? 'pass' : 'fail',
     isSafetyOnly: bounded.length === 0,

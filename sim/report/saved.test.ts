@@ -11,8 +11,8 @@ const saved = () => saveRun(failover(), judged);
 describe('a saved run', () => {
   it('gives the same record, and so the same page', () => {
     const back = loadRun(saved());
-    expect(back).toEqual({ record: failover(), judged });
-    const page = pageOf(reportOf(back.record, back.judged));
+    expect(back).toEqual({ record: failover(), criteria: judged });
+    const page = pageOf(reportOf(back.record, back.criteria));
     expect(page).toBe(pageOf(reportOf(failover(), judged)));
   });
 

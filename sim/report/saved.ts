@@ -6,7 +6,7 @@ import { Outcome, type RequestLog } from '../load/request-log.ts';
 import { BOUNDS } from '../plan/bounds.ts';
 import { parsePlan } from '../plan/parse.ts';
 import type { RunRecord } from '../run/record.ts';
-import type { Judged } from './report.ts';
+import type { RunCriteria } from './report.ts';
 
 /**
  * Format tag of a saved run. Later releases must still be able to make a report from such a file.
@@ -29,7 +29,7 @@ export class SavedRunError extends EvenkeelError {
 type Column = Float64Array | Uint16Array | Uint8Array;
 
 /** Serializes a run as JSON, with each column of the request log deflated and in base64. */
-export function saveRun(record: RunRecord, { hypothesis, bounds, again }: Judged): string {
+export function saveRun(record: RunRecord, { hypothesis, bounds, again }: RunCriteria): string {
   const { count, ...columns } = record.requests;
   const packed = Object.fromEntries(Object.entries(columns).map(([name, of]) => [name, pack(of)]));
   const saved = {
@@ -43,13 +43,16 @@ export function saveRun(record: RunRecord, { hypothesis, bounds, again }: Judged
 }
 
 /** Parses a run that `saveRun` of this or an earlier release wrote. Throws `SavedRunError`. */
-export function loadRun(text: string): { readonly record: RunRecord; readonly judged: Judged } {
+export function loadRun(text: string): {
+  readonly record: RunRecord;
+  readonly criteria: RunCriteria;
+} {
   const { record, hypothesis, bounds, again } = parse(text);
   const { count, ...columns } = record.requests;
   const column = <T extends Column>(name: keyof typeof columns, make: (bytes: ArrayBuffer) => T) =>
     unpack(name, columns[name] ?? '', count, make);
   const isOlder = columns.client === undefined;
-  const known = {
+  const base = {
     count,
     dueMs: column('dueMs', (bytes) => new Float64Array(bytes)),
     answeredMs: column('answeredMs', (bytes) => new Float64Array(bytes)),
@@ -62,13 +65,13 @@ export function loadRun(text: string): { readonly record: RunRecord; readonly ju
   };
   const sentAgainMs =
     columns.sentAgainMs === undefined
-      ? known.answeredMs.map((ms, row) => (known.retries[row]! > 0 ? ms : Number.NaN))
+      ? base.answeredMs.map((ms, row) => (base.retries[row]! > 0 ? ms : Number.NaN))
       : column('sentAgainMs', (bytes) => new Float64Array(bytes));
   const sentMs =
     columns.sentMs === undefined
-      ? known.dueMs
+      ? base.dueMs
       : column('sentMs', (bytes) => new Float64Array(bytes));
-  const requests: RequestLog = { ...known, sentMs, sentAgainMs };
+  const requests: RequestLog = { ...base, sentMs, sentAgainMs };
   const plan = planOf(record.plan);
   checkRequests(requests, plan.units);
   // Earlier releases wrote null for a fault that lasted until the load ended.
@@ -76,7 +79,7 @@ export function loadRun(text: string): { readonly record: RunRecord; readonly ju
     ...fault,
     endedMs: fault.endedMs ?? record.loadEndedMs,
   }));
-  return { record: { ...record, plan, requests, faults }, judged: { hypothesis, bounds, again } };
+  return { record: { ...record, plan, requests, faults }, criteria: { hypothesis, bounds, again } };
 }
 
 function pack(column: Column): string {
@@ -115,7 +118,7 @@ function checkRequests({ count, dueMs, unit, outcome }: RequestLog, units: numbe
     if (unit[row]! < 1 || unit[row]! > units) {
       throw new SavedRunError(`request ${row} is of unit ${unit[row]} of ${units}`);
     }
-    if (outcome[row]! > Outcome.undone) {
+    if (outcome[row]! > Outcome.unapplied) {
       throw new SavedRunError(`request ${row} has the outcome ${outcome[row]}`);
     }
   }

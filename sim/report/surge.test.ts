@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
 import { CLIENTS } from '../load/clients.ts';
 import { surgeOf } from './surge.ts';
-import { PLAN, type Row, recordOf, steady } from './testing/records.ts';
+import { PLAN, recordOf, steady, type TestRequest } from './testing/records.ts';
 
 const LOAD_MS = 20_000;
 const SMALL = CLIENTS - 1;
 
 /** Measures a run of 50 requests per second, with `rows` as a surge from 8 to 16 s. */
-function surge(rows: readonly Row[]) {
+function surge(rows: readonly TestRequest[]) {
   const load = { ...PLAN.load, surge: { perSecond: 100, from: 0.4, to: 0.8 } };
   const plan = { ...PLAN, durationMs: LOAD_MS, load };
   const usual = steady(1, 0, LOAD_MS, 20, 5);

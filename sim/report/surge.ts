@@ -1,4 +1,4 @@
-import { isSmall } from '../load/clients.ts';
+import { isSmallClient } from '../load/clients.ts';
 import type { RequestLog } from '../load/request-log.ts';
 import type { RunRecord } from '../run/record.ts';
 import { calmOf, latenciesBefore } from './calm.ts';
@@ -13,9 +13,9 @@ const SECOND_MS = 1_000;
  */
 const PEAK_SECONDS = 5;
 /** Time at the start of a surge that servers and clients get to adapt their admission control. */
-const LEARNT_MS = 2_000;
+const ADAPT_MS = 2_000;
 /** A request counts as slow if its latency exceeds this multiple of the p99 before the surge. */
-const SLOW_TIMES = 2;
+const SLOW_FACTOR = 2;
 /** Fraction of slow requests that always counts as normal. */
 const SLOW_SHARE = 0.01;
 
@@ -42,7 +42,7 @@ export function surgeOf(record: RunRecord): SurgeMetrics | null {
   if (surge === undefined) return null;
   const [fromMs, toMs] = [surge.from * loadEndedMs, surge.to * loadEndedMs];
   const mean = (servedIn(log, fromMs, toMs) * SECOND_MS) / (toMs - fromMs);
-  const slowMs = SLOW_TIMES * quantile(latenciesBefore(log, fromMs), 0.99);
+  const slowMs = SLOW_FACTOR * quantile(latenciesBefore(log, fromMs), 0.99);
   const slowDueMs = (row: number) => {
     const dueMs = log.dueMs[row]!;
     return servedMs(log, row) - dueMs > slowMs ? dueMs : Number.POSITIVE_INFINITY;
@@ -50,7 +50,7 @@ export function surgeOf(record: RunRecord): SurgeMetrics | null {
   const calmMs = calmOf(record, fromMs, slowDueMs, SLOW_SHARE).calmMs(toMs);
   return {
     goodput: shareDown(mean, Math.max(mean, peakOf(log, loadEndedMs))),
-    smallP99Ms: msUp(quantile(ofSmallClients(log, fromMs + LEARNT_MS, toMs), 0.99)),
+    smallP99Ms: msUp(quantile(ofSmallClients(log, fromMs + ADAPT_MS, toMs), 0.99)),
     calmAfterMs: calmMs === null ? null : msUp(calmMs - toMs),
   };
 }
@@ -84,7 +84,7 @@ function ofSmallClients(log: RequestLog, fromMs: number, toMs: number): Float64A
   const latencies: number[] = [];
   for (let row = 0; row < log.count; row++) {
     const dueMs = log.dueMs[row]!;
-    if (dueMs < fromMs || dueMs >= toMs || !isSmall(log.client[row]!)) continue;
+    if (dueMs < fromMs || dueMs >= toMs || !isSmallClient(log.client[row]!)) continue;
     latencies.push(servedMs(log, row) - dueMs);
   }
   return Float64Array.from(latencies).sort();

@@ -1,12 +1,12 @@
 import { cityFacts } from './cities.ts';
 import { clusterFacts } from './cluster-text.ts';
-import { count, msText, percent, timeText } from './html/figure-text.ts';
-import { MARK_NAMES, type MarkId } from './marks.ts';
-import type { Report } from './report.ts';
+import { count, msText, percent, timeText } from './html/format.ts';
+import { MILESTONES, type MilestoneId } from './milestones.ts';
+import type { RunReport } from './report.ts';
 import { safeText, unboundedText } from './report.ts';
 
 /** Formats a run's verdict, checks, milestones and metrics for the terminal. */
-export function reportText(report: Report): string {
+export function reportText(report: RunReport): string {
   const { record, metrics, marks, checks, verdict, advice, again } = report;
   const isOnlySafe = verdict === 'pass' && report.isSafetyOnly;
   const { plan, runHash, cities } = record;
@@ -15,11 +15,11 @@ export function reportText(report: Report): string {
     ({ check, bound, measured, pass }) =>
       `  ${pass ? 'pass' : 'FAIL'}  ${check.padEnd(width)}  ${measured}  (${bound})`,
   );
-  const ids = Object.keys(MARK_NAMES) as MarkId[];
+  const ids = Object.keys(MILESTONES) as MilestoneId[];
   const times = ids.map((id) => {
     const mark = marks.run[id];
     const text = mark.atMs === null ? `did not happen: ${mark.why}` : timeText(mark.atMs);
-    return `  ${id}  ${MARK_NAMES[id].padEnd(26)}${text}`;
+    return `  ${id}  ${MILESTONES[id].padEnd(26)}${text}`;
   });
   const { p50, p99, p999 } = metrics.latencyMs;
   const latency = [p50, p99, p999].map((ms) => (ms === null ? 'never' : msText(ms))).join(' / ');

@@ -1,13 +1,13 @@
 import { Outcome } from '../load/request-log.ts';
 import type { Bounds } from '../plan/bounds.ts';
-import type { Plan } from '../plan/plan.ts';
+import type { RunPlan } from '../plan/plan.ts';
 import { OLDER_REFUSED } from '../run/rare-paths.ts';
 import type { RunRecord } from '../run/record.ts';
 import { cityChecks } from './cities.ts';
-import { count, msText, percent } from './html/figure-text.ts';
+import { count, msText, percent } from './html/format.ts';
 import { incidentsOf } from './incidents.ts';
-import type { Marks } from './marks.ts';
-import type { Metrics } from './metrics.ts';
+import type { RunMetrics } from './metrics.ts';
+import type { Milestones } from './milestones.ts';
 import { shareDown } from './round.ts';
 import { type SurgeMetrics, surgeOf } from './surge.ts';
 
@@ -17,7 +17,7 @@ export const FAULTS_TOOK_EFFECT = 'faults that took effect';
  * One row of a run's verdict: a check's name, limit and measured value. A run passes if all rows
  * do.
  */
-export interface Check {
+export interface VerdictRow {
   readonly check: string;
   readonly bound: string;
   readonly measured: string;
@@ -34,15 +34,15 @@ const IDLE_NAMED_MAX = 4;
 /**
  * Grace period after a total outage starts, in which answers that were in flight may still arrive.
  */
-const ON_THEIR_WAY_MS = 100;
+const IN_FLIGHT_MS = 100;
 
 /** Checks a run's metrics against each bound that is set. */
 export function checksOfBounds(
   record: RunRecord,
-  metrics: Metrics,
-  marks: Marks,
+  metrics: RunMetrics,
+  marks: Milestones,
   bounds: Bounds,
-): Check[] {
+): VerdictRow[] {
   return [
     ...boundChecks(record, metrics, marks, bounds),
     ...(bounds.longestAnswerMs === undefined
@@ -59,20 +59,25 @@ export function checksOfBounds(
  * Returns the checks that apply whatever the bounds: the load and faults really happened, and
  * safety held.
  */
-export function checksOfAnyRun(record: RunRecord, metrics: Metrics): Check[] {
+export function checksOfAnyRun(record: RunRecord, metrics: RunMetrics): VerdictRow[] {
   return [
     offered(record, metrics),
-    faultsBit(record),
+    faultsTookEffect(record),
     ...(record.plan.bounds?.rtoMs === undefined ? [] : [interrupted(metrics)]),
-    kept(record, metrics),
+    nothingLost(record, metrics),
     balanced(record),
     ...checkerChecks(record),
   ];
 }
 
-function boundChecks(record: RunRecord, metrics: Metrics, marks: Marks, bounds: Bounds): Check[] {
+function boundChecks(
+  record: RunRecord,
+  metrics: RunMetrics,
+  marks: Milestones,
+  bounds: Bounds,
+): VerdictRow[] {
   const { availability, answeredWithin2s, rtoMs, longestGapMs, latencyMs, requests } = metrics;
-  const checks: Check[] = [];
+  const checks: VerdictRow[] = [];
   const atLeast = (check: string, bound: number | undefined, measured: number) => {
     if (bound === undefined) return;
     const pass = measured >= bound;
@@ -91,9 +96,9 @@ function boundChecks(record: RunRecord, metrics: Metrics, marks: Marks, bounds: 
   atLeast('availability', bounds.availability, availability);
   atLeast('answered within 2 s', bounds.answeredWithin2s, answeredWithin2s);
   // A permanent fault is lifted when the load ends. Service that resumes only then is no recovery.
-  const isForGood =
+  const isPermanent =
     bounds.promoted !== true && record.plan.faults.some(({ forMs }) => forMs === null);
-  const isCutShort = isForGood && (marks.T4.atMs ?? 0) > record.loadEndedMs;
+  const isCutShort = isPermanent && (marks.T4.atMs ?? 0) > record.loadEndedMs;
   const never = isCutShort ? 'not before the run ended the fault' : 'a unit did not recover';
   within('recovery time', bounds.rtoMs, isCutShort ? null : rtoMs, never);
   within(
@@ -120,10 +125,10 @@ function boundChecks(record: RunRecord, metrics: Metrics, marks: Marks, bounds: 
  * Checks the bounds on behaviour under overload: leader changes, unknown outcomes, retries and the
  * surge.
  */
-function loadChecks(record: RunRecord, bounds: Bounds): Check[] {
+function loadChecks(record: RunRecord, bounds: Bounds): VerdictRow[] {
   const { requests: log, leaders } = record;
   const { leadersMoved, unknown, timesSent } = bounds;
-  const checks: Check[] = [];
+  const checks: VerdictRow[] = [];
   const atMost = (check: string, bound: number | undefined, measured: number) => {
     if (bound === undefined) return;
     const pass = measured <= bound;
@@ -156,10 +161,10 @@ function loadChecks(record: RunRecord, bounds: Bounds): Check[] {
   return surge === null ? checks : [...checks, ...surgeChecks(surge, bounds)];
 }
 
-function surgeChecks(surge: SurgeMetrics, bounds: Bounds): Check[] {
+function surgeChecks(surge: SurgeMetrics, bounds: Bounds): VerdictRow[] {
   const { goodput, smallP99Ms, calmAfterMs } = surge;
   const { surgeGoodput, surgeSmallP99Ms, calmAfterSurgeMs } = bounds;
-  const checks: Check[] = [];
+  const checks: VerdictRow[] = [];
   if (surgeGoodput !== undefined) {
     checks.push({
       check: 'answers a second in the surge, of the best 5 s',
@@ -189,7 +194,7 @@ function surgeChecks(surge: SurgeMetrics, bounds: Bounds): Check[] {
   return checks;
 }
 
-function failBack({ T7, T8 }: Marks): [number | null, string] {
+function failBack({ T7, T8 }: Milestones): [number | null, string] {
   if (T8.atMs === null) return T8.missing || T7.atMs === null ? [null, T8.why] : [0, ''];
   return T7.atMs === null ? [null, T7.why] : [Math.max(0, Math.round(T8.atMs - T7.atMs)), ''];
 }
@@ -198,7 +203,7 @@ function failBack({ T7, T8 }: Marks): [number | null, string] {
  * Checks the highest latency. A request that was never answered counts as waiting until the run
  * ended.
  */
-function longestAnswer({ requests: log, endedMs }: RunRecord, boundMs: number): Check {
+function longestAnswer({ requests: log, endedMs }: RunRecord, boundMs: number): VerdictRow {
   let longestMs = 0;
   for (let row = 0; row < log.count; row++) {
     const answeredMs = log.outcome[row] === Outcome.open ? endedMs : log.answeredMs[row]!;
@@ -212,7 +217,7 @@ function longestAnswer({ requests: log, endedMs }: RunRecord, boundMs: number): 
   };
 }
 
-function refusedStarts({ coverage }: RunRecord, bound: number): Check {
+function refusedStarts({ coverage }: RunRecord, bound: number): VerdictRow {
   const refused = coverage[OLDER_REFUSED] ?? 0;
   return {
     check: 'starts of an older release that were refused',
@@ -226,10 +231,10 @@ function refusedStarts({ coverage }: RunRecord, bound: number): Check {
  * Checks that nothing was booked while all faults were active, and that every unit booked again
  * afterwards.
  */
-function stopChecks(record: RunRecord): Check[] {
+function stopChecks(record: RunRecord): VerdictRow[] {
   const { requests: log, plan } = record;
   const faults = incidentsOf(record).flatMap((incident) => incident.faults);
-  const fromMs = Math.max(...faults.map(({ atMs }) => atMs)) + ON_THEIR_WAY_MS;
+  const fromMs = Math.max(...faults.map(({ atMs }) => atMs)) + IN_FLIGHT_MS;
   const toMs = Math.min(...faults.map(({ endedMs }) => endedMs ?? record.endedMs));
   let booked = 0;
   const resumed = new Set<number>();
@@ -255,7 +260,7 @@ function stopChecks(record: RunRecord): Check[] {
   ];
 }
 
-function offered({ plan }: RunRecord, { offeredPerSecond, requests }: Metrics): Check {
+function offered({ plan }: RunRecord, { offeredPerSecond, requests }: RunMetrics): VerdictRow {
   const steady = plan.load.shape === 'steady' && !isDrawn(plan);
   // Arrivals are random, so a small number of them may fall short by 4 standard deviations.
   const chance = 4 / Math.sqrt((plan.load.perSecond * plan.durationMs) / 1_000);
@@ -273,12 +278,12 @@ function offered({ plan }: RunRecord, { offeredPerSecond, requests }: Metrics): 
  * Whether the plan is randomly generated. Such a plan is short, and may hit servers that are down
  * already, so not every fault needs to take effect.
  */
-function isDrawn({ drill }: Plan): boolean {
+function isDrawn({ drill }: RunPlan): boolean {
   return drill === 'swarm';
 }
 
 /** Checks that all planned faults took effect, or at least one in a randomly generated plan. */
-function faultsBit({ faults, plan }: RunRecord): Check {
+function faultsTookEffect({ faults, plan }: RunRecord): VerdictRow {
   const idle = faults.filter(({ bit }) => !bit);
   const planned = Math.max(faults.length, plan.faults.length);
   const bit = faults.length - idle.length;
@@ -299,7 +304,7 @@ function faultsBit({ faults, plan }: RunRecord): Check {
  * Checks that some unit was interrupted, because a bound on recovery time would otherwise hold
  * trivially.
  */
-function interrupted({ units }: Metrics): Check {
+function interrupted({ units }: RunMetrics): VerdictRow {
   const { length } = units.filter(({ rtoMs }) => rtoMs !== 0);
   return {
     check: 'units that had to recover',
@@ -312,7 +317,10 @@ function interrupted({ units }: Metrics): Check {
   };
 }
 
-function kept({ acknowledged: { lost }, cities }: RunRecord, metrics: Metrics): Check {
+function nothingLost(
+  { acknowledged: { lost }, cities }: RunRecord,
+  metrics: RunMetrics,
+): VerdictRow {
   const { acknowledged, acknowledgedLost } = metrics;
   return {
     check: `acknowledged transfers lost${(cities?.lost ?? 0) > 0 ? ' before resendFrom or since' : ''}`,
@@ -323,7 +331,7 @@ function kept({ acknowledged: { lost }, cities }: RunRecord, metrics: Metrics): 
 }
 
 /** Checks that debits equal credits for each ledger in each unit. */
-function balanced({ money }: RunRecord): Check {
+function balanced({ money }: RunRecord): VerdictRow {
   const uneven = money.filter(
     (row) => row.debitsPosted !== row.creditsPosted || row.debitsPending !== row.creditsPending,
   );
@@ -343,7 +351,7 @@ function balanced({ money }: RunRecord): Check {
 /**
  * Returns one row per safety checker. It passes if the checker ran at least once and found nothing.
  */
-function checkerChecks({ checksMade, findings }: RunRecord): Check[] {
+function checkerChecks({ checksMade, findings }: RunRecord): VerdictRow[] {
   const names = [...new Set([...Object.keys(checksMade), ...findings.map(({ check }) => check)])];
   return names.sort().map((check) => {
     const found = findings.filter((finding) => finding.check === check);

@@ -8,7 +8,7 @@ export const WINDOW_MS = 100;
  * Availability counts by 100 ms window: how many units were in use (`counted`), and how many of
  * those had no success (`failed`).
  */
-export interface Pairs {
+export interface WindowCounts {
   readonly counted: Uint16Array;
   readonly failed: Uint16Array;
   /**
@@ -26,12 +26,12 @@ export interface Pairs {
  * - A spare (nearly empty) unit has so few requests that each would decide a window, so it counts
  *   only in `weighted`.
  */
-export function pairsOf(
+export function countWindows(
   log: RequestLog,
   byUnit: readonly Uint32Array[],
   loadEndedMs: number,
   spareUnits: number,
-): Pairs {
+): WindowCounts {
   const windows = Math.ceil(loadEndedMs / WINDOW_MS);
   const counted = new Uint16Array(windows);
   const failed = new Uint16Array(windows);

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
 import { dayOnTwoZones } from '../drills/day-on-two-zones.ts';
-import type { Plan } from '../plan/plan.ts';
+import type { RunPlan } from '../plan/plan.ts';
 import { reportOf } from '../report/report.ts';
 import { USUAL_ROLES } from '../testing/plan.ts';
 import { runPlan } from './run-plan.ts';
 
 const DURATION_MS = 1_800_000;
-const PLAN: Plan = {
+const PLAN: RunPlan = {
   drill: dayOnTwoZones.name,
   seed: 1,
   topology: '1-1-1',

@@ -1,6 +1,6 @@
 import { isAtRest } from '../../server/core/placement/revision.ts';
 import { preferredLeader } from '../../server/core/topology.ts';
-import { copiesOf, unitNumbers } from '../check/unit-copies.ts';
+import { replicasOf, unitNumbers } from '../check/cluster-view.ts';
 import type { RunningLoad } from '../load/load.ts';
 import { type Host, WALL_START_NS } from '../world/host.ts';
 import type { World } from '../world/world.ts';
@@ -11,8 +11,8 @@ const MARGIN_US = 100_000;
  * Step by which the simulation advances while it looks for a moment between heartbeats with no
  * message in flight.
  */
-const LOOK_US = 1_000;
-const LOOKS_MAX = 100;
+const POLL_US = 1_000;
+const POLLS_MAX = 100;
 
 /**
  * Fast-forwards over time in which only heartbeats would happen, at most to `endUs`. Only the wall
@@ -20,14 +20,14 @@ const LOOKS_MAX = 100;
  */
 export function skipIdle(world: World, load: RunningLoad, endUs: number): void {
   const { scheduler, network } = world;
-  for (let looks = 0; looks < LOOKS_MAX; looks += 1) {
+  for (let polls = 0; polls < POLLS_MAX; polls += 1) {
     if (!isIdle(world, load)) return;
     // Skip only with nothing in flight: a clock reading in a message would arrive stale.
-    if (network.underWay === 0 && !world.hosts.some(({ isAtWork }) => isAtWork)) {
+    if (network.inFlight === 0 && !world.hosts.some(({ isBusy }) => isBusy)) {
       scheduler.skipIdle(MARGIN_US, Math.min(endUs, nextDeadlineUs(world)));
       return;
     }
-    scheduler.run(scheduler.nowUs + LOOK_US);
+    scheduler.run(scheduler.nowUs + POLL_US);
   }
 }
 
@@ -43,11 +43,12 @@ function isIdle(world: World, load: RunningLoad): boolean {
     running.every(isQuiet) &&
     (world.topology.layout?.placements.every(isAtRest) ?? true) &&
     unitNumbers(world).every((unit) => {
-      const copies = copiesOf(world, unit);
+      const replicas = replicasOf(world, unit);
       const mayLead = (id: number) => !allRun || preferredLeader(world.topology, unit) === id;
       return (
-        copies.every((copy) => copy.unit.machine.index === copies[0]!.unit.machine.index) &&
-        copies.some((copy) => copy.unit.group.serving && mayLead(copy.server))
+        replicas.every(
+          (replica) => replica.unit.machine.index === replicas[0]!.unit.machine.index,
+        ) && replicas.some((replica) => replica.unit.group.serving && mayLead(replica.server))
       );
     })
   );

@@ -27,7 +27,7 @@ export const RARE_PATHS = [
 export type RarePath = (typeof RARE_PATHS)[number];
 
 /** For each rare path, the pattern of the log message that shows that a server took it. */
-const SAID: readonly [RarePath, RegExp][] = [
+const LOG_PATTERNS: readonly [RarePath, RegExp][] = [
   ['disk stalled', /^unhealthy: disk stalled/],
   ['event loop stalled', /^unhealthy: event loop stalled/],
   ['clock off', /^unhealthy: clock/],
@@ -44,6 +44,6 @@ const SAID: readonly [RarePath, RegExp][] = [
   [OLDER_REFUSED, /^release_too_old/],
 ];
 
-export function saidPaths(text: string): RarePath[] {
-  return SAID.filter(([, said]) => said.test(text)).map(([path]) => path);
+export function pathsInLogLine(text: string): RarePath[] {
+  return LOG_PATTERNS.filter(([, pattern]) => pattern.test(text)).map(([path]) => path);
 }

@@ -1,7 +1,7 @@
 import type { ServerId } from '../../consensus/types.ts';
 import type { AcknowledgedProof, Finding, MoneyProof } from '../check/checker.ts';
 import type { RequestLog } from '../load/request-log.ts';
-import type { FaultSeen, Plan } from '../plan/plan.ts';
+import type { FaultRecord, RunPlan } from '../plan/plan.ts';
 
 /**
  * Everything observed in one run, simulated or with real processes. The metrics, the verdict and
@@ -9,7 +9,7 @@ import type { FaultSeen, Plan } from '../plan/plan.ts';
  */
 export interface RunRecord {
   readonly mode: 'simulated' | 'live';
-  readonly plan: Plan;
+  readonly plan: RunPlan;
   /**
    * Hash of every event of a simulated run, equal for identical runs. Null for a run of real
    * processes.
@@ -33,7 +33,7 @@ export interface RunRecord {
    * detected. Only the first ones are kept.
    */
   readonly candidacies: readonly LeaderChange[];
-  readonly faults: readonly FaultSeen[];
+  readonly faults: readonly FaultRecord[];
   /** Warnings and errors that the servers logged. Only the first ones are kept. */
   readonly log: readonly LogLine[];
   /** The violations that the checks found. Empty if there are none. */
@@ -45,14 +45,14 @@ export interface RunRecord {
   readonly acknowledged: AcknowledgedProof;
   readonly money: readonly MoneyProof[];
   /** The cost of a disaster promotion. Present only if the plan has a promotion or an arbiter. */
-  readonly cities?: CitiesSeen | undefined;
+  readonly cities?: PromotionSummary | undefined;
 }
 
 /**
  * What a disaster promotion (one surviving server founds a new cluster) has cost. All counts are 0
  * if there was none.
  */
-export interface CitiesSeen {
+export interface PromotionSummary {
   /** When the promoted server started as the new cluster, or null if it never did. */
   readonly promotedMs: number | null;
   /** Error code with which the promotion was refused, or null. */

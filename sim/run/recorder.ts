@@ -1,5 +1,5 @@
 import type { ServerId } from '../../consensus/types.ts';
-import { RARE_PATHS, type RarePath, saidPaths } from './rare-paths.ts';
+import { pathsInLogLine, RARE_PATHS, type RarePath } from './rare-paths.ts';
 import type { LeaderChange, LogLine } from './record.ts';
 
 /**
@@ -10,7 +10,7 @@ const LINES_MAX = 2_000;
 const CANDIDACIES_MAX = 10_000;
 const LED = /^unit (\d+): (leading|no longer leading)$/;
 
-interface Led {
+interface UnitLeader {
   readonly server: ServerId;
   readonly term: number;
 }
@@ -27,12 +27,12 @@ export interface RecordedRun {
  * Records a run's leader changes, candidacies, warnings and rare code paths as they happen, mostly
  * from the servers' log messages.
  */
-export class Recorder {
+export class RunRecorder {
   readonly leaders: LeaderChange[] = [];
   readonly candidacies: LeaderChange[] = [];
   readonly log: LogLine[] = [];
   readonly #coverage = new Map<RarePath, number>();
-  readonly #led: Led[] = [];
+  readonly #led: UnitLeader[] = [];
   readonly #run: RecordedRun;
   #successor: ServerId | null = null;
   /** Time at which the load started, on the run's clock. Null until then. */
@@ -59,7 +59,7 @@ export class Recorder {
   }
 
   /** Processes one log message of a server. */
-  said(server: ServerId, level: string, text: string): void {
+  logged(server: ServerId, level: string, text: string): void {
     const led = LED.exec(text);
     if (led !== null && (this.#successor ?? server) === server) {
       const unit = Number(led[1]);
@@ -68,7 +68,7 @@ export class Recorder {
     }
     const atMs = this.#nowMs();
     if (atMs === null) return;
-    for (const path of saidPaths(text)) this.#count(path);
+    for (const path of pathsInLogLine(text)) this.#count(path);
     if (level !== 'info' && this.log.length < LINES_MAX) {
       this.log.push({ atMs, server, level: level === 'warn' ? 'warn' : 'error', text });
     }

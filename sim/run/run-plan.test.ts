@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { claimOf } from '../drills/drill.ts';
-import { loseZone } from '../drills/parts.ts';
+import { loseZone } from '../drills/common.ts';
+import { criteriaFor } from '../drills/drill.ts';
 import { zoneLoss } from '../drills/zone-loss.ts';
-import type { Plan } from '../plan/plan.ts';
+import type { RunPlan } from '../plan/plan.ts';
 import { reportOf } from '../report/report.ts';
 import { USUAL_ROLES } from '../testing/plan.ts';
 import { runPlan, stepPlan } from './run-plan.ts';
@@ -13,7 +13,7 @@ const DURATION_MS = 3_000;
  * link.
  */
 const ELECTED_MS_MAX = 600;
-const PLAN: Plan = {
+const PLAN: RunPlan = {
   drill: zoneLoss.name,
   seed: 5,
   topology: '1-1-1',
@@ -28,7 +28,7 @@ describe('a run of a plan', () => {
   const record = runPlan(PLAN);
 
   it('passes as the drill that it is a short form of', () => {
-    const { bounds } = claimOf(zoneLoss, PLAN);
+    const { bounds } = criteriaFor(zoneLoss, PLAN);
     const { checks } = reportOf(record, { hypothesis: '', bounds, again: '' });
     expect(checks.filter(({ pass }) => !pass)).toEqual([]);
   });

@@ -1,37 +1,37 @@
 import { EvenkeelError } from '../../server/core/error.ts';
 import { BooksFolder } from '../books/folder.ts';
-import { ANSWERS, askEveryServer } from '../check/answers.ts';
 import type { AcknowledgedProof, Finding } from '../check/checker.ts';
-import { CitiesWatch } from '../check/cities.ts';
 import {
   acknowledgedProof,
   CHECKERS,
   type CheckedRun,
   LIVENESS,
   moneyProofs,
+  SafetyWatch,
   settle,
-  Watch,
 } from '../check/index.ts';
+import { ANSWERS_CHECK, probeServers } from '../check/probe-servers.ts';
+import { PromotionWatch } from '../check/promotion-watch.ts';
 import { loseIdleLeader } from '../check/settle.ts';
 import { spareCheckers } from '../check/spare-units.ts';
 import { rolesOf } from '../drills/roles.ts';
-import { endedOverUnits } from '../load/ended-over-units.ts';
 import { type RunningLoad, startLoad } from '../load/load.ts';
+import { countResolvingChains } from '../load/resolving-chains.ts';
 import { TrialBalances } from '../load/trial-balances.ts';
-import { PlanFaults } from '../plan/apply/apply.ts';
-import { clusterOf, isLaidOut } from '../plan/cluster.ts';
+import { FaultInjector } from '../plan/apply/injector.ts';
+import { clusterOf, hasLayout } from '../plan/cluster.ts';
 import { SWARM } from '../plan/draw.ts';
-import { isOrder } from '../plan/faults.ts';
-import { isAboutCities, type Plan } from '../plan/plan.ts';
+import { isAdminOp } from '../plan/faults.ts';
+import { isAboutCities, type RunPlan } from '../plan/plan.ts';
 import { COSTS } from '../world/costs.ts';
 import { withoutEntropy } from '../world/no-entropy.ts';
 import { World } from '../world/world.ts';
-import { BooksPaths } from './books-paths.ts';
-import { goHome, layOut } from './founding.ts';
+import { BooksCoverage } from './books-coverage.ts';
+import { applyLayout, runUntilPlaced } from './cluster-setup.ts';
 import { skipIdle } from './idle.ts';
 import { ENDED_OVER_UNITS } from './rare-paths.ts';
 import type { RunRecord } from './record.ts';
-import { Recorder } from './recorder.ts';
+import { RunRecorder } from './recorder.ts';
 import { booksSettings, ledgersOf, serverSettings } from './settings.ts';
 
 export interface RunProgress {
@@ -58,7 +58,7 @@ const PROMOTED_MS = 10_000;
  * Simulates a plan from start to end, runs all checks, and returns the record. It is deterministic:
  * the plan alone decides everything.
  */
-export function runPlan(plan: Plan): RunRecord {
+export function runPlan(plan: RunPlan): RunRecord {
   const run = stepPlan(plan);
   for (;;) {
     const step = run.next();
@@ -70,7 +70,7 @@ export function runPlan(plan: Plan): RunRecord {
  * Runs a plan like runPlan, but yields its progress about once per simulated second, so that the
  * caller can display it or abort.
  */
-export function* stepPlan(plan: Plan): Generator<RunProgress, RunRecord> {
+export function* stepPlan(plan: RunPlan): Generator<RunProgress, RunRecord> {
   yield { phase: 'starting', atMs: 0, requests: 0 };
   const folder = new BooksFolder();
   try {
@@ -79,7 +79,7 @@ export function* stepPlan(plan: Plan): Generator<RunProgress, RunRecord> {
       yield run.progress('settling');
       if (run.settle()) {
         yield* run.check();
-        run.askEveryServer();
+        run.probeServers();
         run.loseIdleLeader();
       }
     }
@@ -92,15 +92,15 @@ export function* stepPlan(plan: Plan): Generator<RunProgress, RunRecord> {
 }
 
 class Run {
-  readonly #plan: Plan;
+  readonly #plan: RunPlan;
   readonly #world: World;
   readonly #load: RunningLoad;
   readonly #balances: TrialBalances;
-  readonly #faults: PlanFaults;
-  readonly #watch = new Watch();
-  readonly #booksPaths = new BooksPaths();
-  readonly #cities: CitiesWatch | null;
-  readonly #recorder: Recorder;
+  readonly #faults: FaultInjector;
+  readonly #watch = new SafetyWatch();
+  readonly #booksCoverage = new BooksCoverage();
+  readonly #cities: PromotionWatch | null;
+  readonly #recorder: RunRecorder;
   readonly #findings: Finding[] = [];
   readonly #checksMade: Record<string, number> = {};
   /** Result of looking up all acknowledged transfers. Null until that check has run. */
@@ -110,9 +110,9 @@ class Run {
    * Starts the cluster, waits until every unit is led by its preferred server, and then starts the
    * load and schedules the faults.
    */
-  constructor(plan: Plan, folder: BooksFolder) {
+  constructor(plan: RunPlan, folder: BooksFolder) {
     this.#plan = plan;
-    const recorder = new Recorder({
+    const recorder = new RunRecorder({
       units: plan.units,
       nowMs: () => world.scheduler.nowUs / 1_000,
       termOf: (server, unit) => world.host(server).server?.unit(unit)?.group.raft.term ?? 0,
@@ -129,24 +129,24 @@ class Run {
       ...(typeof plan.topology !== 'string' && { farCity: rolesOf(plan).farCity }),
       ...ledgersOf(plan),
       server: { ...serverSettings(plan), ...consensus },
-      books: { ...booksSettings(plan), folder, paths: this.#booksPaths },
+      books: { ...booksSettings(plan), folder, coverage: this.#booksCoverage },
       costs: COSTS,
       ...(plan.cores !== undefined && { sharedCores: plan.cores }),
       watch: this.#watch,
-      log: (_timeUs, server, level, text) => recorder.said(server, level, text),
+      log: (_timeUs, server, level, text) => recorder.logged(server, level, text),
       ended: (server) => recorder.processEnded(server),
     });
     this.#world = world;
-    this.#watch.campaigns = (unit, term, server) => recorder.campaigns(unit, term, server);
-    this.#faults = new PlanFaults(world, plan.seed, plan.faults);
+    this.#watch.onCampaign = (unit, term, server) => recorder.campaigns(unit, term, server);
+    this.#faults = new FaultInjector(world, plan.seed, plan.faults);
     world.start();
-    if (isLaidOut(layout)) layOut(world, layout, copies!);
-    goHome(world, plan.survives, plan.arbiter);
+    if (hasLayout(layout)) applyLayout(world, layout, copies!);
+    runUntilPlaced(world, plan.survives, plan.arbiter);
     this.#load = startLoad(world, plan);
     const everyMs = plan.drill === SWARM ? BALANCE_MS.swarm : BALANCE_MS.drill;
     this.#balances = new TrialBalances(world, everyMs);
     const cities = isAboutCities(plan)
-      ? new CitiesWatch(plan, world, this.#load, this.#watch)
+      ? new PromotionWatch(plan, world, this.#load, this.#watch)
       : null;
     this.#cities = cities;
     this.#faults.promotion.events = cities && {
@@ -199,9 +199,9 @@ class Run {
   settle(): boolean {
     return this.#simulate(() => {
       this.#endPromotion();
-      const { findings, made } = settle(this.#checked);
+      const { findings, checked } = settle(this.#checked);
       this.#findings.push(...findings);
-      this.#checksMade[LIVENESS] = made;
+      this.#checksMade[LIVENESS] = checked;
     });
   }
 
@@ -210,7 +210,7 @@ class Run {
     const isOver = () => this.#faults.promotion.state !== 'under way';
     if (!isOver()) scheduler.run(scheduler.nowUs + PROMOTED_MS * 1_000, isOver);
     if (!isOver()) throw new Error(`the promotion has not ended within ${PROMOTED_MS} ms`);
-    this.#load.leaveFormer();
+    this.#load.switchAllClients();
   }
 
   *check(): Generator<RunProgress, void> {
@@ -222,18 +222,18 @@ class Run {
     ]) {
       if (checker.appliesTo?.(run) === false) continue;
       yield this.progress('checking');
-      const { findings, made, acknowledged } = withoutEntropy(() => checker.check(run));
+      const { findings, checked, acknowledged } = withoutEntropy(() => checker.check(run));
       this.#findings.push(...findings);
-      this.#checksMade[checker.name] = made;
+      this.#checksMade[checker.name] = checked;
       if (acknowledged !== undefined) this.#acknowledged = acknowledged;
     }
   }
 
-  askEveryServer(): void {
+  probeServers(): void {
     this.#simulate(() => {
-      const { findings, made } = askEveryServer(this.#world, this.#load.accounts);
+      const { findings, checked } = probeServers(this.#world, this.#load.accounts);
       this.#findings.push(...findings);
-      this.#checksMade[ANSWERS] = (this.#checksMade[ANSWERS] ?? 0) + made;
+      this.#checksMade[ANSWERS_CHECK] = (this.#checksMade[ANSWERS_CHECK] ?? 0) + checked;
     });
   }
 
@@ -245,7 +245,7 @@ class Run {
   loseIdleLeader(): void {
     if (this.#plan.drill !== SWARM || this.#findings.length > 0) return;
     this.#simulate(() => void this.#findings.push(...loseIdleLeader(this.#world)));
-    if (this.#findings.length === 0) this.askEveryServer();
+    if (this.#findings.length === 0) this.probeServers();
   }
 
   record(): RunRecord {
@@ -260,20 +260,20 @@ class Run {
       requests: this.#load.log,
       leaders: this.#recorder.leaders,
       candidacies: this.#recorder.candidacies,
-      faults: this.#faults.seen,
+      faults: this.#faults.records,
       log: this.#recorder.log,
       findings: this.#findings,
       checksMade: this.#checksMade,
       coverage: {
         ...this.#recorder.coverage,
-        ...this.#booksPaths.coverage,
-        [ENDED_OVER_UNITS]: endedOverUnits(this.#load),
+        ...this.#booksCoverage.counts,
+        [ENDED_OVER_UNITS]: countResolvingChains(this.#load),
         ...this.#cities?.coverage,
         ...this.#faults.archiving.coverage(this.#load.requests),
       },
       acknowledged: this.#acknowledged ?? acknowledgedProof(this.#world, this.#load),
       money: moneyProofs(this.#world),
-      ...(this.#cities && { cities: this.#cities.seen }),
+      ...(this.#cities && { cities: this.#cities.summary }),
     };
   }
 
@@ -289,7 +289,7 @@ class Run {
       timing: this.#watch.times.timing(this.#plan, this.#load.startUs),
       balances: this.#balances,
       isCalm: this.#plan.faults.length === 0,
-      hasOnlyOrders: this.#plan.faults.every(({ what }) => isOrder(what)),
+      hasOnlyOrders: this.#plan.faults.every(({ what }) => isAdminOp(what)),
       moved: this.#recorder.leaders.filter(({ atMs }) => atMs > 0).map(({ unit }) => unit),
     };
   }
@@ -306,7 +306,7 @@ class Run {
     this.#world.followRegistry();
     this.#watch.moves.decided(this.#world.topology);
     for (const host of this.#world.machines) host.sendClientsAwayIfCutOff();
-    this.#cities?.look();
+    this.#cities?.poll();
     this.#world.scheduler.after(CUT_OFF_POLL_MS * 1_000, 'cut off?', () => this.#pollCutOff());
   }
 

@@ -2,7 +2,7 @@ import { RELEASE } from '../../server/core/release.ts';
 import type { ServerOptions } from '../../server/core/server/server.ts';
 import type { SimulatedBooksOptions } from '../books/books.ts';
 import { OTHER_LEDGER } from '../load/accounts.ts';
-import { isAboutCities, type Plan } from '../plan/plan.ts';
+import { isAboutCities, type RunPlan } from '../plan/plan.ts';
 import { Random } from '../world/random.ts';
 import { OLDER_RELEASE } from '../world/releases.ts';
 import type { WorldOptions } from '../world/world.ts';
@@ -26,7 +26,7 @@ const USUAL_BOOKS_SHARE = 0.1;
  * Returns the server options for a plan. Drills get realistic sizes. The swarm's random plans get
  * tiny caches and logs, so that rare code paths are taken.
  */
-export function serverSettings(plan: Plan): Partial<ServerOptions> {
+export function serverSettings(plan: RunPlan): Partial<ServerOptions> {
   // Servers that the plan upgrades start on the older release.
   const isUpgraded = plan.faults.some(({ what }) => what.kind === 'upgrade');
   return { ...sizesOf(plan), release: isUpgraded ? OLDER_RELEASE : RELEASE };
@@ -44,11 +44,11 @@ export function booksSettings({
   durationMs,
   units,
   faults,
-}: Plan): SimulatedBooksOptions {
+}: RunPlan): SimulatedBooksOptions {
   const hasBadDisk = faults.some(({ what }) => what.kind === 'corrupt books');
   if (drill !== 'swarm') return { hasBadDisk };
   const random = new Random(seed, 'books');
-  if (random.chance(USUAL_BOOKS_SHARE)) return { forgets: true, hasBadDisk };
+  if (random.chance(USUAL_BOOKS_SHARE)) return { losesUnsynced: true, hasBadDisk };
   const unitRows = (load.perSecond * durationMs) / 1_000 / units;
   const scale = Math.min(32, Math.ceil(unitRows / 128));
   const sizes = {
@@ -62,18 +62,18 @@ export function booksSettings({
     pruneBlocks: random.pick([1, 2]),
     snapshotRows: random.pick([1, 1_024]),
   };
-  return { forgets: true, hasBadDisk, sizes };
+  return { losesUnsynced: true, hasBadDisk, sizes };
 }
 
-export function ledgersOf({ load }: Plan): Pick<WorldOptions, 'moreLedgers'> {
+export function ledgersOf({ load }: RunPlan): Pick<WorldOptions, 'moreLedgers'> {
   return load.contended
     ? { moreLedgers: [{ ledger: OTHER_LEDGER, currency: 'USD', scale: 2 }] }
     : {};
 }
 
-function sizesOf(plan: Plan): Partial<ServerOptions> {
+function sizesOf(plan: RunPlan): Partial<ServerOptions> {
   const { drill, seed } = plan;
-  if (drill !== 'swarm') return USUAL;
+  if (drill !== 'swarm') return DRILL_SIZES;
   const random = new Random(seed, 'settings');
   return {
     residentTransfersMax: random.pick([0, 8, 64, 512]),
@@ -109,7 +109,7 @@ function citySettings(random: Random): Partial<ServerOptions> {
  * Server sizes for drills. Those that affect only memory use are smaller than in production,
  * because all simulated servers share one process.
  */
-const USUAL: Partial<ServerOptions> = {
+const DRILL_SIZES: Partial<ServerOptions> = {
   residentTransfersMax: 16_384,
   segmentBytes: 16 << 20,
   logCacheBytes: 16 << 20,

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { ServerId } from '../../consensus/types.ts';
 import { findCut } from '../../server/core/promotion/cut.ts';
 import { loadSurvivor } from '../../server/core/promotion/survivor.ts';
-import { RoomsWorld } from '../testing/rooms-world.ts';
+import { LayoutWorld } from '../testing/layout-world.ts';
 import { BUCKET_URL } from '../world/bucket.ts';
 import type { WorldOptions } from '../world/world.ts';
 
@@ -15,7 +15,7 @@ const arbiterTimes = { aloneMs: 600, steadyMs: 1_000, readMs: 200 };
 const placed = (...zones: string[]) => zones.map((zone, i) => ({ id: i + 1, zone }));
 
 function bank(options: Partial<WorldOptions> = {}) {
-  const rooms = new RoomsWorld({ seed, units: 2, server: { arbiterTimes }, ...options }, 20);
+  const rooms = new LayoutWorld({ seed, units: 2, server: { arbiterTimes }, ...options }, 20);
   const { world } = rooms;
   const says = (what: string) => rooms.until(what, () => world.bucket.newest?.says === what, 20);
   const books = (): boolean => {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { votersOnly } from '../../consensus/membership.ts';
-import { settled } from '../check/settle.ts';
+import { converged } from '../check/settle.ts';
 import { ScenarioLoad } from '../testing/scenario-load.ts';
 import { Random } from '../world/random.ts';
 import { World } from '../world/world.ts';
@@ -78,7 +78,7 @@ class Rehearsal {
   end(): void {
     this.load.stop();
     this.run(60, 'all answered', () => this.load.isIdle);
-    this.run(60, 'all books equal', () => settled(this.world));
+    this.run(60, 'all books equal', () => converged(this.world));
     expect(this.load.wrong).toEqual([]);
   }
 }
@@ -108,7 +108,7 @@ test('a newer snapshot offer that arrives during an install changes nothing', ()
   const membership = votersOnly([1, 2, LATE]);
   const offer = { from: leader, to: LATE, term, index: commit + 1, logTerm: term, membership };
   late.receive(leader, { type: 'raft', unit, message: { type: 'snapshot', ...offer } });
-  late.turn();
+  late.runIteration();
   rehearsal.book(100);
   rehearsal.end();
 });

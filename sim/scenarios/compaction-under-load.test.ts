@@ -7,7 +7,7 @@ const SECOND_US = 1_000_000;
 /** Three servers, whose logs keep hardly anything, are under load for some seconds. */
 function underLoad(seed: number, seconds: number, each: (world: World) => void): void {
   const server = { logKeepBytes: 2 << 10 };
-  const world = new World({ seed, units: 1, server, books: { forgets: true } });
+  const world = new World({ seed, units: 1, server, books: { losesUnsynced: true } });
   const { scheduler } = world;
   world.start();
   const load = new ScenarioLoad(world, seed, 20);

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { votersOnly } from '../../consensus/membership.ts';
 import type { Books } from '../../server/core/books/books.ts';
 import { COMPACT_MS } from '../../server/core/limits.ts';
-import { Compaction } from '../../server/core/replication/compaction.ts';
+import { LogCompactor } from '../../server/core/replication/compaction.ts';
 import type { Group } from '../../server/core/replication/group.ts';
 import { LogRun, seededRandom } from '../testing/log-run.ts';
 
@@ -50,7 +50,7 @@ function firstKept(...states: Given[]): number {
   const fatal = (error: Error) => {
     throw error;
   };
-  const compaction = new Compaction({ ...options, fatal }, run.log, group);
+  const compaction = new LogCompactor({ ...options, fatal }, run.log, group);
   for (const [i, state] of states.entries()) {
     given = state;
     compaction.tick(i * COMPACT_MS);

@@ -24,12 +24,12 @@ import { RequestKind } from '../../server/core/peers/messages.ts';
 import {
   ConsistentReads,
   ConsistentStep,
-  HEAD_WORDS,
-  HeadWord,
-  headOf,
+  headerOf,
+  STEP_HEADER_WORDS,
+  StepWord,
 } from '../../server/core/reads/consistent-reads.ts';
 import type { AccountTransfersRequest } from '../../server/core/reads/query.ts';
-import { Runs } from '../../server/core/reads/runs.ts';
+import { SequenceRuns } from '../../server/core/reads/sequence-runs.ts';
 import { ALL, fourOf } from '../../server/core/reads/testing/query.ts';
 import type { LedgerUnit } from '../../server/core/unit/unit.ts';
 import { concat } from '../../server/core/words.ts';
@@ -388,7 +388,7 @@ describe('consistent reads of busy accounts', () => {
     busy.stop();
     keepAsking(units, 100, (gateway, next) => gateway.lookupAccounts(idWords(1n), 1, next));
     const idsOf = (query: AccountTransfersRequest) =>
-      statementIn(units.ask((to, done) => to.accountTransfers(query, done))).rows.map(
+      statementIn(units.request((to, done) => to.accountTransfers(query, done))).rows.map(
         ({ id }) => id,
       );
     const whole = new Map(
@@ -504,7 +504,7 @@ describe('a consistent read', () => {
     const [debit, credit] = units.customers as [bigint, bigint];
     // A read of transfers is recorded by each unit's leader.
     const answers = vi.spyOn(ConsistentReads.prototype, 'answer');
-    units.ask((to, done) => to.lookupTransfers(idWords(1n), 1, done, true));
+    units.request((to, done) => to.lookupTransfers(idWords(1n), 1, done, true));
     const call = answers.mock.calls.findIndex(([source]) =>
       replicasOf(units, 1).some((one) => one === source),
     );
@@ -513,15 +513,15 @@ describe('a consistent read', () => {
       answers.mock.contexts[call] as ConsistentReads,
     ];
     answers.mockRestore();
-    const head = headOf(ConsistentStep.read, leader.machine.index);
+    const head = headerOf(ConsistentStep.read, leader.machine.index);
     units.book({ debit, credit, flags: F.pending });
     units.book({ id: 2n, debit, credit, pendingId: 1n, flags: F.postPendingTransfer });
-    const second = new Runs();
+    const second = new SequenceRuns();
     second.add(2, 2, 1);
-    head[HeadWord.kind] = RequestKind.lookupAccounts;
-    head[HeadWord.runsWords] = second.pack().length;
+    head[StepWord.kind] = RequestKind.lookupAccounts;
+    head[StepWord.runsWords] = second.pack().length;
     const answer = reads.answer(leader, concat([head, second.pack(), idWords(debit)]), 0);
-    expect(accountsIn(answer.subarray(HEAD_WORDS))).toMatchObject([
+    expect(accountsIn(answer.subarray(STEP_HEADER_WORDS))).toMatchObject([
       { debitsPending: 0n, debitsPosted: 0n },
     ]);
   });
@@ -603,7 +603,7 @@ describe('an ordinary lookup', () => {
         wait(units, 100);
       }
       const amounts = Array.from({ length: 12 }, (_, i) => {
-        const words = units.ask((to, done) =>
+        const words = units.request((to, done) =>
           to.lookupTransfers(idWords(1n), 1, done, i % 2 === 0),
         );
         return Number(transfersIn(words)[0]!.amount);
@@ -625,7 +625,7 @@ it('the balances of past times never show a transfer that another unit has refus
   expect(leader.machine.openCrossingCount).toBe(0);
   for (let ms = 0n; ms < 150n; ms += 10n) {
     const at = from + ms * 1_000_000n;
-    const words = units.ask((to, done) => to.accountBalance(idWords(debit), at, done));
+    const words = units.request((to, done) => to.accountBalance(idWords(debit), at, done));
     expect(fourOf(words)).toEqual([0n, 0n, 0n, 0n]);
   }
 });

@@ -149,8 +149,8 @@ describe('a snapshot transfer', () => {
   test('waits for the transfer to another server, and retries now and then', () => {
     const pair = new SnapshotPair({ seed: 11 });
     pair.book(...someWriteBatches(11));
-    pair.copyToRival();
-    pair.run(60, () => pair.copyToRival());
+    pair.sendToRival();
+    pair.run(60, () => pair.sendToRival());
     expect(pair.installs).toBe(0);
     const asked = pair.lines.filter((line) =>
       line.includes('another snapshot transfer is under way'),

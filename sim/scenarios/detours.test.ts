@@ -11,7 +11,9 @@ const { created, exists } = TransferStatus;
 function answeredAfterMs(cuts: readonly [number, number][], ...units: readonly number[]): number {
   const linked = new LinkedUnits(Number(process.env.EVENKEEL_SEED ?? 1) >>> 0, 2);
   const { network, scheduler, hosts } = linked.world;
-  const leaders = [1, 2].map((unit) => hosts.find(({ server }) => server === linked.led(unit))!.id);
+  const leaders = [1, 2].map(
+    (unit) => hosts.find(({ server }) => server === linked.leaderServer(unit))!.id,
+  );
   expect(leaders.toSorted((a, b) => a - b)).toEqual([1, 2]);
   for (const [from, to] of cuts) network.cut(leaders[from - 1]!, leaders[to - 1]!);
   const startUs = scheduler.nowUs;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { AccountWord, RECORD_WORDS } from '../../ledger/layout.ts';
-import { settled } from '../check/settle.ts';
-import { ledWorld } from '../testing/led-world.ts';
+import { converged } from '../check/settle.ts';
+import { startedWorld } from '../testing/started-world.ts';
 import type { Host } from '../world/host.ts';
 
 const UNITS = 4;
@@ -30,7 +30,7 @@ function create(host: Host, id: number): { outcome: string } {
 
 describe('a server whose disk is full', () => {
   it('hands over its units, keeps voting and accepting entries, and takes them back once it has free space', () => {
-    const run = ledWorld(1, UNITS);
+    const run = startedWorld(1, UNITS);
     const { world, load, lines, leads, until, runMs } = run;
     load.start(200);
     leave(world.host(1), LOW_BYTES);
@@ -49,12 +49,12 @@ describe('a server whose disk is full', () => {
     until('home again', () => leads(1) === UNITS / 2 && leads(2) === UNITS / 2);
     load.stop();
     until('all answered', () => load.isIdle);
-    until('all books equal', () => settled(world));
+    until('all books equal', () => converged(world));
     expect(load.wrong).toEqual([]);
   });
 
   it('accepts no entries with less than half of the reserve, so that it never runs out', () => {
-    const run = ledWorld(2, UNITS);
+    const run = startedWorld(2, UNITS);
     const { world, load, leads, until, runMs } = run;
     leave(world.host(3), SPENT_BYTES);
     runMs(1_000);
@@ -67,14 +67,14 @@ describe('a server whose disk is full', () => {
     load.stop();
     world.host(3).disk.capacityBytes = Number.POSITIVE_INFINITY;
     until('all answered', () => load.isIdle);
-    until('all books equal', () => settled(world));
+    until('all books equal', () => converged(world));
     expect(load.wrong).toEqual([]);
   });
 });
 
 describe('servers whose disks are all full', () => {
   it('refuse to book, with the reason, elect leaders all the same, and start again', () => {
-    const run = ledWorld(3, UNITS);
+    const run = startedWorld(3, UNITS);
     const { world, leads, until, runMs } = run;
     for (const host of world.hosts) leave(host, LOW_BYTES);
     runMs(1_500);
@@ -93,6 +93,6 @@ describe('servers whose disks are all full', () => {
     const again = create(world.host(3), 1_000_001);
     until('done', () => again.outcome !== 'none');
     expect(again.outcome).toBe('done');
-    until('all books equal', () => settled(world));
+    until('all books equal', () => converged(world));
   });
 });

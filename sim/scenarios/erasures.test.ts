@@ -3,9 +3,9 @@ import { votersOnly } from '../../consensus/membership.ts';
 import type { Books } from '../../server/core/books/books.ts';
 import { ERASURE_ROUND_MS } from '../../server/core/limits.ts';
 import { Log } from '../../server/core/log/log.ts';
-import { Compaction } from '../../server/core/replication/compaction.ts';
+import { LogCompactor } from '../../server/core/replication/compaction.ts';
 import type { Group } from '../../server/core/replication/group.ts';
-import { Erasures } from '../../server/core/server/erasures.ts';
+import { NoteScrubber } from '../../server/core/server/note-scrubber.ts';
 import { IDENTITY, LogRun, seededRandom } from '../testing/log-run.ts';
 
 const SECRET = 'Erika Mustermann';
@@ -26,8 +26,8 @@ class Host {
     match: ENTRIES,
     pinned: ENTRIES,
   };
-  erasures!: Erasures;
-  #compaction!: Compaction;
+  erasures!: NoteScrubber;
+  #compaction!: LogCompactor;
   #nowMs = 0;
 
   constructor(seed: number) {
@@ -77,10 +77,10 @@ class Host {
     const fatal = (error: Error) => run.errors.push(error);
     const sizes = { keepBytes: 1 << 20, purgeKeepBytes: 1 << 20, neededBytesMax: 1 << 20 };
     const options = { unit: 1, books, fatal, pinnedAt: () => state.pinned, sizes: () => sizes };
-    this.#compaction = new Compaction(options, log, group as unknown as Group);
+    this.#compaction = new LogCompactor(options, log, group as unknown as Group);
     const compactThrough = (index: number) => this.#compaction.dropThrough(index);
     const unit = { unit: 1, books, hasDirtyErasure: false, compactThrough };
-    this.erasures = new Erasures([unit], log, { log: () => {}, fatal });
+    this.erasures = new NoteScrubber([unit], log, { log: () => {}, fatal });
   }
 
   /** The disk completes one operation a tick. The metric must never say too early that all is done. */
@@ -118,7 +118,7 @@ test.each([
     run.drain();
     host.start();
     host.pass(20_000);
-    expect([run.log.rot, run.errors, host.erasures.pending]).toEqual([null, [], 0]);
+    expect([run.log.corruption, run.errors, host.erasures.pending]).toEqual([null, [], 0]);
     const sizes = [1, 2].map((id) => {
       const unit = run.log.unit(id);
       return unit.entries(unit.firstIndex(), ENTRIES + 1, 1 << 20).length;
@@ -173,7 +173,7 @@ test('the entries of a deleted replica are purged', () => {
   host.pass(ERASURE_ROUND_MS);
   expect(host.files).toContain('unit 2;');
   const { log } = host.run;
-  log.noteDeletion(2);
+  log.recordDeletion(2);
   log.empty(2);
   expect(host.erasures.pending).toBe(1);
   host.pass(ERASURE_ROUND_MS);

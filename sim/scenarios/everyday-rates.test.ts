@@ -1,12 +1,12 @@
 import { expect, it, vi } from 'vitest';
 import { HOLD_STILL_ROUND_MS } from '../../server/core/limits.ts';
 import type { PeerMessage } from '../../server/core/peers/messages.ts';
-import { ledWorld } from '../testing/led-world.ts';
+import { startedWorld } from '../testing/started-world.ts';
 
 const FAR = 3;
 
 function watched(seed: number) {
-  const led = ledWorld(seed, 4);
+  const led = startedWorld(seed, 4);
   const { network, hosts } = led.world;
   const sent: { to: number; message: PeerMessage }[] = [];
   const send = network.send.bind(network);

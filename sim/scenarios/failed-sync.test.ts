@@ -59,8 +59,8 @@ it('C139 whichever sync fails: nothing that rests on it leaves, the process ends
     server.failingSync = failing;
     run(server);
     expect(server.failure).toMatchObject({ code: 'log_failed' });
-    const acked = Math.max(0, ...server.said('appendReply').map(({ index }) => index));
-    const voted = server.said('voteReply').length > 0;
+    const acked = Math.max(0, ...server.sentOfType('appendReply').map(({ index }) => index));
+    const voted = server.sentOfType('voteReply').length > 0;
     expect(voted).toBe(false); // the last of the syncs at the latest has failed
     // Whatever comes now is not heard, since the process only waits to end.
     const said = server.sent.length;
@@ -75,10 +75,16 @@ it('C139 whichever sync fails: nothing that rests on it leaves, the process ends
     server.receive(append(acked, 0, 3));
     server.sync();
     // All that the server acknowledged is there.
-    expect(server.said('appendReply').at(-1)).toMatchObject({ rejected: false, index: acked });
+    expect(server.sentOfType('appendReply').at(-1)).toMatchObject({
+      rejected: false,
+      index: acked,
+    });
     server.receive(append(acked + 1, 1, 3));
     server.sync();
-    expect(server.said('appendReply').at(-1)).toMatchObject({ rejected: false, index: acked + 1 });
+    expect(server.sentOfType('appendReply').at(-1)).toMatchObject({
+      rejected: false,
+      index: acked + 1,
+    });
   }
 });
 
@@ -87,7 +93,7 @@ function heldBy(server: LoneServer, term: number): number {
   for (let index = 6; index > 0; index--) {
     server.receive(append(index, 0, term));
     server.sync();
-    if (server.said('appendReply').at(-1)?.rejected === false) return index;
+    if (server.sentOfType('appendReply').at(-1)?.rejected === false) return index;
   }
   return 0;
 }
@@ -97,7 +103,7 @@ function votes(server: LoneServer, candidate: number, term: number): boolean {
   const vote = { from: candidate, to: 1, term, lastIndex: 9, lastTerm: 4, forced: true } as const;
   server.receive({ type: 'vote', ...vote });
   server.sync();
-  return server.said('voteReply').at(-1)?.granted === true;
+  return server.sentOfType('voteReply').at(-1)?.granted === true;
 }
 
 it('C139 what only the cache has after a failed sync comes to the disk before anybody hears of it', () => {

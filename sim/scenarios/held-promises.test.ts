@@ -21,7 +21,7 @@ it('a message that waits for a sync is sent when that completes, though it needs
   append(1, []);
   expect(server.sent).toEqual([]);
   server.sync();
-  expect(server.said('appendReply')).toHaveLength(2);
+  expect(server.sentOfType('appendReply')).toHaveLength(2);
 });
 
 function ask(server: LoneServer, from: number, term = 1): void {
@@ -30,7 +30,7 @@ function ask(server: LoneServer, from: number, term = 1): void {
 }
 
 const votesOf = (server: LoneServer) =>
-  server.said('voteReply').map(({ to, granted }) => [to, granted]);
+  server.sentOfType('voteReply').map(({ to, granted }) => [to, granted]);
 
 it('a vote is sent only once it is synced, and survives a power cut', () => {
   const server = new LoneServer();

@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
 import { isJoint, votersOf } from '../../consensus/membership.ts';
 import type { ServerId } from '../../consensus/types.ts';
-import { Directions } from '../../server/core/server/directions.ts';
-import { askEveryServer } from '../check/answers.ts';
-import { members } from '../check/members.ts';
-import { Watch } from '../check/watch.ts';
-import { Accounts } from '../load/accounts.ts';
+import { UnitLocator } from '../../server/core/server/unit-locator.ts';
+import { membershipValid } from '../check/members.ts';
+import { probeServers } from '../check/probe-servers.ts';
+import { SafetyWatch } from '../check/watch.ts';
+import { LoadAccounts } from '../load/accounts.ts';
 import { setLinks } from '../plan/apply/links.ts';
-import { RoomsWorld } from '../testing/rooms-world.ts';
+import { LayoutWorld } from '../testing/layout-world.ts';
 import { TOPOLOGIES } from '../world/topologies.ts';
 
 const seed = Number(process.env.EVENKEEL_SEED ?? 1) >>> 0;
@@ -25,9 +25,9 @@ function neighbourOf(server: ServerId): ServerId {
  * server.
  */
 function placedUnit() {
-  const watch = new Watch();
+  const watch = new SafetyWatch();
   const servers = [...TOPOLOGIES['2-2-1'], { id: OTHER_REMOTE, zone: 'sh1' }];
-  const rooms = new RoomsWorld({ seed, units: 1, servers, copies: 3, watch }, 0);
+  const rooms = new LayoutWorld({ seed, units: 1, servers, copies: 3, watch }, 0);
   const { world } = rooms;
   rooms.until('spread', () => rooms.serversOf(1).length === 3);
   const move = (from: ServerId, to: ServerId) =>
@@ -74,7 +74,7 @@ it('a leader that has not heard of a move does not take it back', () => {
   );
   rooms.pause(1);
   world.followRegistry();
-  expect(members.check({ world, watch }).findings).toEqual([]);
+  expect(membershipValid.check({ world, watch }).findings).toEqual([]);
 });
 
 it('a server whose replica was removed finds the next leader when the last one that it knew falls silent', () => {
@@ -92,9 +92,9 @@ it('a server whose replica was removed finds the next leader when the last one t
   // After half a second a gateway asks any peer, which hides from outside whom it asked first.
   const { registry } = world.host(from).server!;
   const replicas = { group: () => world.host(from).server!.unit(1)!.group };
-  const directions = new Directions(from, registry as never, replicas as never, () => true);
+  const directions = new UnitLocator(from, registry as never, replicas as never, () => true);
   rooms.until('its copy hears no leader', () => !raftOf(from).hearsLeader, 1);
   expect(directions.leaderOf(1)).toBe(0);
   expect(directions.listed(1)).toEqual(expect.arrayContaining([...rooms.serversOf(1)]));
-  expect(askEveryServer(world, new Accounts(10, 1))).toEqual({ findings: [], made: 5 });
+  expect(probeServers(world, new LoadAccounts(10, 1))).toEqual({ findings: [], checked: 5 });
 });

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { MARK_OFFSETS, RECORDS_OFFSET, segmentName } from '../../server/core/log/format.ts';
+import { MARKER_OFFSETS, RECORDS_OFFSET, segmentName } from '../../server/core/log/format.ts';
 import { Log } from '../../server/core/log/log.ts';
 import { IDENTITY, LogRun, seededRandom } from '../testing/log-run.ts';
 
@@ -19,7 +19,7 @@ function announced(): LogRun {
 function findsCorruptFirstFlush(run: LogRun): boolean {
   run.drain();
   run.disk.flipBit(segmentName(1), RECORDS_OFFSET + 20, 0);
-  return Log.open(run.disk, IDENTITY, OPTIONS).rot !== null;
+  return Log.open(run.disk, IDENTITY, OPTIONS).corruption !== null;
 }
 
 it('leaves the closing durability marker to an announced flush', () => {
@@ -28,7 +28,9 @@ it('leaves the closing durability marker to an announced flush', () => {
   run.drain();
   const before = write.mock.calls.length;
   // The flush has written its own durability marker, and no other one.
-  expect(write.mock.calls.filter(([, at]) => MARK_OFFSETS.some((of) => of === at))).toHaveLength(1);
+  expect(write.mock.calls.filter(([, at]) => MARKER_OFFSETS.some((of) => of === at))).toHaveLength(
+    1,
+  );
   run.log.withdrawFlush();
   expect(write).toHaveBeenCalledTimes(before + 1);
   run.log.withdrawFlush();

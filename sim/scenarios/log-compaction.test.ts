@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { votersOnly } from '../../consensus/membership.ts';
 import type { Entry } from '../../consensus/types.ts';
-import { Segments } from '../../server/core/log/segments.ts';
+import { LogSegments } from '../../server/core/log/segments.ts';
 import { dump, LogRun, seededRandom } from '../testing/log-run.ts';
 
 const OPTIONS = { segmentBytes: 12_288 + 4 * 4096, cacheBytes: 0 };
@@ -59,7 +59,7 @@ describe('the log that is compacted', () => {
 
   it('is tidied once crashes have left it in many small segments, however small it is in total', () => {
     const crowdedAt = (bytes: number) => {
-      const pieces = new Segments();
+      const pieces = new LogSegments();
       for (let number = 1; number <= 1_000; number++) {
         pieces.begin(number);
         pieces.grow(bytes);

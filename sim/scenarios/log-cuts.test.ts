@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { type CutOptions, LogCutter } from '../testing/log-cuts.ts';
+import { type CutOptions, PowerCutTester } from '../testing/log-cuts.ts';
 import { LogRun, seededRandom } from '../testing/log-run.ts';
 import { SHORT_LOG, shortRun } from '../testing/short-run.ts';
 
@@ -16,12 +16,12 @@ const OPTIONS: CutOptions = {
   oddEvery: EXHAUSTIVE ? 1 : 7,
   againEvery: EXHAUSTIVE ? 200 : 1_000,
   outcomesAgain: EXHAUSTIVE ? 4 : 1,
-  afterlifeEvery: EXHAUSTIVE ? 4 : 10,
+  rewriteEvery: EXHAUSTIVE ? 4 : 10,
 };
 
 it('recovers to a legal state wherever the power is cut, whatever unsynced sectors are lost', () => {
   const run = new LogRun(seededRandom(1), SHORT_LOG);
-  const cutter = new LogCutter(run, OPTIONS, seededRandom(2));
+  const cutter = new PowerCutTester(run, OPTIONS, seededRandom(2));
   for (const _ of shortRun(run)) cutter.cut();
   expect(cutter.cuts).toBeGreaterThan(60);
   expect(cutter.whole).toBeGreaterThan(100);

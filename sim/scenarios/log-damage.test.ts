@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { settled } from '../check/settle.ts';
+import { converged } from '../check/settle.ts';
 import { damagePage, pagesOf } from '../plan/apply/log-damage.ts';
 import { SMALL_PLANS } from '../plan/draw.ts';
-import type { Plan, TimedFault } from '../plan/plan.ts';
+import type { RunPlan, TimedFault } from '../plan/plan.ts';
 import { runPlan } from '../run/run-plan.ts';
 import { ScenarioLoad } from '../testing/scenario-load.ts';
 import { Random } from '../world/random.ts';
@@ -12,7 +12,7 @@ const FIRST_SEED = Number(process.env.EVENKEEL_SEED ?? 1);
 const SEEDS = process.env.EVENKEEL_EXHAUSTIVE === undefined ? 30 : 150;
 
 /** One server's log is damaged while it runs or while it is down, and it may crash again soon. */
-function planOf(seed: number): Plan {
+function planOf(seed: number): RunPlan {
   const random = new Random(seed, 'log damage');
   const at = { server: 1 + random.below(3) };
   const books = random.pick(['lost', 'kept'] as const);
@@ -64,7 +64,7 @@ it.each([1, 2, 3])(
       world.restart(id);
     }
     load.stop();
-    run(() => load.isIdle && settled(world));
+    run(() => load.isIdle && converged(world));
     expect(load.wrong).toEqual([]);
   },
 );

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { votersOnly } from '../../consensus/membership.ts';
 import { Log } from '../../server/core/log/log.ts';
 import { IDENTITY, seededRandom } from '../testing/log-run.ts';
-import { outcomesOf } from '../testing/outcomes.ts';
+import { powerCutStates } from '../testing/power-cut-states.ts';
 import { SHORT_LOG } from '../testing/short-run.ts';
 import { SteppedDisk } from '../testing/stepped-disk.ts';
 
@@ -41,25 +41,29 @@ it('knows how far a deleted replica went, and its vote, wherever the power is cu
   const random = seededRandom(seed);
   const seen = new Set<string>();
   const cut = () => {
-    for (const left of outcomesOf(disk.disk, 6, random)) {
+    for (const left of powerCutStates(disk.disk, 6, random)) {
       const opened = Log.open(left.disk, IDENTITY, SHORT_LOG);
       const unit = opened.unit(UNIT);
-      expect([opened.rot, opened.recovering, opened.unit(OTHER).end]).toEqual([null, [], END]);
+      expect([opened.corruption, opened.recovering, opened.unit(OTHER).end]).toEqual([
+        null,
+        [],
+        END,
+      ]);
       expect(unit.hardState()).toMatchObject({ term: END.term, vote: 2 });
       expect(unit.recovering ? unit.held : unit.end).toEqual(END);
       seen.add(unit.copy);
     }
   };
   const steps = [
-    () => log.noteDeletion(UNIT),
+    () => log.recordDeletion(UNIT),
     () => log.empty(UNIT),
     () => {
-      log.noteReturn(UNIT);
+      log.recordReturn(UNIT);
       log.append(UNIT, entries(3));
     },
     // A replica that is deleted again before it has caught up has still promised as much as the
     // first one.
-    () => log.noteDeletion(UNIT),
+    () => log.recordDeletion(UNIT),
     () => log.empty(UNIT),
   ];
   for (const step of steps) {

@@ -1,9 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
 import { RECORDS_OFFSET } from '../../server/core/log/format.ts';
 import { Log, LogError } from '../../server/core/log/log.ts';
-import { type CutOptions, LogCutter, legalStates } from '../testing/log-cuts.ts';
+import { type CutOptions, legalStates, PowerCutTester } from '../testing/log-cuts.ts';
 import { dump, IDENTITY, LogRun, modelOf, seededRandom } from '../testing/log-run.ts';
-import { outcomesOf } from '../testing/outcomes.ts';
+import { powerCutStates } from '../testing/power-cut-states.ts';
 import { SHORT_LOG, shortRun } from '../testing/short-run.ts';
 import { SteppedDisk } from '../testing/stepped-disk.ts';
 import type { SimDisk } from '../world/disk.ts';
@@ -23,7 +23,7 @@ const CUTS: CutOptions = {
   oddEvery: EXHAUSTIVE ? 5 : 31,
   againEvery: 1_000,
   outcomesAgain: EXHAUSTIVE ? 2 : 1,
-  afterlifeEvery: 10,
+  rewriteEvery: 10,
 };
 
 /**
@@ -72,7 +72,7 @@ describe('the log over a disk that fails', () => {
         ).toBe(true);
         expect(() => run.log.flush(() => {})).toThrow('log_failed');
         expect([step, run.waiting]).toEqual([step, 0]);
-        new LogCutter(run, CUTS, seededRandom(step)).cut();
+        new PowerCutTester(run, CUTS, seededRandom(step)).cut();
       }
     },
   );
@@ -89,7 +89,7 @@ describe('the log over a disk that fails', () => {
       failed += 1;
       expect(run.errors[0]?.message).toContain('ENOSPC');
       expect([capacity, run.waiting]).toEqual([capacity, 0]);
-      new LogCutter(run, CUTS, seededRandom(capacity)).cut();
+      new PowerCutTester(run, CUTS, seededRandom(capacity)).cut();
     }
     expect(failed).toBeGreaterThan(3);
   });
@@ -154,7 +154,7 @@ describe('the log over a disk that says that it synced and did not', () => {
         durable = before;
       });
       run.durable = durable;
-      for (const left of outcomesOf(run.disk, EXHAUSTIVE ? 16 : 4, random)) {
+      for (const left of powerCutStates(run.disk, EXHAUSTIVE ? 16 : 4, random)) {
         found[legalOutcome(run, left.disk)] += 1;
       }
     }
@@ -190,9 +190,9 @@ function legalOutcome(run: LogRun, disk: SimDisk): 'whole' | 'shorter' | 'damage
     expect(error.code).toBe('log_rotten');
     return 'damaged';
   }
-  if (log.rot !== null) {
-    if (!run.isDamaged(log))
-      throw new Error(`${log.rot.message}\nleaves what never was:\n${dump(log)}`);
+  if (log.corruption !== null) {
+    if (!run.isLegalAfterDamage(log))
+      throw new Error(`${log.corruption.message}\nleaves what never was:\n${dump(log)}`);
     return 'damaged';
   }
   const found = dump(log);

@@ -77,12 +77,12 @@ function* flipsOf(disk: SimDisk): Generator<{ name: string; offset: number; bits
 
 function outcome(run: LogRun, disk: SimDisk, whole: string): 'whole' | 'damaged' {
   const log = Log.open(disk, IDENTITY, OPTIONS);
-  if (log.rot === null) {
+  if (log.corruption === null) {
     expect(dump(log)).toBe(whole);
     return 'whole';
   }
-  expect(log.rot).toBeInstanceOf(LogError);
-  expect(run.isDamaged(log)).toBe(true);
+  expect(log.corruption).toBeInstanceOf(LogError);
+  expect(run.isLegalAfterDamage(log)).toBe(true);
   return 'damaged';
 }
 
@@ -111,7 +111,7 @@ function restore(run: LogRun, damaged: SimDisk): void {
   disk.cutPower(() => 0);
   stepped.forget();
   const again = Log.open(disk, IDENTITY, OPTIONS);
-  expect(again.rot).toBeNull();
+  expect(again.corruption).toBeNull();
   expect(again.units().some((id) => again.unit(id).recovering)).toBe(false);
   expect(dump(again)).toBe(modelOf(run.written).dump());
 }

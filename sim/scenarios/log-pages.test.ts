@@ -59,7 +59,9 @@ it.each(DAMAGES)(
         for (const steps of [random.below(16), 100, 0]) {
           const log = Log.open(stepped.disk, IDENTITY, OPTIONS);
           if (!counts.some((count) => accountsFor(log, run, count))) {
-            forgotten.push(`seed ${seed}, ${page.name} at ${page.offset}: ${log.rot?.message}`);
+            forgotten.push(
+              `seed ${seed}, ${page.name} at ${page.offset}: ${log.corruption?.message}`,
+            );
             break;
           }
           log.flush(() => {});

@@ -2,15 +2,15 @@ import { describe, expect, it } from 'vitest';
 import { isJoint, isMember, membersOf, votersOnly } from '../../consensus/membership.ts';
 import type { ClusterChange } from '../../server/core/registry/cluster-change.ts';
 import { survivesAnyZone } from '../../server/core/replication/voters.fixture.ts';
-import { REGISTRY_UNIT, type ServerPlace } from '../../server/core/topology.ts';
-import { settled } from '../check/settle.ts';
+import { REGISTRY_UNIT, type TopologyServer } from '../../server/core/topology.ts';
+import { converged } from '../check/settle.ts';
 import { ScenarioLoad } from '../testing/scenario-load.ts';
 import { Random } from '../world/random.ts';
 import { World, type WorldOptions } from '../world/world.ts';
 
 const seed = Number(process.env.EVENKEEL_SEED ?? 1) >>> 0;
 const SECOND_US = 1_000_000;
-const place = (id: number, zone: string): Required<Omit<ServerPlace, 'certName'>> => ({
+const place = (id: number, zone: string): Required<Omit<TopologyServer, 'certName'>> => ({
   id,
   zone,
   address: `127.0.0.1:${7400 + id}`,
@@ -82,7 +82,7 @@ const areMembers = (world: World, through: number, ids: readonly number[]) =>
 function finish(world: World, load: ScenarioLoad): string[] {
   load.stop();
   run(world, 'all answered', () => load.isIdle);
-  run(world, 'all books equal', () => settled(world));
+  run(world, 'all books equal', () => converged(world));
   return load.wrong;
 }
 
@@ -167,7 +167,7 @@ describe('members', () => {
   it('refuses what would be wrong or unsafe, with the reason', () => {
     const { world, load } = start({ later: [place(4, 'sh1')] });
     load.stop();
-    const add = (server: ServerPlace) => change(world, { change: 'addServer', server });
+    const add = (server: TopologyServer) => change(world, { change: 'addServer', server });
     const remove = (...ids: number[]) => change(world, { change: 'removeServers', ids });
     expect(add(place(2, 'hz2'))).toBe('member_exists');
     expect(add(place(4, 'nowhere'))).toBe('zone_unknown');

@@ -20,6 +20,6 @@ it('notes, erasures and blocks hold throughout an upgrade', () => {
   });
   const { findings, requests, checksMade } = runPlan(plan);
   expect(findings).toEqual([]);
-  expect(requests.outcome).not.toContain(Outcome.undone);
+  expect(requests.outcome).not.toContain(Outcome.unapplied);
   expect(checksMade['erased notes in no file']).toBeGreaterThan(0);
 });

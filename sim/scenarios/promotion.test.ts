@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { ARBITER_ALONE_MS } from '../../server/core/limits.ts';
 import type { Drill } from '../drills/drill.ts';
-import { claimOf } from '../drills/drill.ts';
+import { criteriaFor } from '../drills/drill.ts';
 import {
   arbiterCityCutOff,
   arbiterFarCityLost,
@@ -10,11 +10,11 @@ import {
 } from '../drills/promotion.ts';
 import { SMALL_PLANS } from '../plan/draw.ts';
 import { parsePlan } from '../plan/parse.ts';
-import type { Plan } from '../plan/plan.ts';
+import type { RunPlan } from '../plan/plan.ts';
 import { jsonOf } from '../report/json.ts';
-import { headOf } from '../report/page/head.ts';
+import { headerOf } from '../report/page/header.ts';
 import { lossSection } from '../report/page/proofs.ts';
-import { type Report, reportOf } from '../report/report.ts';
+import { type RunReport, reportOf } from '../report/report.ts';
 import { loadRun, saveRun } from '../report/saved.ts';
 import { reportText } from '../report/terminal.ts';
 import { runPlan } from '../run/run-plan.ts';
@@ -22,7 +22,7 @@ import { USUAL_ROLES } from '../testing/plan.ts';
 
 const seed = Number(process.env.EVENKEEL_SEED ?? 1) >>> 0;
 
-function run(drill: Drill, durationMs: number, more: Partial<Plan> = {}): Report {
+function run(drill: Drill, durationMs: number, more: Partial<RunPlan> = {}): RunReport {
   const { name, topology, weights, survives, arbiter } = drill;
   const plan = parsePlan({
     ...{ drill: name, seed: 1, topology, weights, units: 3, durationMs },
@@ -31,10 +31,10 @@ function run(drill: Drill, durationMs: number, more: Partial<Plan> = {}): Report
     faults: drill.faults(durationMs, USUAL_ROLES),
     ...more,
   });
-  return reportOf(runPlan(plan), { ...claimOf(drill, plan), again: '' });
+  return reportOf(runPlan(plan), { ...criteriaFor(drill, plan), again: '' });
 }
 
-function failed({ checks }: Report): string[] {
+function failed({ checks }: RunReport): string[] {
   return checks.filter(({ pass }) => !pass).map(({ check }) => check);
 }
 
@@ -88,9 +88,9 @@ describe('a city that was only cut off', () => {
     });
     for (const text of [reportText(report), lossSection(report)])
       expect(text).toMatch(new RegExp(`RPO.*${lost} acknowledged.*RTO.*2, for`, 's'));
-    expect(headOf(report)).toMatch(new RegExp(`RPO.*${lost} acknowledged.*RTO.*\\d ms`));
-    const { record, judged } = loadRun(saveRun(report.record, report));
-    expect(jsonOf(reportOf(record, judged))).toEqual(jsonOf(report));
+    expect(headerOf(report)).toMatch(new RegExp(`RPO.*${lost} acknowledged.*RTO.*\\d ms`));
+    const { record, criteria } = loadRun(saveRun(report.record, report));
+    expect(jsonOf(reportOf(record, criteria))).toEqual(jsonOf(report));
   });
 
   it('ends within a second of a promotion that accepts loss, since it reads the arbiter', () => {

@@ -4,9 +4,9 @@ import { RequestKind } from '../../server/core/peers/messages.ts';
 import {
   ConsistentReads,
   ConsistentStep,
-  HeadWord,
-  headOf,
+  headerOf,
   StepOutcome,
+  StepWord,
 } from '../../server/core/reads/consistent-reads.ts';
 import { describeReads } from '../../server/core/reads/reads.conformance.ts';
 import { DrivenUnit } from '../../server/core/reads/testing/driven-unit.ts';
@@ -29,9 +29,9 @@ it('a consistent read from far back begins again, and does not read all rows sin
   unit.take({ kind: 'plain', debit: 0, credit: 0, amount: 1, pick: 1 });
   const [row] = unit.machine.dirtyAccountTransfers(id);
   await new Promise<void>((resolve) => unit.writeBatch(resolve));
-  const head = headOf(ConsistentStep.read, 0, { lastRowTimestamp: 0n, accountCount: 1 });
-  head[HeadWord.kind] = RequestKind.lookupAccounts;
-  const outcome = () => new ConsistentReads().answer(unit, concat([head, id]), 0)[HeadWord.what];
+  const head = headerOf(ConsistentStep.read, 0, { lastRowTimestamp: 0n, accountCount: 1 });
+  head[StepWord.kind] = RequestKind.lookupAccounts;
+  const outcome = () => new ConsistentReads().answer(unit, concat([head, id]), 0)[StepWord.what];
   expect(outcome()).toBe(StepOutcome.done);
   const read = vi
     .spyOn(unit.books, 'accountTransfers')

@@ -7,7 +7,7 @@ import { unlimitedGrant } from '../../server/core/access/grant.ts';
 import type { AccessChange } from '../../server/core/registry/access-change.ts';
 import { encodeRegistryEntry } from '../../server/core/registry/entry.ts';
 import { RELEASE } from '../../server/core/release.ts';
-import { settled } from '../check/settle.ts';
+import { converged } from '../check/settle.ts';
 import { ScenarioLoad } from '../testing/scenario-load.ts';
 import { OLDER_RELEASE } from '../world/releases.ts';
 import { World, type WorldOptions } from '../world/world.ts';
@@ -70,7 +70,7 @@ class Cluster {
   end(): void {
     this.load.stop();
     this.until('all answered', () => this.load.isIdle);
-    this.until('all books equal', () => settled(this.world));
+    this.until('all books equal', () => converged(this.world));
     expect(this.load.wrong).toEqual([]);
   }
 }

@@ -3,7 +3,7 @@ import Sqlite from 'better-sqlite3';
 import { expect, test } from 'vitest';
 import { readMeta, writeMeta } from '../../server/books/file/schema.ts';
 import { ALL_ROWS } from '../books/tables.ts';
-import { settled } from '../check/settle.ts';
+import { converged } from '../check/settle.ts';
 import { type BlobTable, damageRow } from '../testing/damage-row.ts';
 import { ScenarioLoad } from '../testing/scenario-load.ts';
 import { World } from '../world/world.ts';
@@ -47,7 +47,7 @@ function rehearsal(seed: number, options = {}) {
     end: () => {
       load.stop();
       run(60, 'all answered', () => load.isIdle);
-      run(60, 'all books equal', () => settled(world));
+      run(60, 'all books equal', () => converged(world));
       expect(load.wrong).toEqual([]);
     },
   };
@@ -109,7 +109,7 @@ test('nothing is deleted while no replica has intact books', () => {
   const isCleared = () => [1, 2, 3].every((id) => !booksOf(id).hasBuild);
   load.stop();
   run(400, 'stuck repairs to delete their files', isCleared);
-  run(60, 'all books equal', () => load.isIdle && settled(world));
+  run(60, 'all books equal', () => load.isIdle && converged(world));
 });
 
 test('two servers that each lead a corrupt unit repair them without a third', () => {

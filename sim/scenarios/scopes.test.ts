@@ -12,7 +12,7 @@ import { rightsOf } from '../../server/core/access/rights.ts';
 import type { GatewayDone } from '../../server/core/gateway/api.ts';
 import { ScopedGateway } from '../../server/core/gateway/scoped-gateway.ts';
 import { concat } from '../../server/core/words.ts';
-import { ledWorld } from '../testing/led-world.ts';
+import { startedWorld } from '../testing/started-world.ts';
 
 const seed = Number(process.env.EVENKEEL_SEED ?? 1) >>> 0;
 const codes = [{ first: 7, last: 7 }];
@@ -31,7 +31,7 @@ function record(id: number, code: number, sides: readonly number[] = [0, 0]): Ui
 }
 
 it("a limited caller is authorized correctly by a server whose replicas don't have the accounts yet", () => {
-  const { world, until } = ledWorld(seed, 2);
+  const { world, until } = startedWorld(seed, 2);
   const ask = (start: (done: GatewayDone) => void) => {
     const answers: (string | Uint32Array)[] = [];
     start((error, words) => answers.push(error?.code ?? words.slice()));

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { settled } from '../check/settle.ts';
+import { converged } from '../check/settle.ts';
 import { ScenarioLoad } from '../testing/scenario-load.ts';
 import type { Choose } from '../world/disk-file.ts';
 import { World } from '../world/world.ts';
@@ -66,7 +66,7 @@ function faultsAfter({ at, servers, choose }: Cut): string[] {
   for (const id of servers) world.kill(id, step % 2 === 0 ? 'lost' : 'kept', choose);
   run(0.05 * (step % 10), () => false);
   for (const id of servers) world.restart(id);
-  const isDone = () => load.answered >= TRANSFERS && load.isIdle && settled(world);
+  const isDone = () => load.answered >= TRANSFERS && load.isIdle && converged(world);
   run(30, isDone);
   return isDone() ? load.wrong : ['not whole and equal after 30 s'];
 }
@@ -76,7 +76,7 @@ function stepsOf(): number[] {
   const { world, load, go } = begin();
   world.scheduler.run(30 * SECOND_US, () => {
     go();
-    return load.answered >= TRANSFERS && load.isIdle && settled(world);
+    return load.answered >= TRANSFERS && load.isIdle && converged(world);
   });
   return world.hosts.map((host) => host.disk.steps);
 }

@@ -1,8 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import { expect, it } from 'vitest';
-import { openRows, type Settlement, type Sums, settleCut } from '../../ledger/books/settle-cut.ts';
+import {
+  type BalanceSums,
+  openRows,
+  type Settlement,
+  settleCut,
+} from '../../ledger/books/settle-cut.ts';
 import type { TrialBalance } from '../../ledger/books/trial-balance.ts';
-import { kindOf } from '../../ledger/crossing-kind.ts';
+import { crossingKindOf } from '../../ledger/crossing-kind.ts';
 import { CrossingKind, OpenRowWord } from '../../ledger/layout.ts';
 import {
   AccountBit,
@@ -135,17 +140,17 @@ function chainOf(members: readonly TransferFields[]): TransferFields[] {
   );
 }
 
-function sumsOf(one: Sums & { readonly code: number }): unknown[] {
+function sumsOf(one: BalanceSums & { readonly code: number }): unknown[] {
   return [one.code, one.debitsPending, one.debitsPosted, one.creditsPending, one.creditsPosted];
 }
 
 /** Each case is a settlement, with the open row from which it comes. */
 const CASES: Record<string, (settlement: Settlement, row: Uint32Array) => boolean> = {
-  expiry: (_, row) => kindOf(row) === CrossingKind.expiry,
+  expiry: (_, row) => crossingKindOf(row) === CrossingKind.expiry,
   post: (_, row) => has(unpackTransfer(row, OpenRowWord.record), Flag.post),
   void: (_, row) => has(unpackTransfer(row, OpenRowWord.record), Flag.void),
   'balancing both': (_, row) =>
-    kindOf(row) !== CrossingKind.expiry && balancesBoth(row, OpenRowWord.record),
+    crossingKindOf(row) !== CrossingKind.expiry && balancesBoth(row, OpenRowWord.record),
   'within a unit': ({ unit, otherUnit }) => unit === otherUnit,
   spread: ({ accountId }) => isSpread(accountId),
 };

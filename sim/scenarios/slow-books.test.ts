@@ -50,12 +50,12 @@ class Load {
       units: 1,
     };
     this.host = new Host({
-      bucket: new SimBucket(this.#scheduler, new Random(5, 'bucket'), () => {}).from(1),
+      bucket: new SimBucket(this.#scheduler, new Random(5, 'bucket'), () => {}).clientOf(1),
       promoted: () => {},
       scheduler: this.#scheduler,
       seed: 5,
       server: serverOptions(1, 'hz1', topology),
-      busy: null,
+      model: null,
       books: {},
       send: () => {},
       log: () => {},

@@ -61,7 +61,7 @@ describe('a spread account', () => {
 
     expect(sumsOf(units.lookUp(fees)[0]!)).toEqual([1n, 6n]);
     expect(sumsOf(units.lookUp(cash)[0]!)).toEqual([300n, 1n]);
-    const balance = units.ask((to, done) => to.accountBalance(idWords(fees), 0n, done));
+    const balance = units.request((to, done) => to.accountBalance(idWords(fees), 0n, done));
     expect(balance).toHaveLength(BALANCE_WORDS);
     expect([fourOf(balance), balance[BalanceWord.ledger]]).toEqual([[0n, 1n, 0n, 6n], LEDGER]);
 
@@ -70,14 +70,14 @@ describe('a spread account', () => {
     const [first = 0n] = times.toSorted((a, b) => Number(a - b));
     const toCome = first + 3_600_000_000_000n;
     const balanceAt = (time: bigint) =>
-      units.ask((to, done) => to.accountBalance(idWords(cash), time, done));
+      units.request((to, done) => to.accountBalance(idWords(cash), time, done));
     expect(balanceAt(first)[BalanceWord.final]).toBe(1);
     expect(balanceAt(toCome)[BalanceWord.final]).toBe(0);
     expect(fourOf(balanceAt(toCome))).toEqual([0n, 300n, 0n, 1n]);
     expect(balanceAt(1n)).toHaveLength(0);
 
     const query = { ...ALL, accountId: idWords(fees), balances: true };
-    const page = units.ask((to, done) =>
+    const page = units.request((to, done) =>
       to.accountTransfers(query, (error, words) => done(error, words)),
     );
     expect(sumsOf(unpackAccount(page, 0))).toEqual([1n, 6n]);
@@ -89,7 +89,7 @@ describe('a spread account', () => {
     expect(lines.map(([id]) => id).toSorted((a, b) => a - b)).toEqual([2, 12, 22, 99]);
     expect(lines.at(-1)![1]).toEqual([0n, 1n, 0n, 6n]);
 
-    const listed = units.ask((to, done) =>
+    const listed = units.request((to, done) =>
       to.queryAccounts(ALL, (error, words) => done(error, words)),
     );
     const all = Array.from({ length: listed.length / RECORD_WORDS }, (_, i) =>

@@ -38,10 +38,10 @@ function setUp(
     fatal: (error) => errors.push(error.message),
   });
   const work = () => {
-    server.turn();
+    server.runIteration();
     while (pending.length > 0) {
       pending.shift()!();
-      server.turn();
+      server.runIteration();
     }
   };
   work();

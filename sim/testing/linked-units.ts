@@ -55,10 +55,10 @@ export class LinkedUnits {
   }
 
   leader(unit: number): LedgerUnit {
-    return this.led(unit).units[unit - 1]!;
+    return this.leaderServer(unit).units[unit - 1]!;
   }
 
-  led(unit: number): Server {
+  leaderServer(unit: number): Server {
     const servers = this.world.hosts.map(({ server }) => server!);
     return servers.find(({ units }) => units[unit - 1]!.group.serving)!;
   }
@@ -88,10 +88,15 @@ export class LinkedUnits {
       records[at + TransferWord.codeAndFlags] = (flags << 16) | 1;
     }
     const sent: { statuses: number[] | null } = { statuses: null };
-    this.led(units[0]!).gateway.createTransfers(records, count, false, (error, results) => {
-      expect(error).toBeNull();
-      sent.statuses = statusesOf(results);
-    });
+    this.leaderServer(units[0]!).gateway.createTransfers(
+      records,
+      count,
+      false,
+      (error, results) => {
+        expect(error).toBeNull();
+        sent.statuses = statusesOf(results);
+      },
+    );
     return sent;
   }
 

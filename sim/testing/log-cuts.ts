@@ -1,8 +1,8 @@
 import { Log, type LogOptions } from '../../server/core/log/log.ts';
-import type { Random } from '../world/disk.ts';
+import type { RandomSource } from '../world/disk.ts';
 import type { Choose } from '../world/disk-file.ts';
 import { dump, IDENTITY, type LogRun, modelOf, prefixOf, writeTo } from './log-run.ts';
-import { oddOutcomesOf, outcomesOf } from './outcomes.ts';
+import { oddSectorStates, powerCutStates } from './power-cut-states.ts';
 import { SteppedDisk } from './stepped-disk.ts';
 
 /** How thoroughly `PowerCutTester` explores the disk states that a power cut can leave. */
@@ -17,7 +17,7 @@ export interface CutOptions {
   /** Maximum number of disk states tried per power cut during a recovery. */
   readonly outcomesAgain: number;
   /** Every n-th recovered log is also written to, and then recovered once more. */
-  readonly afterlifeEvery: number;
+  readonly rewriteEvery: number;
 }
 
 /**
@@ -37,10 +37,10 @@ interface Opened {
  * Tests crash recovery of the log: simulates a power cut at the current point of a run, enumerates
  * the disk states that it could leave, and checks that each recovers to a legal state.
  */
-export class LogCutter {
+export class PowerCutTester {
   readonly #run: LogRun;
   readonly #options: CutOptions;
-  readonly #random: Random;
+  readonly #random: RandomSource;
   #odd = 0;
   cuts = 0;
   states = 0;
@@ -49,7 +49,7 @@ export class LogCutter {
   /** Number of disk states that recovered only a prefix of what was written. */
   shorter = 0;
 
-  constructor(run: LogRun, options: CutOptions, random: Random) {
+  constructor(run: LogRun, options: CutOptions, random: RandomSource) {
     this.#run = run;
     this.#options = options;
     this.#random = random;
@@ -75,8 +75,8 @@ export class LogCutter {
   }
 
   *#cutDisks(): Generator<SteppedDisk> {
-    yield* outcomesOf(this.#run.disk, this.#options.outcomes, this.#random);
-    for (const left of oddOutcomesOf(this.#run.disk)) {
+    yield* powerCutStates(this.#run.disk, this.#options.outcomes, this.#random);
+    for (const left of oddSectorStates(this.#run.disk)) {
       this.#odd += 1;
       if (this.#odd % this.#options.oddEvery === 0) yield left;
     }
@@ -101,12 +101,12 @@ export class LogCutter {
       const opening = new Map([...legal].filter(([, holds]) => holds <= count));
       const exactly = new Map([[found, count]]);
       do {
-        for (const next of outcomesOf(left.disk, this.#options.outcomesAgain, this.#random)) {
+        for (const next of powerCutStates(left.disk, this.#options.outcomesAgain, this.#random)) {
           this.#recover(next, done ? exactly : opening, false);
         }
       } while (left.complete());
     }
-    if (state % this.#options.afterlifeEvery === 0) this.#afterlife(left, log, count, state);
+    if (state % this.#options.rewriteEvery === 0) this.#rewriteLost(left, log, count, state);
     return count;
   }
 
@@ -114,7 +114,7 @@ export class LogCutter {
    * Writes the first lost record again, byte for byte, and checks that no other lost record
    * reappears with it.
    */
-  #afterlife(left: SteppedDisk, log: Log, count: number, state: number): void {
+  #rewriteLost(left: SteppedDisk, log: Log, count: number, state: number): void {
     left.drain();
     const lost = this.#run.written[count];
     // Don't rewrite a hard state, because a term that the votes file has kept must not decrease.
@@ -134,8 +134,10 @@ export class LogCutter {
 
   #open(left: SteppedDisk, legal: Legal, where: string): Opened {
     const log = Log.open(left.disk, IDENTITY, this.#options.log);
-    if (log.rot === null) return this.#check(log, legal, where);
-    throw new Error(`cut ${this.cuts}, ${where}: ${log.rot.message}`, { cause: log.rot });
+    if (log.corruption === null) return this.#check(log, legal, where);
+    throw new Error(`cut ${this.cuts}, ${where}: ${log.corruption.message}`, {
+      cause: log.corruption,
+    });
   }
 
   #check(log: Log, legal: Legal, where: string): Opened {

@@ -7,7 +7,7 @@ import {
   EntryKind,
   type HardState,
   type LogPosition,
-  type SnapshotMark,
+  type SnapshotMeta,
 } from '../../consensus/types.ts';
 import {
   LOG_FORMAT_VERSION,
@@ -15,7 +15,7 @@ import {
   type LogIdentity,
   type LogOptions,
 } from '../../server/core/log/log.ts';
-import type { Random, SimDisk } from '../world/disk.ts';
+import type { RandomSource, SimDisk } from '../world/disk.ts';
 import { SteppedDisk } from './stepped-disk.ts';
 
 export const IDENTITY: LogIdentity = {
@@ -29,12 +29,12 @@ export const IDENTITY: LogIdentity = {
  * One record that a test writes to the log. The log's expected content is the result of applying
  * these records in order.
  */
-export type Written =
+export type WrittenRecord =
   | { readonly unit: number; readonly entry: Entry }
   | { readonly unit: number; readonly hard: HardState }
-  | { readonly unit: number; readonly compact: SnapshotMark }
+  | { readonly unit: number; readonly compact: SnapshotMeta }
   | { readonly unit: number; readonly installing: LogPosition }
-  | { readonly unit: number; readonly reset: SnapshotMark };
+  | { readonly unit: number; readonly reset: SnapshotMeta };
 
 const NO_BOOKS: LogPosition = { index: 0, term: 0 };
 
@@ -42,7 +42,7 @@ interface UnitModel {
   /**
    * Snapshot metadata of the position after which the entries start. Null if they start at index 1.
    */
-  start: SnapshotMark | null;
+  start: SnapshotMeta | null;
   entries: Entry[];
   hard: HardState;
   installing: LogPosition;
@@ -52,7 +52,7 @@ interface UnitModel {
 export class LogModel {
   readonly units = new Map<number, UnitModel>();
 
-  apply(written: Written): void {
+  apply(written: WrittenRecord): void {
     const unit = this.unit(written.unit);
     this.units.set(written.unit, unit);
     const startIndex = unit.start?.index ?? 0;
@@ -112,7 +112,7 @@ function text(id: number, { start, entries, hard, installing }: UnitModel): stri
   return `unit ${id} term ${hard.term} vote ${hard.vote} commit ${hard.commit}${from}${books}: ${list.join(' ')}`;
 }
 
-export function writeTo(log: Log, written: Written): void {
+export function writeTo(log: Log, written: WrittenRecord): void {
   const { unit } = written;
   if ('hard' in written) log.setHardState(unit, written.hard);
   else if ('entry' in written) log.append(unit, [written.entry]);
@@ -127,10 +127,10 @@ export function writeTo(log: Log, written: Written): void {
  */
 export class LogRun {
   readonly #stepped: SteppedDisk;
-  readonly random: Random;
+  readonly random: RandomSource;
   readonly #options: LogOptions;
   log: Log;
-  written: Written[] = [];
+  written: WrittenRecord[] = [];
   /** The reference model after all of `written`. */
   model = new LogModel();
   /** Number of records of `written` that a completed flush has made durable. */
@@ -147,9 +147,9 @@ export class LogRun {
    * The durable end of the log after its last completed flush, which a server would have reported
    * to its peers.
    */
-  #told = 0;
+  #reportedEnd = 0;
 
-  constructor(random: Random, options: LogOptions) {
+  constructor(random: RandomSource, options: LogOptions) {
     this.random = random;
     this.#options = options;
     this.#stepped = new SteppedDisk();
@@ -187,11 +187,11 @@ export class LogRun {
         return;
       }
       this.durable = count;
-      this.#told = this.log.durableEnd;
+      this.#reportedEnd = this.log.durableEnd;
     });
   }
 
-  write(written: Written): void {
+  write(written: WrittenRecord): void {
     this.written.push(written);
     this.model.apply(written);
     writeTo(this.log, written);
@@ -270,7 +270,7 @@ export class LogRun {
    * Whether a corrupt log has recovered to a legal state: for each unit a prefix of some earlier
    * content, with the durable term and vote.
    */
-  isDamaged(log: Log): boolean {
+  isLegalAfterDamage(log: Log): boolean {
     const made = [...this.written.keys(), this.written.length].map((count) =>
       modelOf(this.written.slice(0, count)),
     );
@@ -279,7 +279,7 @@ export class LogRun {
       const found = contentOf(log, id);
       const { term, vote, commit } = found.hard;
       const left = text(id, { ...found, hard: noHard });
-      const stood = made.some((model) => {
+      const existed = made.some((model) => {
         const { start, entries, installing } = model.unit(id);
         const kept = entries.slice(0, found.entries.length);
         return text(id, { start, entries: kept, hard: noHard, installing }) === left;
@@ -289,7 +289,9 @@ export class LogRun {
         return hard.term === term && hard.vote === vote;
       });
       const covered = commit <= (found.start?.index ?? 0) + found.entries.length;
-      return stood && promised && covered && this.#isBounded(log, id, made[this.durable]!.unit(id));
+      return (
+        existed && promised && covered && this.#isBounded(log, id, made[this.durable]!.unit(id))
+      );
     });
   }
 
@@ -311,9 +313,9 @@ export class LogRun {
 
   reopen(): void {
     this.log = Log.open(this.disk, IDENTITY, this.#options);
-    expect(this.log.rot).toBeNull();
+    expect(this.log.corruption).toBeNull();
     // Peers would take a log whose durable end went back for a restored, older disk.
-    expect(this.log.durableEnd).toBeGreaterThanOrEqual(this.#told);
+    expect(this.log.durableEnd).toBeGreaterThanOrEqual(this.#reportedEnd);
     const found = dump(this.log);
     const flushed = this.flushed;
     for (let count = this.durable; count <= this.written.length; count++) {
@@ -340,12 +342,16 @@ export class LogRun {
  * Returns the first `count` records, plus the newer terms and votes that the votes file would add
  * if it reflected the first `votes` records.
  */
-export function prefixOf(written: readonly Written[], count: number, votes: number): Written[] {
+export function prefixOf(
+  written: readonly WrittenRecord[],
+  count: number,
+  votes: number,
+): WrittenRecord[] {
   const records = written.slice(0, count);
   return votes <= count ? records : [...records, ...raisedVotes(records, written.slice(0, votes))];
 }
 
-export function modelOf(written: readonly Written[]): LogModel {
+export function modelOf(written: readonly WrittenRecord[]): LogModel {
   const model = new LogModel();
   for (const record of written) model.apply(record);
   return model;
@@ -355,9 +361,12 @@ export function modelOf(written: readonly Written[]): LogModel {
  * Returns a hard state record for each unit whose term or vote in `later` is ahead of that in
  * `records`.
  */
-function raisedVotes(records: readonly Written[], later: readonly Written[]): Written[] {
+function raisedVotes(
+  records: readonly WrittenRecord[],
+  later: readonly WrittenRecord[],
+): WrittenRecord[] {
   const [log, votes] = [modelOf(records), modelOf(later)];
-  const raised: Written[] = [];
+  const raised: WrittenRecord[] = [];
   for (const [unit, { hard }] of votes.units) {
     const { term, vote, commit } = log.unit(unit).hard;
     if (hard.term > term || (hard.term === term && vote === 0 && hard.vote !== 0))
@@ -366,7 +375,7 @@ function raisedVotes(records: readonly Written[], later: readonly Written[]): Wr
   return raised;
 }
 
-export function seededRandom(seed: number): Random {
+export function seededRandom(seed: number): RandomSource {
   let state = seed >>> 0;
   return () => {
     state = (state + 0x9e3779b9) >>> 0;

@@ -62,11 +62,11 @@ export class LoneServer {
 
   receive(message: Message): void {
     this.#server.receive(message.from, { type: 'raft', unit: 1, message });
-    if (this.failure === null) this.#server.turn();
+    if (this.failure === null) this.#server.runIteration();
   }
 
   /** Returns the Raft messages of one type that the server has sent. */
-  said<T extends Message['type']>(type: T): Extract<Message, { type: T }>[] {
+  sentOfType<T extends Message['type']>(type: T): Extract<Message, { type: T }>[] {
     return this.sent
       .flatMap((peer) => (peer.type === 'raft' ? [peer.message] : []))
       .filter((message): message is Extract<Message, { type: T }> => message.type === type);
@@ -76,7 +76,7 @@ export class LoneServer {
   sync(): void {
     for (let done = this.#pending.shift(); done !== undefined; done = this.#pending.shift()) {
       done();
-      if (this.failure === null) this.#server.turn();
+      if (this.failure === null) this.#server.runIteration();
     }
   }
 

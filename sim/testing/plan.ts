@@ -1,5 +1,5 @@
 import { rolesOf } from '../drills/roles.ts';
-import type { LoadPlan, Plan } from '../plan/plan.ts';
+import type { LoadPlan, RunPlan } from '../plan/plan.ts';
 
 const TEST_LOAD: LoadPlan = {
   perSecond: 400,
@@ -17,7 +17,7 @@ const TEST_LOAD: LoadPlan = {
  * Returns a short plan without faults: ordinary transfers on 2 units in 3 zones. `load` overrides
  * parts of its load.
  */
-export function testPlan(load: Partial<LoadPlan> = {}, durationMs = 500): Plan {
+export function testPlan(load: Partial<LoadPlan> = {}, durationMs = 500): RunPlan {
   return {
     drill: 'test',
     seed: 1,

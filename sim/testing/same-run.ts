@@ -1,5 +1,5 @@
 import { startLoad } from '../load/load.ts';
-import { PlanFaults } from '../plan/apply/apply.ts';
+import { FaultInjector } from '../plan/apply/injector.ts';
 import type { LoadPlan, TimedFault } from '../plan/plan.ts';
 import { withoutEntropy } from '../world/no-entropy.ts';
 import { World } from '../world/world.ts';
@@ -55,7 +55,7 @@ export function sameRun(seed: number) {
     },
   });
   const { scheduler } = world;
-  const planned = new PlanFaults(world, seed, FAULTS);
+  const planned = new FaultInjector(world, seed, FAULTS);
   const load = withoutEntropy(() => {
     world.start();
     const plan = { ...testPlan(LOAD, RUN_MS), drill: 'same run', seed, faults: FAULTS };
@@ -74,6 +74,6 @@ export function sameRun(seed: number) {
     reads: load.readings.length,
     copies,
     crossings,
-    idle: planned.seen.filter(({ bit }) => !bit).map(({ text }) => text),
+    idle: planned.records.filter(({ bit }) => !bit).map(({ text }) => text),
   };
 }

@@ -1,7 +1,7 @@
 import { CHECKERS_OF_BOOKS } from '../check/index.ts';
-import { Accounts } from '../load/accounts.ts';
+import { AccountCreator } from '../load/account-creator.ts';
+import { LoadAccounts } from '../load/accounts.ts';
 import { beginLoad, type RunningLoad } from '../load/load.ts';
-import { Opening } from '../load/opening.ts';
 import type { World } from '../world/world.ts';
 import { testPlan } from './plan.ts';
 
@@ -15,8 +15,8 @@ const DURATION_MS = 3_600_000;
 export class ScenarioLoad {
   readonly #world: World;
   readonly #seed: number;
-  readonly #accounts: Accounts;
-  readonly #opening: Opening;
+  readonly #accounts: LoadAccounts;
+  readonly #creator: AccountCreator;
   /** One load for each call of start(). */
   readonly #loads: RunningLoad[] = [];
 
@@ -24,19 +24,19 @@ export class ScenarioLoad {
   constructor(world: World, seed: number, accounts: number) {
     this.#world = world;
     this.#seed = seed;
-    this.#accounts = new Accounts(accounts, world.topology.units);
-    this.#opening = new Opening(world, this.#accounts);
+    this.#accounts = new LoadAccounts(accounts, world.topology.units);
+    this.#creator = new AccountCreator(world, this.#accounts);
   }
 
   /** Whether all accounts exist, so that start() may be called. */
   get isReady(): boolean {
-    return this.#opening.isDone;
+    return this.#creator.isDone;
   }
 
   start(perSecond: number): void {
     const { count: accounts, units } = this.#accounts;
-    const plain = testPlan({ perSecond, accounts, crossings: 0.5 }, DURATION_MS);
-    const plan = { ...plain, drill: 'scenario', seed: this.#seed, units };
+    const base = testPlan({ perSecond, accounts, crossings: 0.5 }, DURATION_MS);
+    const plan = { ...base, drill: 'scenario', seed: this.#seed, units };
     this.#loads.push(beginLoad(this.#world, plan, this.#accounts));
   }
 

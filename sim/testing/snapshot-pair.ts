@@ -11,14 +11,14 @@ import { SnapshotReceiver } from '../../server/core/catch-up/snapshot-receiver.t
 import { isForSender, SnapshotSender } from '../../server/core/catch-up/snapshot-sender.ts';
 import { SnapshotKind, type SnapshotMessage } from '../../server/core/peers/messages.ts';
 import { SimulatedBooks } from '../books/books.ts';
-import { problemOf } from '../check/books-verified.ts';
+import { verifyTables } from '../check/books-verified.ts';
 import { Random } from '../world/random.ts';
 
 type WriteBatch = ReturnType<WriteBatchMaker['next']>;
 
 const ROW_BYTES = SNAPSHOT_ROW_WORDS[SnapshotTable.transfers]! * 4;
 const UNIT = 1;
-const LATE = 2;
+const RECEIVER = 2;
 const STEP_MS = 10;
 /** Id of a second server that also requests a snapshot from the leader. */
 const RIVAL = 4;
@@ -73,7 +73,7 @@ export class SnapshotPair {
   readonly #books = new Map<ServerId, SimulatedBooks>();
   readonly #sources = new Map<ServerId, SnapshotSender>();
   readonly #unit: ReceivingUnit;
-  #pull: SnapshotReceiver;
+  #receiver: SnapshotReceiver;
   #tasks: Task[] = [];
   #messages: {
     readonly from: ServerId;
@@ -123,7 +123,7 @@ export class SnapshotPair {
         });
       },
     };
-    this.#pull = this.#newPull();
+    this.#receiver = this.#newReceiver();
   }
 
   get source(): SimulatedBooks {
@@ -135,7 +135,7 @@ export class SnapshotPair {
   }
 
   get progress() {
-    return this.#pull.progressOf(UNIT);
+    return this.#receiver.progressOf(UNIT);
   }
 
   /** Commits the write batches to the books of both source servers. */
@@ -176,7 +176,7 @@ export class SnapshotPair {
    * Starts or keeps alive a snapshot transfer from the leader to another server, which never takes
    * a chunk.
    */
-  copyToRival(): void {
+  sendToRival(): void {
     const nothing = { sequence: 0, table: 0, crc: 0, body: new Uint8Array(0) };
     for (const kind of [SnapshotKind.open, SnapshotKind.next]) {
       const message = { type: 'copy', unit: UNIT, session: 1, kind, ...nothing } as const;
@@ -186,7 +186,7 @@ export class SnapshotPair {
 
   restartTarget(): void {
     this.target.crash();
-    this.#pull = this.#newPull();
+    this.#receiver = this.#newReceiver();
   }
 
   /**
@@ -199,10 +199,10 @@ export class SnapshotPair {
       this.#work();
       for (const { from, to, message } of this.#messages.splice(0)) {
         if (isForSender(message.kind)) this.#sources.get(to)!.receive(from, message);
-        else this.#pull.receive(from, message);
+        else this.#receiver.receive(from, message);
       }
       for (const source of this.#sources.values()) source.tick();
-      this.#pull.tick();
+      this.#receiver.tick();
       each();
     }
   }
@@ -218,18 +218,18 @@ export class SnapshotPair {
       return { accounts: [...accounts], timeouts: [...timeouts], ...rest };
     });
     expect(target).toEqual(source);
-    expect(problemOf(this.target.tables)).toBe(null);
+    expect(verifyTables(this.target.tables)).toBe(null);
   }
 
-  #newPull(): SnapshotReceiver {
+  #newReceiver(): SnapshotReceiver {
     const receiver = new SnapshotReceiver({
-      ...this.#common(LATE),
+      ...this.#common(RECEIVER),
       random: () => this.random.next(),
       isDiskFull: () => this.isDiskFull,
       spareBytes: () => Infinity,
       isNear: (server) => this.near.includes(server),
       isInTouch: (server) =>
-        server !== LATE && (server === this.leader || this.near.includes(server)),
+        server !== RECEIVER && (server === this.leader || this.near.includes(server)),
     });
     receiver.opened(this.#unit);
     return receiver;
@@ -266,13 +266,13 @@ export class SnapshotPair {
     const offer: Snapshot = {
       type: 'snapshot',
       from: this.leader,
-      to: LATE,
+      to: RECEIVER,
       term: this.#term,
       index: this.source.index(),
       logTerm: 3,
       membership: votersOnly([1, 2, 3]),
     };
-    this.#pull.offered(this.#unit, offer);
+    this.#receiver.offered(this.#unit, offer);
   }
 
   #work(): void {

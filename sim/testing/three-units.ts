@@ -66,7 +66,7 @@ export class ThreeUnits {
    * Sends a request through the next server, runs the simulation until it succeeds, and returns the
    * packed response.
    */
-  ask(send: (gateway: Gateway, done: Done) => RequestHandle): Uint32Array {
+  request(send: (gateway: Gateway, done: Done) => RequestHandle): Uint32Array {
     this.#nextServer = (this.#nextServer + 1) % 3;
     let answer: Uint32Array | null = null;
     send(this.gateway(this.#nextServer + 1), (error, words) => {
@@ -84,20 +84,20 @@ export class ThreeUnits {
 
   createAccounts(accounts: readonly AccountFields[]): Uint32Array {
     const records = packAccounts(accounts);
-    return this.ask((to, done) => to.createAccounts(records, accounts.length, done));
+    return this.request((to, done) => to.createAccounts(records, accounts.length, done));
   }
 
   /** Books transfers, and returns their packed results, which include balances. */
   book(...transfers: Partial<TransferFields>[]): Uint32Array {
     const events = transfers.map((transfer) => transferOf({ ledger: LEDGER, ...transfer }));
-    return this.ask((to, done) =>
+    return this.request((to, done) =>
       to.createTransfers(packTransfers(events), events.length, true, done),
     );
   }
 
   lookUp(...ids: bigint[]): AccountFields[] {
     const words = Uint32Array.from(ids.flatMap((id) => [...idWords(id)]));
-    const found = this.ask((to, done) => to.lookupAccounts(words, ids.length, done));
+    const found = this.request((to, done) => to.lookupAccounts(words, ids.length, done));
     return Array.from({ length: found.length / 32 }, (_, i) => unpackAccount(found, i * 32));
   }
 

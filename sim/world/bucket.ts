@@ -11,7 +11,7 @@ export const BUCKET_URL = 's3://arbiter/bank';
 /**
  * One-way latency from any server to the arbiter's object-store bucket, which is at a third site.
  */
-const WAY_US = 15_000;
+const ONE_WAY_US = 15_000;
 const TIMEOUT_US = 500_000;
 
 /** The faults that affect one server's calls to the arbiter's object-store bucket. */
@@ -24,7 +24,7 @@ export interface BucketFaults {
   readonly loss: number;
 }
 
-const SOUND: BucketFaults = { isAway: false, slowUs: 0, loss: 0 };
+const NO_FAULTS: BucketFaults = { isAway: false, slowUs: 0, loss: 0 };
 
 /**
  * A simulated object-store bucket for the arbiter, which decides which city may go on alone. A slow
@@ -49,7 +49,7 @@ export class SimBucket {
   }
 
   /** Returns a client of the bucket whose calls are subject to that server's faults. */
-  from(server: ServerId): Bucket {
+  clientOf(server: ServerId): Bucket {
     return {
       read: (url, name, done) =>
         this.#call(server, () => this.#objects.get(`${url}/${name}`) ?? null, null, done),
@@ -74,9 +74,9 @@ export class SimBucket {
     none: Result,
     done: (error: Error | null, result: Result) => void,
   ): void {
-    const { isAway, slowUs, loss } = this.faults.get(server) ?? SOUND;
-    const wayUs = () => WAY_US + this.#random.below(slowUs + 1);
-    const [thereUs, backUs] = [wayUs(), wayUs()];
+    const { isAway, slowUs, loss } = this.faults.get(server) ?? NO_FAULTS;
+    const delayUs = () => ONE_WAY_US + this.#random.below(slowUs + 1);
+    const [thereUs, backUs] = [delayUs(), delayUs()];
     const isLost = isAway || this.#random.chance(loss) || thereUs + backUs > TIMEOUT_US;
     if (isLost || slowUs > 0) this.met.set(server, (this.met.get(server) ?? 0) + 1);
     if (isLost)

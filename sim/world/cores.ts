@@ -9,7 +9,7 @@ const SLICE_US = 2_000;
 const PERIOD_US = 100_000;
 
 interface Task {
-  readonly what: number;
+  readonly label: number;
   readonly begin: () => number;
   readonly done: () => void;
   /** CPU time that the task still needs, or null if it hasn't started. */
@@ -44,9 +44,9 @@ export class Cores {
    * time needed in µs. `done` is called when that time is spent. `label` identifies the events in
    * the run hash.
    */
-  run(what: number, begin: () => number, done: () => void): void {
-    const task = { what, begin, done, leftUs: null };
-    this.#scheduler.after(0, what, () => {
+  run(label: number, begin: () => number, done: () => void): void {
+    const task = { label, begin, done, leftUs: null };
+    this.#scheduler.after(0, label, () => {
       if (this.#free === 0) {
         this.#waiting.push(task);
         return;
@@ -57,29 +57,29 @@ export class Cores {
   }
 
   #slice(task: Task): void {
-    const standsUs = this.#standsUs();
-    if (standsUs > 0) {
-      this.#scheduler.after(standsUs, task.what, () => this.#slice(task));
+    const throttledUs = this.#throttledUs();
+    if (throttledUs > 0) {
+      this.#scheduler.after(throttledUs, task.label, () => this.#slice(task));
       return;
     }
     const leftUs = task.leftUs ?? task.begin();
     const sliceUs = this.#count === Number.POSITIVE_INFINITY ? leftUs : Math.min(leftUs, SLICE_US);
     task.leftUs = leftUs - sliceUs;
     this.#usedUs += sliceUs;
-    this.#scheduler.after(sliceUs, task.what, () => {
-      const goesOn = task.leftUs! > 0;
-      if (goesOn) this.#waiting.push(task);
+    this.#scheduler.after(sliceUs, task.label, () => {
+      const hasMore = task.leftUs! > 0;
+      if (hasMore) this.#waiting.push(task);
       const next = this.#waiting.shift();
       if (next === undefined) this.#free += 1;
       else this.#slice(next);
-      if (!goesOn) task.done();
+      if (!hasMore) task.done();
     });
   }
 
   /**
    * Returns how long threads are throttled until the CPU quota is renewed, or 0 if some is left.
    */
-  #standsUs(): number {
+  #throttledUs(): number {
     const { nowUs } = this.#scheduler;
     const period = Math.floor(nowUs / PERIOD_US);
     if (period !== this.#period) this.#usedUs = 0;

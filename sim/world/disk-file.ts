@@ -13,7 +13,7 @@ export const SECTOR_BYTES = 512;
  *
  * After a process dies: whether a queued operation had `begun`, was `done`, or which `part` of it.
  */
-export type Unsure =
+export type CrashChoice =
   | 'name'
   | 'removal'
   | 'size'
@@ -29,19 +29,19 @@ export type Unsure =
  * Makes one random decision of a simulated crash, as a number from 0 to `options - 1`. 0 means the
  * durable state (or not torn), and the last option what the process had written.
  */
-export type Choose = (options: number, what: Unsure) => number;
+export type Choose = (options: number, what: CrashChoice) => number;
 
 /**
  * An undo record: the state before a write that no sync has covered. `write` is its sequence
  * number.
  */
-interface Before<T> {
+interface Undo<T> {
   readonly write: number;
   readonly was: T;
 }
 
 /** An undo record of the sectors that an unsynced write touched. */
-interface Range extends Before<Uint8Array> {
+interface UndoRange extends Undo<Uint8Array> {
   readonly firstSector: number;
   readonly endSector: number;
   /**
@@ -57,7 +57,7 @@ const ZEROS = new Uint8Array(SECTOR_BYTES);
  * The sequence number of a write whose sync has failed. As on Linux, its pages then count as clean,
  * so no later sync makes them durable.
  */
-const GIVEN_UP = Number.POSITIVE_INFINITY;
+const SYNC_FAILED = Number.POSITIVE_INFINITY;
 
 /**
  * A simulated file: the bytes that a process sees, and an undo log of the unsynced writes, from
@@ -76,8 +76,8 @@ export class SimFile {
    * Undo records of the unsynced writes, oldest first. A sector in none of them is durable. Records
    * left by a failed sync cover one sector each.
    */
-  #ranges: readonly Range[] = [];
-  #sizes: readonly Before<number>[] = [];
+  #ranges: readonly UndoRange[] = [];
+  #sizes: readonly Undo<number>[] = [];
   /** Sectors whose reads fail until they are rewritten. */
   readonly #unreadable = new Set<number>();
   /** Sectors whose content differs from what was last written to them. */
@@ -127,7 +127,7 @@ export class SimFile {
   write(write: number, offset: number, chunks: readonly Uint8Array[], bytes: number): void {
     const sizeBefore = this.#size;
     this.extend(write, offset + bytes);
-    this.#remember(write, offset, bytes, sizeBefore);
+    this.#saveUndo(write, offset, bytes, sizeBefore);
     const end = offset + bytes;
     let at = offset;
     for (const chunk of chunks) {
@@ -148,7 +148,7 @@ export class SimFile {
    * Adds the undo record for a write. Most writes are synced before it is needed, so it is one
    * cheap copy of only the sectors that had content.
    */
-  #remember(write: number, offset: number, bytes: number, sizeBefore: number): void {
+  #saveUndo(write: number, offset: number, bytes: number, sizeBefore: number): void {
     if (bytes === 0) return;
     const firstSector = Math.floor(offset / SECTOR_BYTES);
     const endSector = Math.ceil((offset + bytes) / SECTOR_BYTES);
@@ -211,9 +211,9 @@ export class SimFile {
     const ranges = this.#ranges;
     this.#ranges = ranges.filter(({ write, firstSector }, i) => {
       if (write <= covers) return false;
-      if (write !== GIVEN_UP) return true;
+      if (write !== SYNC_FAILED) return true;
       const later = ranges.slice(i + 1);
-      return !later.some((range) => range.write <= covers && holds(range, firstSector));
+      return !later.some((range) => range.write <= covers && contains(range, firstSector));
     });
     this.#sizes = this.#sizes.slice(this.#sizes.findLastIndex(({ write }) => write <= covers) + 1);
     this.#nameDurable = true;
@@ -225,7 +225,7 @@ export class SimFile {
    */
   failSync(covers: number): void {
     this.#ranges = this.#ranges.flatMap((range) =>
-      range.write <= covers ? givenUp(range) : [range],
+      range.write <= covers ? failedRanges(range) : [range],
     );
   }
 
@@ -238,7 +238,7 @@ export class SimFile {
     };
     this.#bytes.write(offset, flip(this.#bytes.read(offset, offset + 1), 0));
     this.#ranges = this.#ranges.map((range) => {
-      if (!holds(range, sector)) return range;
+      if (!contains(range, sector)) return range;
       const was = new Uint8Array((range.endSector - range.firstSector) * SECTOR_BYTES);
       was.set(range.was);
       return { ...range, was: flip(was, offset - range.firstSector * SECTOR_BYTES) };
@@ -283,7 +283,7 @@ export class SimFile {
    */
   outcomes(): number {
     let count = this.#nameDurable && !this.maybeRemoved ? 0 : 1;
-    const sectors = this.#unsureSectors().map((sector) => ({
+    const sectors = this.#dirtySectors().map((sector) => ({
       from: sector * SECTOR_BYTES,
       versions: this.#versions(sector).length,
     }));
@@ -307,7 +307,7 @@ export class SimFile {
     const sizes = this.#sizeVersions();
     const size = sizes.length > 1 ? sizes[choose(sizes.length, 'size')]! : this.#size;
     // The decisions for each sector depend on that sector alone.
-    for (const sector of this.#unsureSectors()) {
+    for (const sector of this.#dirtySectors()) {
       if (sector * SECTOR_BYTES < size) this.#cutSector(sector, choose);
     }
     this.#ranges = [];
@@ -338,7 +338,7 @@ export class SimFile {
   /** Returns the distinct contents that a sector may have after a power cut, oldest first. */
   #versions(sector: number): Uint8Array[] {
     const versions: Uint8Array[] = [];
-    const before = this.#ranges.filter((range) => holds(range, sector));
+    const before = this.#ranges.filter((range) => contains(range, sector));
     const now = this.#bytes.read(sector * SECTOR_BYTES, (sector + 1) * SECTOR_BYTES);
     for (const bytes of [...before.map((range) => sectorOf(range, sector)), now]) {
       const known = versions.findIndex((other) => equal(other, bytes));
@@ -354,7 +354,7 @@ export class SimFile {
   }
 
   /** Returns the numbers of the sectors with unsynced writes, in ascending order. */
-  #unsureSectors(): number[] {
+  #dirtySectors(): number[] {
     const sectors = new Set<number>();
     for (const { firstSector, endSector } of this.#ranges) {
       for (let sector = firstSector; sector < endSector; sector++) sectors.add(sector);
@@ -363,20 +363,20 @@ export class SimFile {
   }
 }
 
-function holds({ firstSector, endSector }: Range, sector: number): boolean {
+function contains({ firstSector, endSector }: UndoRange, sector: number): boolean {
   return sector >= firstSector && sector < endSector;
 }
 
-function sectorOf({ firstSector, was }: Range, sector: number): Uint8Array {
+function sectorOf({ firstSector, was }: UndoRange, sector: number): Uint8Array {
   const at = (sector - firstSector) * SECTOR_BYTES;
   return at < was.length ? was.subarray(at, at + SECTOR_BYTES) : ZEROS;
 }
 
-function givenUp(range: Range): Range[] {
-  const ranges: Range[] = [];
+function failedRanges(range: UndoRange): UndoRange[] {
+  const ranges: UndoRange[] = [];
   for (let sector = range.firstSector; sector < range.endSector; sector++) {
     const was = sectorOf(range, sector);
-    ranges.push({ write: GIVEN_UP, firstSector: sector, endSector: sector + 1, was });
+    ranges.push({ write: SYNC_FAILED, firstSector: sector, endSector: sector + 1, was });
   }
   return ranges;
 }

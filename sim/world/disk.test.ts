@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { oddOutcomesOf, outcomesOf } from '../testing/outcomes.ts';
+import { oddSectorStates, powerCutStates } from '../testing/power-cut-states.ts';
 import { SteppedDisk } from '../testing/stepped-disk.ts';
 import type { SimDisk } from './disk.ts';
 
@@ -302,7 +302,7 @@ describe('outcomesOf', () => {
     // Sector 0 of 'a' was 1, 2, 3; sector 1 was 1, 1, 2. 'b' is gone, empty, or has two sectors
     // lost or not.
     expect(before.outcomes()).toBe(3 * 2 * (1 + 1 + 4));
-    const found = textsOf(outcomesOf(disk, 36, lcg(1)));
+    const found = textsOf(powerCutStates(disk, 36, lcg(1)));
     expect(found).toHaveLength(36);
     expect(new Set(found).size).toBe(36);
     expect(found).toContain('a:1,1');
@@ -314,8 +314,8 @@ describe('outcomesOf', () => {
     writeSynced(disk, run, 512 * 20, 1);
     disk.write('a', 0, [filled(512 * 20, 2)], () => {});
     run();
-    expect(textsOf(outcomesOf(disk, 10, lcg(1)))).toHaveLength(10);
-    const found = textsOf(oddOutcomesOf(disk));
+    expect(textsOf(powerCutStates(disk, 10, lcg(1)))).toHaveLength(10);
+    const found = textsOf(oddSectorStates(disk));
     expect(found).toHaveLength(2 * 20 * 4);
     const other = (odd: string, rest: string) => `a:${[...Array(19).fill(rest), odd].join()}`;
     for (const text of [other('2', '1'), other('1', '2'), other('torn', '1'), other('torn', '2')])

@@ -16,20 +16,20 @@ export interface DiskCounts {
   /** Number of writes that failed because the disk was full. */
   refused: number;
   /** Number of queries for free space while the capacity was limited. */
-  roomAsked: number;
+  spaceQueries: number;
   failedSyncs: number;
   /** Number of syncs that reported success without making anything durable. */
   lies: number;
   /** Number of files that had falsely synced writes at a power cut. */
   liesMet: number;
   /** Number of writes that were acknowledged, but were lost or misdirected. */
-  astray: number;
+  lostWrites: number;
   /** Number of corrupt sectors that reads have touched. */
   damagedReads: number;
 }
 
 /** Returns a uniformly distributed 32-bit unsigned integer. */
-export type Random = () => number;
+export type RandomSource = () => number;
 
 interface Operation {
   readonly kind: 'write' | 'sync' | 'remove';
@@ -90,11 +90,11 @@ export class SimDisk implements Disk {
   readonly counts: DiskCounts = {
     stalled: 0,
     refused: 0,
-    roomAsked: 0,
+    spaceQueries: 0,
     failedSyncs: 0,
     lies: 0,
     liesMet: 0,
-    astray: 0,
+    lostWrites: 0,
     damagedReads: 0,
   };
   /** If true, syncs succeed without making anything durable. */
@@ -116,7 +116,7 @@ export class SimDisk implements Disk {
   }
 
   /** Replaces all files by copies of those on `older`. No process may be running. */
-  putBack(older: SimDisk): void {
+  restoreFrom(older: SimDisk): void {
     this.#files.clear();
     for (const [name, file] of older.#files) this.#files.set(name, file.fork());
   }
@@ -241,7 +241,7 @@ export class SimDisk implements Disk {
    * Simulates the death of the process while the machine keeps running. Completed writes stay
    * readable, but those not synced are still not durable.
    */
-  kill(random: Random): void {
+  kill(random: RandomSource): void {
     this.killProcess((options) => random() % options);
   }
 
@@ -264,7 +264,7 @@ export class SimDisk implements Disk {
    * Simulates a power cut: every unsynced sector, file size and file name is randomly kept, lost or
    * torn.
    */
-  crash(random: Random): void {
+  crash(random: RandomSource): void {
     this.cutPower((options) => random() % options);
   }
 
@@ -314,7 +314,7 @@ export class SimDisk implements Disk {
   #endProcess(): Operation[] {
     this.#process += 1;
     this.#due = null;
-    this.#makeGood();
+    this.#redoLostWrite();
     const queue = this.#queue;
     this.#queue = [];
     return queue;
@@ -361,39 +361,39 @@ export class SimDisk implements Disk {
       this.#apply(operation, Math.min(bytes, this.#keptOfFailed));
       return new DiskError('write', name, 'EIO: simulated');
     }
-    const room = this.#room(name) - offset;
-    if (bytes > room && offset + bytes > this.size(name)) {
-      if (room > 0) this.#apply(operation, room);
+    const space = this.#sizeLimit(name) - offset;
+    if (bytes > space && offset + bytes > this.size(name)) {
+      if (space > 0) this.#apply(operation, space);
       this.counts.refused += 1;
       return new DiskError('write', name, 'ENOSPC: simulated');
     }
-    if (this.#lost || this.#misdirected !== null) this.#astray(operation);
+    if (this.#lost || this.#misdirected !== null) this.#loseWrite(operation);
     else this.#apply(operation, bytes);
     return null;
   }
 
   freeBytes(): number {
-    if (this.capacityBytes !== Number.POSITIVE_INFINITY) this.counts.roomAsked += 1;
+    if (this.capacityBytes !== Number.POSITIVE_INFINITY) this.counts.spaceQueries += 1;
     let free = this.capacityBytes;
     for (const file of this.#files.values()) free -= file.size;
     return Math.max(0, free);
   }
 
   /** Returns the size to which the file may grow within the disk's capacity. */
-  #room(name: string): number {
+  #sizeLimit(name: string): number {
     if (this.capacityBytes === Number.POSITIVE_INFINITY) return this.capacityBytes;
     let left = this.capacityBytes;
     for (const [other, file] of this.#files) if (other !== name) left -= file.size;
     return left;
   }
 
-  #astray(operation: Operation): void {
+  #loseWrite(operation: Operation): void {
     const { name, offset, bytes } = operation;
     const to = this.#misdirected;
     this.#lost = false;
     this.#misdirected = null;
     this.#writes += 1;
-    this.counts.astray += 1;
+    this.counts.lostWrites += 1;
     this.#file(name).extend(this.#writes, offset + bytes);
     if (to !== null) {
       this.#apply({ ...operation, ...to }, bytes);
@@ -412,7 +412,7 @@ export class SimDisk implements Disk {
    * Performs the lost write that is still undetectable, if there is one, and syncs it if a sync has
    * covered it.
    */
-  #makeGood(): void {
+  #redoLostWrite(): void {
     if (this.#unnoticed === null) return;
     const { operation, write, syncs } = this.#unnoticed;
     const { name, offset, chunks, bytes } = operation;

@@ -3,9 +3,9 @@ import type { Cores } from './cores.ts';
 export interface EventLoopOptions<Input> {
   readonly cores: Cores;
   /** Label of this thread's events in the run hash, which fingerprints a simulation. */
-  readonly what: number;
+  readonly label: number;
   /** Maximum number of inputs that one round of the loop handles. */
-  readonly atOnceMax: number;
+  readonly batchMax: number;
   /** Handles a batch of inputs, and returns the CPU time that they cost, in µs. */
   round(inputs: readonly Input[]): number;
   /** Called when a round's CPU time has elapsed, so that its outputs may be released. */
@@ -37,7 +37,7 @@ export class EventLoop<Input> {
 
   push(input: Input): void {
     this.#inputs.push(input);
-    this.#ask();
+    this.#schedule();
   }
 
   /** Pauses the thread until `release`. */
@@ -48,7 +48,7 @@ export class EventLoop<Input> {
   release(): void {
     this.#held = false;
     if (this.#state === 'ended') this.#end();
-    else this.#ask();
+    else this.#schedule();
   }
 
   /** Stops the thread for good, and drops its queued inputs. */
@@ -57,12 +57,12 @@ export class EventLoop<Input> {
     this.#inputs = [];
   }
 
-  #ask(): void {
+  #schedule(): void {
     if (this.#state !== 'idle' || this.#held || this.#inputs.length === 0) return;
     this.#state = 'asked';
-    const { cores, what } = this.#options;
+    const { cores, label } = this.#options;
     cores.run(
-      what,
+      label,
       () => this.#begin(),
       () => {
         if (this.#held) this.#state = 'ended';
@@ -74,13 +74,13 @@ export class EventLoop<Input> {
   #begin(): number {
     this.#state = 'busy';
     if (this.#stopped || this.#held) return 0;
-    return this.#options.round(this.#inputs.splice(0, this.#options.atOnceMax));
+    return this.#options.round(this.#inputs.splice(0, this.#options.batchMax));
   }
 
   #end(): void {
     this.#state = 'idle';
     if (this.#stopped) return;
     this.#options.roundEnded();
-    this.#ask();
+    this.#schedule();
   }
 }

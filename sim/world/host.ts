@@ -1,10 +1,10 @@
 import type { Entry, ServerId } from '../../consensus/types.ts';
-import type { Results } from '../../ledger/machine/machine.ts';
+import type { EntryResults } from '../../ledger/machine/machine.ts';
 import type { ArbiterHost, ArbiterRecord, Bucket } from '../../server/core/arbiter/records.ts';
 import type { Books } from '../../server/core/books/books.ts';
 import { AdmissionQueues } from '../../server/core/gateway/admission-queues.ts';
 import type { Gateway } from '../../server/core/gateway/api.ts';
-import { LATE_LOOK_MS } from '../../server/core/limits.ts';
+import { ADMISSION_POLL_MS } from '../../server/core/limits.ts';
 import { LOG_FORMAT_VERSION, Log, LogError } from '../../server/core/log/log.ts';
 import { messageProblem } from '../../server/core/peers/message-problem.ts';
 import { type Lane, laneOf, type PeerMessage } from '../../server/core/peers/messages.ts';
@@ -22,10 +22,10 @@ import { HostClock } from './host-clock.ts';
 import { Random } from './random.ts';
 import { hashOf, mix } from './run-hash.ts';
 import type { Scheduler } from './scheduler.ts';
-import { type Caller, ServedGateway } from './served-gateway.ts';
+import { ServedGateway, type SimCaller } from './served-gateway.ts';
 import { StreamReader } from './stream-reader.ts';
-import { Threads } from './threads.ts';
-import type { LedEntries, Work } from './work.ts';
+import { SimThreads } from './threads.ts';
+import type { LedEntries, RoundWork } from './work.ts';
 
 /** Duration of a disk write if the simulation has no cost model. */
 const WRITE_US = 30;
@@ -55,7 +55,7 @@ export interface HostOptions {
    * The CPU and disk model. If null, CPU time is free, and each input is handled at once on its
    * own.
    */
-  readonly busy: Busy | null;
+  readonly model: CostModel | null;
   readonly books: SimulatedBooksOptions;
   readonly bucket: Bucket;
   /**
@@ -77,7 +77,7 @@ export interface HostOptions {
     server: ServerId,
     unit: number,
     entry: Entry,
-    results: Results | null,
+    results: EntryResults | null,
   ) => void;
   /** Called after the server has deleted its replica of a unit that moved away. */
   readonly deleted?: (unit: number) => void;
@@ -86,7 +86,7 @@ export interface HostOptions {
 }
 
 /** The resources that make a simulated host's work take time: costs, CPU cores and disk. */
-export interface Busy {
+export interface CostModel {
   readonly costs: Costs;
   /** The CPU cores on which the host's threads run. */
   readonly cores: Cores;
@@ -97,7 +97,7 @@ export interface Busy {
   readonly sharedDisk: Cores | null;
 }
 
-type What = 'tick' | 'turn' | 'disk' | 'books' | 'doors' | 'fatal';
+type EventKind = 'tick' | 'turn' | 'disk' | 'books' | 'doors' | 'fatal';
 
 /** Counters of events on a simulated host. They show whether an injected fault took effect. */
 export interface HostCounts {
@@ -130,7 +130,7 @@ export class Host {
   #process = 0;
   #server: Server | null = null;
   /** The process's admission queues for client requests. Null until they are first needed. */
-  #doors: AdmissionQueues | null = null;
+  #queues: AdmissionQueues | null = null;
   /** The reader of each client's request stream, by connection. */
   readonly #readers = new Map<string, StreamReader>();
   /** Whether the process has closed its connections in order to exit. */
@@ -141,12 +141,12 @@ export class Host {
    */
   #outbox: { to: ServerId; lane: Lane; frame: PeerMessage[] }[] = [];
   /** Whether an iteration of the server's loop is already scheduled. */
-  #awake = false;
+  #isWoken = false;
   /** Timer ticks since the server's last tick ran. Its next tick is charged for their CPU cost. */
-  #ticksSlept = 0;
-  readonly #whats: Readonly<Record<What, number>>;
+  #ticksSkipped = 0;
+  readonly #labels: Readonly<Record<EventKind, number>>;
   /** The CPU model of the running process. Null if there is no process, or no cost model. */
-  #threads: Threads | null = null;
+  #threads: SimThreads | null = null;
   readonly #led: LedEntries = new Map();
   readonly #diskTimes: Random;
   /** Slowdown factor for all CPU work. 1 is normal. */
@@ -170,7 +170,7 @@ export class Host {
    * Whether the server was fit for a disaster promotion, as its last process reported when it
    * disconnected or ended. Null if unknown.
    */
-  lastShown: Promotability | null = null;
+  lastPromotability: Promotability | null = null;
   readonly #clock: HostClock;
   readonly counts: HostCounts = {
     held: 0,
@@ -192,19 +192,19 @@ export class Host {
     this.zone = options.server.zone;
     this.release = options.server.release;
     this.#clock = new HostClock(options.scheduler);
-    const what = (of: What) => hashOf(`server ${this.id} ${of}`);
-    this.#whats = {
-      tick: what('tick'),
-      turn: what('turn'),
-      disk: what('disk'),
-      books: what('books'),
-      doors: what('doors'),
-      fatal: what('fatal'),
+    const label = (of: EventKind) => hashOf(`server ${this.id} ${of}`);
+    this.#labels = {
+      tick: label('tick'),
+      turn: label('turn'),
+      disk: label('disk'),
+      books: label('books'),
+      doors: label('doors'),
+      fatal: label('fatal'),
     };
     this.#diskTimes = new Random(options.seed, `disk times of server ${this.id}`);
     this.disk = new SimDisk((kind, bytes, done) => {
       if (kind === 'sync' && this.#threads !== null) this.#threads.work.flushes += 1;
-      this.#atRoundEnd(() => this.#diskDoes(kind, bytes, () => this.#guard(done)));
+      this.#atRoundEnd(() => this.#scheduleDisk(kind, bytes, () => this.#guard(done)));
     });
   }
 
@@ -220,7 +220,7 @@ export class Host {
 
   /** Closes the process's connections. It keeps running, but is unreachable and sends nothing. */
   disconnect(): void {
-    this.lastShown = this.#server?.promotability ?? null;
+    this.lastPromotability = this.#server?.promotability ?? null;
     this.#isLeaving = true;
   }
 
@@ -233,7 +233,7 @@ export class Host {
     if (this.#server !== null) throw new Error(`server ${this.id} is running`);
     this.#process += 1;
     this.#isLeaving = false;
-    this.#awake = false;
+    this.#isWoken = false;
     this.#outbox = [];
     this.#threads = this.#startThreads();
     // A pause applies to the machine, and so to a new process too.
@@ -258,13 +258,13 @@ export class Host {
       openBooks: (unit) => this.#openBooks(unit),
       hasBooks: (unit) => this.#books.has(unit),
       removeBooks: (unit, done) =>
-        this.#later(BOOKS_US * this.booksSlowness, mix(this.#whats.books, unit), () => {
+        this.#later(BOOKS_US * this.booksSlowness, mix(this.#labels.books, unit), () => {
           this.#books.get(unit)?.remove();
           this.#books.delete(unit);
           this.#options.deleted?.(unit);
           done(null);
         }),
-      send: (to, message) => this.#say(to, message),
+      send: (to, message) => this.#enqueue(to, message),
       wake: () => this.#wake(),
       log: (level, text) => this.#options.log(this.id, level, text),
       ...(applied && { applied: (unit, entry, results) => applied(this.id, unit, entry, results) }),
@@ -289,7 +289,8 @@ export class Host {
     return {
       read: (url, name, done) => bucket.read(url, name, asInput(done)),
       create: (url, name, text, done) => bucket.create(url, name, text, asInput(done)),
-      promoted: (record) => this.#later(0, this.#whats.fatal, () => this.#options.promoted(record)),
+      promoted: (record) =>
+        this.#later(0, this.#labels.fatal, () => this.#options.promoted(record)),
     };
   }
 
@@ -331,9 +332,9 @@ export class Host {
     // Under a small memory limit, held write batches may be released even at the end of a graceful
     // stop.
     if (!this.#isLeaving || this.#options.server.holdLimits !== undefined)
-      this.lastShown = this.#server?.promotability ?? null;
+      this.lastPromotability = this.#server?.promotability ?? null;
     this.#server = null;
-    this.#doors = null;
+    this.#queues = null;
     this.#readers.clear();
     this.#process += 1;
     this.#threads?.stop();
@@ -350,7 +351,7 @@ export class Host {
    * Whether the main thread is working or has input queued, and so may hold received or unsent
    * frames.
    */
-  get isAtWork(): boolean {
+  get isBusy(): boolean {
     return this.#threads?.isLogicIdle === false;
   }
 
@@ -368,7 +369,7 @@ export class Host {
   /** Copies the log's files while the server is down. Returns a function that restores the copy. */
   copyLog(): () => void {
     const copy = this.disk.fork(() => {});
-    return () => this.disk.putBack(copy);
+    return () => this.disk.restoreFrom(copy);
   }
 
   /** Opens the log on a copy of the disk, as a process that started now would see it. */
@@ -380,7 +381,7 @@ export class Host {
    * Makes the stopped server the sole founder of a new cluster, with a new log that `fill` writes.
    * Used for a disaster promotion.
    */
-  refound(clusterId: string, topology: Topology, fill: (log: Log) => void): void {
+  foundCluster(clusterId: string, topology: Topology, fill: (log: Log) => void): void {
     const server = { ...this.#options.server, clusterId, topology, founders: [this.id] };
     this.#options = { ...this.#options, server };
     // `evenkeel promote` syncs the books before it writes the log, so no power cut undoes their
@@ -394,7 +395,7 @@ export class Host {
       if (error !== null) throw error;
     });
     for (const step of steps) step();
-    this.disk.putBack(disk);
+    this.disk.restoreFrom(disk);
   }
 
   #openLog(disk: SimDisk): Log {
@@ -409,7 +410,7 @@ export class Host {
   }
 
   /** Cancels any sync failure that was injected and hasn't happened yet. */
-  neverFails(): void {
+  cancelSyncFailure(): void {
     this.disk.failSyncs(0);
   }
 
@@ -432,7 +433,7 @@ export class Host {
   resume(): void {
     const held = this.#held;
     this.#held = null;
-    for (const run of held ?? []) this.#whenAwake(run);
+    for (const run of held ?? []) this.#whenResumed(run);
     this.#threads?.release();
   }
 
@@ -454,15 +455,15 @@ export class Host {
     const running = this.#server;
     if (running === null) return;
     this.#input(() => {
-      let needsTurn = false;
+      let needsRun = false;
       for (const message of frame) {
         const problem = messageProblem(message);
         if (problem !== null) throw new Error(`server ${from} says what no peer takes: ${problem}`);
-        needsTurn = running.receive(from, message) || needsTurn;
+        needsRun = running.receive(from, message) || needsRun;
       }
       this.#threads?.work.received(frame);
-      if (!needsTurn) return;
-      if (this.#threads === null) this.#turn();
+      if (!needsRun) return;
+      if (this.#threads === null) this.#iterate();
       else this.#wake();
     });
   }
@@ -471,26 +472,26 @@ export class Host {
    * Calls `read` with the server's gateway once the process has time for a client's input, or never
    * if there is no process. Without a `caller`, requests bypass admission control.
    */
-  serve(read: (gateway: Gateway) => void, caller: Caller | null = null): void {
+  serve(read: (gateway: Gateway) => void, caller: SimCaller | null = null): void {
     const running = this.#server;
     if (running === null) return;
     const isFree = this.#threads === null && caller === null;
     this.#input(() => read(isFree ? running.gateway : this.#served(running, caller)));
   }
 
-  #served({ gateway }: Server, caller: Caller | null): Gateway {
-    this.#doors ??= this.#openDoors(gateway);
+  #served({ gateway }: Server, caller: SimCaller | null): Gateway {
+    this.#queues ??= this.#openQueues(gateway);
     return new ServedGateway({
       gateway,
-      queues: this.#doors,
+      queues: this.#queues,
       caller,
-      reader: caller?.isStream === true ? this.#readerOf(caller.peer, this.#doors) : null,
-      asked: (events) => {
+      reader: caller?.isStream === true ? this.#readerOf(caller.peer, this.#queues) : null,
+      onRequest: (events) => {
         if (this.#threads === null) return;
         this.#threads.work.requests += 1;
         this.#threads.work.requestTransfers += events;
       },
-      leave: (answer) => this.#atRoundEnd(answer),
+      respond: (answer) => this.#atRoundEnd(answer),
     });
   }
 
@@ -498,21 +499,21 @@ export class Host {
     let reader = this.#readers.get(peer);
     if (reader === undefined) {
       reader = new StreamReader(peer, writes, (run) =>
-        this.#later(0, this.#whats.doors, () => this.#input(run)),
+        this.#later(0, this.#labels.doors, () => this.#input(run)),
       );
       this.#readers.set(peer, reader);
     }
     return reader;
   }
 
-  #openDoors(gateway: Gateway): AdmissionQueues {
+  #openQueues(gateway: Gateway): AdmissionQueues {
     const queues = new AdmissionQueues(gateway, () => this.#clock.monotonicUs / 1_000);
-    const look = () =>
-      this.#later(LATE_LOOK_MS * 1_000, this.#whats.doors, () => {
+    const poll = () =>
+      this.#later(ADMISSION_POLL_MS * 1_000, this.#labels.doors, () => {
         this.#input(() => queues.step());
-        look();
+        poll();
       });
-    look();
+    poll();
     return queues;
   }
 
@@ -521,10 +522,10 @@ export class Host {
    * 100 ms.
    */
   sendClientsAwayIfCutOff(): void {
-    this.#whenAwake(() =>
+    this.#whenResumed(() =>
       this.#guard(() => {
         this.#server?.sendClientsAwayIfCutOff();
-        this.#turn();
+        this.#iterate();
       }),
     );
   }
@@ -544,18 +545,18 @@ export class Host {
   }
 
   #wake(): void {
-    if (this.#awake) return;
-    this.#awake = true;
+    if (this.#isWoken) return;
+    this.#isWoken = true;
     if (this.#threads === null) {
-      this.#later(0, this.#whats.turn, () => {
-        this.#awake = false;
-        this.#guard(() => this.#turn());
+      this.#later(0, this.#labels.turn, () => {
+        this.#isWoken = false;
+        this.#guard(() => this.#iterate());
       });
     } else this.#threads.wake();
   }
 
-  #turn(): void {
-    this.#server?.turn();
+  #iterate(): void {
+    this.#server?.runIteration();
     const frames = this.#outbox;
     this.#outbox = [];
     for (const { to, lane, frame } of frames) this.#send(to, lane, frame);
@@ -565,28 +566,28 @@ export class Host {
     if (!this.#isLeaving) this.#options.send(this.id, to, lane, frame);
   }
 
-  #startThreads(): Threads | null {
-    const { busy } = this.#options;
-    if (busy === null) return null;
-    return new Threads({
-      costs: busy.costs,
-      cores: busy.cores,
-      whats: this.#whats,
+  #startThreads(): SimThreads | null {
+    const { model } = this.#options;
+    if (model === null) return null;
+    return new SimThreads({
+      costs: model.costs,
+      cores: model.cores,
+      labels: this.#labels,
       slowness: this,
       round: (inputs, work) => this.#round(inputs, work),
       roundEnded: () => {
-        if (this.#awake) this.#threads?.wake();
+        if (this.#isWoken) this.#threads?.wake();
       },
       committed: (done) => this.#input(done),
     });
   }
 
-  #round(inputs: readonly (() => void)[], work: Work): void {
+  #round(inputs: readonly (() => void)[], work: RoundWork): void {
     for (const input of inputs) this.#guard(input);
-    if (this.#awake) {
-      this.#awake = false;
-      work.turns += 1;
-      this.#guard(() => this.#server?.turn());
+    if (this.#isWoken) {
+      this.#isWoken = false;
+      work.iterations += 1;
+      this.#guard(() => this.#server?.runIteration());
     }
     for (const { to, lane, frame } of this.#outbox.splice(0)) {
       work.sent(frame, this.#led);
@@ -600,27 +601,27 @@ export class Host {
     else this.#threads.atRoundEnd(leave);
   }
 
-  #diskDoes(kind: 'write' | 'sync' | 'remove', bytes: number, done: () => void): void {
-    const { busy } = this.#options;
-    if (busy === null) {
-      const usualUs = kind === 'sync' ? SYNC_US : WRITE_US;
-      this.#later(usualUs * this.diskSlowness, this.#whats.disk, done);
+  #scheduleDisk(kind: 'write' | 'sync' | 'remove', bytes: number, done: () => void): void {
+    const { model } = this.#options;
+    if (model === null) {
+      const baseUs = kind === 'sync' ? SYNC_US : WRITE_US;
+      this.#later(baseUs * this.diskSlowness, this.#labels.disk, done);
       return;
     }
-    const { disk } = busy.costs;
+    const { disk } = model.costs;
     const at = this.#diskTimes.next() / 0x1_0000_0000;
-    const usualUs =
+    const baseUs =
       kind === 'sync'
         ? quantile(disk.syncUs, at, 'linear')
         : quantile(disk.writeUs, at, 'linear') + (bytes / 1_024) * disk.writeKibUs;
-    const us = usualUs * this.diskSlowness;
-    if (busy.sharedDisk === null) {
-      this.#later(us, this.#whats.disk, () => this.#input(done));
+    const us = baseUs * this.diskSlowness;
+    if (model.sharedDisk === null) {
+      this.#later(us, this.#labels.disk, () => this.#input(done));
       return;
     }
     const process = this.#process;
-    busy.sharedDisk.run(
-      this.#whats.disk,
+    model.sharedDisk.run(
+      this.#labels.disk,
       () => us,
       () => {
         if (process === this.#process) this.#input(done);
@@ -628,7 +629,7 @@ export class Host {
     );
   }
 
-  #say(to: ServerId, message: PeerMessage): void {
+  #enqueue(to: ServerId, message: PeerMessage): void {
     const lane = laneOf(message);
     const open = this.#outbox.find((frame) => frame.to === to && frame.lane === lane);
     if (open === undefined) this.#outbox.push({ to, lane, frame: [message] });
@@ -636,9 +637,9 @@ export class Host {
   }
 
   #tick(): void {
-    this.#later(this.#clock.realUs(this.#options.server.tickMs * 1_000), this.#whats.tick, () => {
+    this.#later(this.#clock.realUs(this.#options.server.tickMs * 1_000), this.#labels.tick, () => {
       this.counts.ticks += 1;
-      this.#ticksSlept = Math.min(this.#ticksSlept + 1, TICKS_AT_ONCE_MAX);
+      this.#ticksSkipped = Math.min(this.#ticksSkipped + 1, TICKS_AT_ONCE_MAX);
       this.#archive();
       if (this.checksBooks) this.#checkBooks();
       const threads = this.#threads;
@@ -647,7 +648,7 @@ export class Host {
         else {
           this.#guard(() => {
             this.#server?.tick();
-            this.#turn();
+            this.#iterate();
           });
         }
       }
@@ -670,16 +671,16 @@ export class Host {
     for (const { unit } of this.#server?.units ?? []) this.#books.get(unit)!.check(begins);
   }
 
-  #tickOn({ work }: Threads): void {
-    work.tickUnits += this.#ticksSlept * (this.#server?.units.length ?? 0);
-    this.#ticksSlept = 0;
+  #tickOn({ work }: SimThreads): void {
+    work.tickUnits += this.#ticksSkipped * (this.#server?.units.length ?? 0);
+    this.#ticksSkipped = 0;
     this.#server?.tick();
     this.#wake();
   }
 
   #fatal(error: Error): void {
     this.#server?.stop();
-    this.#later(0, this.#whats.fatal, () => this.#options.fatal(this.id, error));
+    this.#later(0, this.#labels.fatal, () => this.#options.fatal(this.id, error));
   }
 
   /**
@@ -696,7 +697,7 @@ export class Host {
 
   /** Passes an input to the main thread: at once, or when it is neither paused nor busy. */
   #input(run: () => void): void {
-    this.#whenAwake(() => {
+    this.#whenResumed(() => {
       if (this.#threads === null) this.#guard(run);
       else this.#threads.push(run);
     });
@@ -706,10 +707,10 @@ export class Host {
    * Schedules `run` for the current process. It waits while that is paused, and is dropped if it
    * has ended.
    */
-  #later(delayUs: number, what: number, run: () => void): void {
+  #later(delayUs: number, label: number, run: () => void): void {
     const process = this.#process;
-    this.#options.scheduler.after(delayUs, what, () => {
-      if (process === this.#process) this.#whenAwake(run);
+    this.#options.scheduler.after(delayUs, label, () => {
+      if (process === this.#process) this.#whenResumed(run);
     });
   }
 
@@ -717,9 +718,9 @@ export class Host {
    * Calls `run` with the server, as for input from a connection: it waits while the process is
    * paused, and is dropped if there is none.
    */
-  whenAwake(run: (server: Server) => void): void {
+  whenResumed(run: (server: Server) => void): void {
     const running = this.#server;
-    if (running !== null) this.#whenAwake(() => run(running));
+    if (running !== null) this.#whenResumed(() => run(running));
   }
 
   /** A number that identifies the current process. It changes at every start and exit. */
@@ -730,7 +731,7 @@ export class Host {
   /**
    * Calls `run` now or, if the process is paused, when it resumes, provided that it is still alive.
    */
-  #whenAwake(run: () => void): void {
+  #whenResumed(run: () => void): void {
     if (this.#held === null) {
       run();
       return;
@@ -749,7 +750,7 @@ export class Host {
       const schedule = (bytes: number, done: () => void) => {
         this.counts.commits += 1;
         const us = (BOOKS_US + Math.ceil(bytes / BOOKS_BYTES_PER_US)) * this.booksSlowness;
-        if (this.#threads === null) this.#later(us, mix(this.#whats.books, unit), done);
+        if (this.#threads === null) this.#later(us, mix(this.#labels.books, unit), done);
         else this.#threads.commit(bytes, done);
       };
       books = new SimulatedBooks(unit, schedule, this.#options.books);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Lane, PeerMessage } from '../../server/core/peers/messages.ts';
-import { Network, SOUND_LINK } from './network.ts';
+import { HEALTHY_LINK, Network } from './network.ts';
 import { Random } from './random.ts';
 import { Scheduler } from './scheduler.ts';
 
@@ -38,8 +38,8 @@ function start(loss?: number) {
     numbers: () => arrived.map(({ number }) => number),
     times: () => arrived.map(({ atUs }) => atUs),
     brokenTimes: () => broken,
-    set: (faults: Partial<typeof SOUND_LINK>) =>
-      network.setFaults(1, 2, { ...SOUND_LINK, ...faults }),
+    set: (faults: Partial<typeof HEALTHY_LINK>) =>
+      network.setFaults(1, 2, { ...HEALTHY_LINK, ...faults }),
     send: (from: number, to: number, lane: Lane = 'bulk', bytes?: number) => {
       for (let number = from; number < to; number += 1) {
         network.send(1, 2, lane, [message(number, bytes)]);

@@ -35,7 +35,7 @@ export interface LinkFaults {
 
 const UNBOUNDED = Number.POSITIVE_INFINITY;
 
-export const SOUND_LINK: LinkFaults = {
+export const HEALTHY_LINK: LinkFaults = {
   cut: false,
   clogged: false,
   delayUs: 0,
@@ -77,9 +77,9 @@ export interface NetworkOptions {
 }
 
 /** Tag in the run hash for the arrival of a reordered frame. */
-const OVERTAKEN = 1;
+const REORDERED = 1;
 /** Tag in the run hash for the arrival of a duplicate frame. */
-const AGAIN = 2;
+const DUPLICATED = 2;
 /** Tag in the run hash for the end of a frame's transmission over a link of limited bandwidth. */
 const CARRIED = 3;
 /** Usual maximum delay of a duplicate frame after the original. */
@@ -95,9 +95,9 @@ const PACKET_BYTES = 1_400;
  * Initial retransmission timeout. A packet's first loss is detected after 2 round trips, and each
  * further loss after this timeout, with exponential backoff.
  */
-const REPEAT_US_MIN = 200_000;
+const RTO_US_MIN = 200_000;
 /** Number of lost retransmissions of one packet that breaks the connection. */
-const REPEATS_MAX = 6;
+const RESENDS_MAX = 6;
 /**
  * Size limit of the send queue of each peer stream. Beyond it the oldest frames are dropped, as in
  * a real server.
@@ -113,17 +113,17 @@ interface Connection {
   arrivesUntilUs: number;
 }
 
-interface Waiting {
+interface QueuedFrame {
   readonly frame: readonly PeerMessage[];
   readonly bytes: number;
 }
 
-interface LaneState {
+interface StreamState {
   /**
    * A hash of sender, receiver and traffic class, which identifies this stream's events in the run
    * hash.
    */
-  readonly what: number;
+  readonly label: number;
   connection: Connection;
   /**
    * Arrival time of the last frame sent in order. The next one arrives later, which keeps the
@@ -134,20 +134,20 @@ interface LaneState {
    * Frames queued on a clogged or bandwidth-limited link, oldest first. The first is being
    * transmitted.
    */
-  waiting: Waiting[];
+  waiting: QueuedFrame[];
   waitingBytes: number;
   /**
    * Generation of the transmission in progress. Incrementing it cancels the scheduled completion.
    */
-  carrying: number;
+  generation: number;
 }
 
 /** The state of one direction of the link between two servers. */
-interface Way {
+interface LinkState {
   readonly from: ServerId;
   readonly to: ServerId;
   readonly model: LinkModel;
-  readonly lanes: Readonly<Record<Lane, LaneState>>;
+  readonly lanes: Readonly<Record<Lane, StreamState>>;
   faults: LinkFaults;
   readonly counts: LinkCounts;
 }
@@ -160,21 +160,21 @@ interface Way {
 export class Network {
   readonly #options: NetworkOptions;
   /** The directed links in order of first use, keyed by `from * 65,536 + to`. */
-  readonly #ways = new Map<number, Way>();
+  readonly #links = new Map<number, LinkState>();
 
-  #underWay = 0;
+  #inFlight = 0;
 
   constructor(options: NetworkOptions) {
     this.#options = options;
   }
 
   /** Number of frames in flight. */
-  get underWay(): number {
-    return this.#underWay;
+  get inFlight(): number {
+    return this.#inFlight;
   }
 
   send(from: ServerId, to: ServerId, lane: Lane, frame: readonly PeerMessage[]): void {
-    this.#send(this.#way(from, to), lane, frame);
+    this.#send(this.#link(from, to), lane, frame);
   }
 
   /**
@@ -182,18 +182,18 @@ export class Network {
    * is lifted.
    */
   setFaults(from: ServerId, to: ServerId, faults: LinkFaults): void {
-    const way = this.#way(from, to);
-    way.faults = faults;
-    this.#carry(way, 'control');
-    this.#carry(way, 'bulk');
+    const link = this.#link(from, to);
+    link.faults = faults;
+    this.#drain(link, 'control');
+    this.#drain(link, 'bulk');
   }
 
   faults(from: ServerId, to: ServerId): LinkFaults {
-    return this.#way(from, to).faults;
+    return this.#link(from, to).faults;
   }
 
   counts(from: ServerId, to: ServerId): Readonly<LinkCounts> {
-    return this.#way(from, to).counts;
+    return this.#link(from, to).counts;
   }
 
   /**
@@ -204,7 +204,7 @@ export class Network {
     this.setFaults(from, to, { ...this.faults(from, to), cut: true });
   }
 
-  mend(from: ServerId, to: ServerId): void {
+  uncut(from: ServerId, to: ServerId): void {
     this.setFaults(from, to, { ...this.faults(from, to), cut: false });
   }
 
@@ -214,7 +214,7 @@ export class Network {
   }
 
   heal(): void {
-    for (const { from, to } of this.#ways.values()) this.setFaults(from, to, SOUND_LINK);
+    for (const { from, to } of this.#links.values()) this.setFaults(from, to, HEALTHY_LINK);
   }
 
   /**
@@ -223,112 +223,112 @@ export class Network {
    */
   processEnded(server: ServerId): void {
     const { scheduler, random } = this.#options;
-    for (const way of this.#ways.values()) {
-      if (way.from !== server && way.to !== server) continue;
-      for (const lane of [way.lanes.control, way.lanes.bulk]) {
-        const underWayUs =
-          Math.min(lane.lastArrivalUs, scheduler.nowUs + way.model.delayUs) - scheduler.nowUs;
-        const partUs = way.from === server ? random.below(Math.max(0, underWayUs) + 1) : -1;
+    for (const link of this.#links.values()) {
+      if (link.from !== server && link.to !== server) continue;
+      for (const lane of [link.lanes.control, link.lanes.bulk]) {
+        const inFlightUs =
+          Math.min(lane.lastArrivalUs, scheduler.nowUs + link.model.delayUs) - scheduler.nowUs;
+        const partUs = link.from === server ? random.below(Math.max(0, inFlightUs) + 1) : -1;
         this.#disconnect(lane, scheduler.nowUs + partUs);
       }
     }
   }
 
-  #send(way: Way, lane: Lane, frame: readonly PeerMessage[]): void {
-    const { faults, counts } = way;
+  #send(link: LinkState, lane: Lane, frame: readonly PeerMessage[]): void {
+    const { faults, counts } = link;
     if (faults.cut) counts.cut += 1;
-    else if (faults.clogged || faults.bytesPerMs < UNBOUNDED) this.#wait(way, lane, frame);
-    else this.#transmit(way, lane, frame);
+    else if (faults.clogged || faults.bytesPerMs < UNBOUNDED) this.#wait(link, lane, frame);
+    else this.#transmit(link, lane, frame);
   }
 
-  #wait(way: Way, lane: Lane, frame: readonly PeerMessage[]): void {
-    const state = way.lanes[lane];
+  #wait(link: LinkState, lane: Lane, frame: readonly PeerMessage[]): void {
+    const state = link.lanes[lane];
     const bytes = frameBytes(frame);
-    way.counts.held += way.faults.clogged ? 1 : 0;
-    way.counts.queued += state.waiting.length > 0 ? 1 : 0;
+    link.counts.held += link.faults.clogged ? 1 : 0;
+    link.counts.queued += state.waiting.length > 0 ? 1 : 0;
     state.waiting.push({ frame, bytes });
     state.waitingBytes += bytes;
     while (state.waitingBytes > QUEUE_BYTES_MAX[lane] && state.waiting.length > 2) {
       // Never drop the first frame, which is partly transmitted.
       state.waitingBytes -= state.waiting.splice(1, 1)[0]!.bytes;
-      way.counts.dropped += 1;
+      link.counts.dropped += 1;
     }
-    if (state.waiting.length === 1) this.#carry(way, lane);
+    if (state.waiting.length === 1) this.#drain(link, lane);
   }
 
   /**
    * Starts or restarts the transmission of a stream's queued frames under the link's current
    * faults.
    */
-  #carry(way: Way, lane: Lane): void {
+  #drain(link: LinkState, lane: Lane): void {
     const { scheduler } = this.#options;
-    const state = way.lanes[lane];
-    state.carrying += 1;
-    if (way.faults.clogged) return;
-    if (way.faults.bytesPerMs === UNBOUNDED) {
-      for (const { frame } of this.#empty(state)) this.#send(way, lane, frame);
+    const state = link.lanes[lane];
+    state.generation += 1;
+    if (link.faults.clogged) return;
+    if (link.faults.bytesPerMs === UNBOUNDED) {
+      for (const { frame } of this.#empty(state)) this.#send(link, lane, frame);
       return;
     }
     const first = state.waiting[0];
     if (first === undefined) return;
-    const { carrying } = state;
-    const tookUs = (first.bytes / way.faults.bytesPerMs) * 1_000;
-    scheduler.after(tookUs, mix(state.what, CARRIED), () => {
-      if (carrying !== state.carrying) return;
+    const { generation } = state;
+    const tookUs = (first.bytes / link.faults.bytesPerMs) * 1_000;
+    scheduler.after(tookUs, mix(state.label, CARRIED), () => {
+      if (generation !== state.generation) return;
       state.waiting.shift();
       state.waitingBytes -= first.bytes;
-      if (way.faults.cut) way.counts.cut += 1;
-      else this.#transmit(way, lane, first.frame);
-      this.#carry(way, lane);
+      if (link.faults.cut) link.counts.cut += 1;
+      else this.#transmit(link, lane, first.frame);
+      this.#drain(link, lane);
     });
   }
 
-  #empty(state: LaneState): Waiting[] {
-    state.carrying += 1;
+  #empty(state: StreamState): QueuedFrame[] {
+    state.generation += 1;
     state.waitingBytes = 0;
     return state.waiting.splice(0);
   }
 
-  #transmit(way: Way, lane: Lane, frame: readonly PeerMessage[]): void {
+  #transmit(link: LinkState, lane: Lane, frame: readonly PeerMessage[]): void {
     const { scheduler, random } = this.#options;
-    const { faults, counts, model } = way;
-    const state = way.lanes[lane];
+    const { faults, counts, model } = link;
+    const state = link.lanes[lane];
     const jitterUs = random.below(model.jitterUs + faults.jitterUs + 1);
     const loss = Math.max(faults.loss, model.loss ?? 0);
-    const repeatUs = loss === 0 ? 0 : this.#repeatUs(way, frame, loss);
-    if (repeatUs === null) {
-      this.#break(way, state);
+    const resendUs = loss === 0 ? 0 : this.#resendUs(link, frame, loss);
+    if (resendUs === null) {
+      this.#break(link, state);
       return;
     }
     if (faults.delayUs + faults.jitterUs > 0) counts.delayed += 1;
-    const earliestUs = scheduler.nowUs + model.delayUs + faults.delayUs + jitterUs + repeatUs;
+    const earliestUs = scheduler.nowUs + model.delayUs + faults.delayUs + jitterUs + resendUs;
     const { connection } = state;
-    const what = hashFrame(state.what, frame);
+    const label = hashFrame(state.label, frame);
     const arrive = () => {
-      this.#underWay -= 1;
+      this.#inFlight -= 1;
       if (scheduler.nowUs > connection.arrivesUntilUs) return;
-      if (way.faults.cut) counts.cut += 1;
-      else if (this.#options.isUp(way.to)) this.#options.deliver(way.from, way.to, frame);
+      if (link.faults.cut) counts.cut += 1;
+      else if (this.#options.isUp(link.to)) this.#options.deliver(link.from, link.to, frame);
     };
     if (faults.reorder > 0 && random.chance(faults.reorder)) {
       counts.reordered += 1;
       const laterUs = earliestUs + random.below(REORDER_LATER_US_MAX);
-      this.#underWay += 1;
-      scheduler.after(laterUs - scheduler.nowUs, mix(what, OVERTAKEN), arrive);
+      this.#inFlight += 1;
+      scheduler.after(laterUs - scheduler.nowUs, mix(label, REORDERED), arrive);
       return;
     }
     // Two frames never arrive at the same time, because simultaneous events run in random order.
     const arrivalUs = Math.max(earliestUs, state.lastArrivalUs + 1);
     state.lastArrivalUs = arrivalUs;
-    this.#underWay += 1;
-    scheduler.after(arrivalUs - scheduler.nowUs, what, arrive);
+    this.#inFlight += 1;
+    scheduler.after(arrivalUs - scheduler.nowUs, label, arrive);
     if (faults.duplicate > 0 && random.chance(faults.duplicate)) {
       counts.duplicated += 1;
       const isLong = random.chance(LONG_LATER);
       const latestUs = isLong ? DUPLICATE_LONG_LATER_US_MAX : DUPLICATE_LATER_US_MAX;
       const againUs = arrivalUs + random.below(latestUs);
-      this.#underWay += 1;
-      scheduler.after(againUs - scheduler.nowUs, mix(what, AGAIN), arrive);
+      this.#inFlight += 1;
+      scheduler.after(againUs - scheduler.nowUs, mix(label, DUPLICATED), arrive);
     }
   }
 
@@ -336,42 +336,42 @@ export class Network {
    * Returns the delay that packet loss and retransmission add to a frame, or null if the connection
    * breaks.
    */
-  #repeatUs(way: Way, frame: readonly PeerMessage[], loss: number): number | null {
+  #resendUs(link: LinkState, frame: readonly PeerMessage[], loss: number): number | null {
     const { random } = this.#options;
     const packets = Math.ceil(frameBytes(frame) / PACKET_BYTES);
     if (!random.chance(1 - (1 - loss) ** packets)) return 0;
-    way.counts.resent += 1;
-    let waitUs = 4 * (way.model.delayUs + way.faults.delayUs);
-    for (let repeats = 1; random.chance(loss); repeats += 1) {
-      if (repeats === REPEATS_MAX) return null;
-      waitUs += REPEAT_US_MIN * 2 ** (repeats - 1);
+    link.counts.resent += 1;
+    let waitUs = 4 * (link.model.delayUs + link.faults.delayUs);
+    for (let resends = 1; random.chance(loss); resends += 1) {
+      if (resends === RESENDS_MAX) return null;
+      waitUs += RTO_US_MIN * 2 ** (resends - 1);
     }
     return waitUs;
   }
 
-  #break(way: Way, lane: LaneState): void {
-    way.counts.broken += 1;
+  #break(link: LinkState, lane: StreamState): void {
+    link.counts.broken += 1;
     this.#disconnect(lane, this.#options.scheduler.nowUs - 1);
-    this.#options.broken(way.from, way.to);
+    this.#options.broken(link.from, link.to);
   }
 
-  #disconnect(lane: LaneState, arrivesUntilUs: number): void {
+  #disconnect(lane: StreamState, arrivesUntilUs: number): void {
     lane.connection.arrivesUntilUs = arrivesUntilUs;
     lane.connection = { arrivesUntilUs: Number.POSITIVE_INFINITY };
     lane.lastArrivalUs = Math.min(lane.lastArrivalUs, arrivesUntilUs);
     this.#empty(lane);
   }
 
-  #way(from: ServerId, to: ServerId): Way {
+  #link(from: ServerId, to: ServerId): LinkState {
     const key = from * 0x1_0000 + to;
-    let way = this.#ways.get(key);
-    if (way === undefined) {
+    let link = this.#links.get(key);
+    if (link === undefined) {
       const model = this.#options.link(from, to);
-      const lanes = { control: newLane(from, to, 'control'), bulk: newLane(from, to, 'bulk') };
-      way = { from, to, model, lanes, faults: SOUND_LINK, counts: { ...NO_COUNTS } };
-      this.#ways.set(key, way);
+      const lanes = { control: newStream(from, to, 'control'), bulk: newStream(from, to, 'bulk') };
+      link = { from, to, model, lanes, faults: HEALTHY_LINK, counts: { ...NO_COUNTS } };
+      this.#links.set(key, link);
     }
-    return way;
+    return link;
   }
 }
 
@@ -387,13 +387,13 @@ const NO_COUNTS: LinkCounts = {
   dropped: 0,
 };
 
-function newLane(from: ServerId, to: ServerId, lane: Lane): LaneState {
+function newStream(from: ServerId, to: ServerId, lane: Lane): StreamState {
   return {
-    what: hashOf(`${from}>${to} ${lane}`),
+    label: hashOf(`${from}>${to} ${lane}`),
     connection: { arrivesUntilUs: Number.POSITIVE_INFINITY },
     lastArrivalUs: 0,
     waiting: [],
     waitingBytes: 0,
-    carrying: 0,
+    generation: 0,
   };
 }

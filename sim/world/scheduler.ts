@@ -7,15 +7,15 @@ interface Event {
    * Whether the event keeps its time when idle time is skipped. Other events are postponed by the
    * skip.
    */
-  readonly appointed: boolean;
+  readonly isFixed: boolean;
   /** Random tie-breaker among simultaneous events, so that no code can depend on their order. */
-  readonly shuffle: number;
+  readonly tieBreak: number;
   readonly sequence: number;
   /**
    * Hash of the event's label, for the run hash. Hashing a string each time would cost more than
    * most events.
    */
-  readonly what: number;
+  readonly label: number;
   readonly run: () => void;
 }
 
@@ -58,7 +58,7 @@ export class Scheduler {
   }
 
   /** Mixes a fact into the run hash, so that runs that differ in it get different hashes. */
-  note(fact: string | number): void {
+  record(fact: string | number): void {
     this.#hash = mix(this.#hash, typeof fact === 'number' ? fact : hashOf(fact));
   }
 
@@ -66,13 +66,13 @@ export class Scheduler {
    * Schedules `run` after a delay. `label` describes the event for the run hash. Frequent events
    * pass a precomputed hash instead of a string.
    */
-  after(delayUs: number, what: string | number, run: () => void): void {
-    this.#add(delayUs, what, run, false);
+  after(delayUs: number, label: string | number, run: () => void): void {
+    this.#add(delayUs, label, run, false);
   }
 
   /** Schedules `run` after a delay, at a fixed time that `skipIdle` doesn't postpone. */
-  appoint(delayUs: number, what: string | number, run: () => void): void {
-    this.#add(delayUs, what, run, true);
+  afterFixed(delayUs: number, label: string | number, run: () => void): void {
+    this.#add(delayUs, label, run, true);
   }
 
   /**
@@ -82,12 +82,12 @@ export class Scheduler {
    */
   skipIdle(marginUs: number, limitUs: number): void {
     let nextUs = limitUs;
-    for (const { appointed, timeUs } of this.#heap) {
-      if (appointed) nextUs = Math.min(nextUs, timeUs);
+    for (const { isFixed, timeUs } of this.#heap) {
+      if (isFixed) nextUs = Math.min(nextUs, timeUs);
     }
     const skipUs = nextUs - marginUs - this.#nowUs;
     if (!(skipUs > 0) || skipUs === Infinity) return;
-    for (const event of this.#heap) if (!event.appointed) event.timeUs += skipUs;
+    for (const event of this.#heap) if (!event.isFixed) event.timeUs += skipUs;
     // A sorted array is a valid heap.
     this.#heap.sort((a, b) => (before(a, b) ? -1 : 1));
     this.#nowUs += skipUs;
@@ -95,16 +95,16 @@ export class Scheduler {
     this.#hash = mixWide(this.#hash, skipUs);
   }
 
-  #add(delayUs: number, what: string | number, run: () => void, appointed: boolean): void {
-    if (!(delayUs >= 0)) throw new RangeError(`event ${what}: delay ${delayUs} us`);
+  #add(delayUs: number, label: string | number, run: () => void, isFixed: boolean): void {
+    if (!(delayUs >= 0)) throw new RangeError(`event ${label}: delay ${delayUs} us`);
     const timeUs = this.#nowUs + Math.round(delayUs);
     this.#sequence += 1;
     this.#push({
       timeUs,
-      appointed,
-      shuffle: this.#random.next(),
+      isFixed,
+      tieBreak: this.#random.next(),
       sequence: this.#sequence,
-      what: typeof what === 'number' ? what : hashOf(what),
+      label: typeof label === 'number' ? label : hashOf(label),
       run,
     });
   }
@@ -115,7 +115,7 @@ export class Scheduler {
       const event = this.#pop();
       this.#nowUs = event.timeUs;
       this.#ran += 1;
-      this.#hash = mix(mixWide(this.#hash, event.timeUs), event.what);
+      this.#hash = mix(mixWide(this.#hash, event.timeUs), event.label);
       event.run();
       if (until()) return;
     }
@@ -156,6 +156,6 @@ export class Scheduler {
 
 function before(a: Event, b: Event): boolean {
   if (a.timeUs !== b.timeUs) return a.timeUs < b.timeUs;
-  if (a.shuffle !== b.shuffle) return a.shuffle < b.shuffle;
+  if (a.tieBreak !== b.tieBreak) return a.tieBreak < b.tieBreak;
   return a.sequence < b.sequence;
 }

@@ -5,9 +5,9 @@ import type {
   AdmissionQueues,
 } from '../../server/core/gateway/admission-queues.ts';
 import type {
-  BundleProgress,
   CrossingsQuery,
   Done,
+  EarlyResults,
   ErasureDone,
   ErasureRequest,
   Gateway,
@@ -29,7 +29,7 @@ const NO_WORDS = new Uint32Array(0);
 const NO_TOKEN = new Uint8Array(0);
 
 /** A simulated client, as a server's admission control identifies it. */
-export interface Caller {
+export interface SimCaller {
   /** Name of the client's connection. */
   readonly peer: string;
   /**
@@ -43,16 +43,16 @@ export interface ServedOptions {
   readonly gateway: Gateway;
   readonly queues: AdmissionQueues;
   /** The client, or null for a caller that bypasses admission control, such as a checker. */
-  readonly caller: Caller | null;
+  readonly caller: SimCaller | null;
   /** The reader of the client's stream, or null for a unary call. */
   readonly reader: StreamReader | null;
   /**
    * Called for each request that is read, with its number of accounts, transfers or ids, to charge
    * CPU time.
    */
-  readonly asked: (events: number) => void;
+  readonly onRequest: (events: number) => void;
   /** Runs `send` when the server's current event-loop round ends, which is when responses leave. */
-  readonly leave: (answer: () => void) => void;
+  readonly respond: (send: () => void) => void;
 }
 
 /**
@@ -68,16 +68,16 @@ export class ServedGateway implements Gateway {
     this.#gateway = options.gateway;
   }
 
-  get hasRoom(): boolean {
-    return this.#gateway.hasRoom;
+  get hasCapacity(): boolean {
+    return this.#gateway.hasCapacity;
   }
 
   get bundlesByDebitUnit(): boolean {
     return this.#gateway.bundlesByDebitUnit === true;
   }
 
-  onRoom(callback: () => void): void {
-    this.#gateway.onRoom(callback);
+  onCapacity(callback: () => void): void {
+    this.#gateway.onCapacity(callback);
   }
 
   limitParts(bytesMax: number): void {
@@ -95,10 +95,10 @@ export class ServedGateway implements Gateway {
     count: number,
     balances: boolean,
     done: GatewayDone,
-    bundle?: BundleProgress,
+    bundle?: EarlyResults,
   ): RequestHandle {
-    const progress: BundleProgress | undefined =
-      bundle && ((ended, results) => this.#options.leave(() => bundle(ended, results)));
+    const progress: EarlyResults | undefined =
+      bundle && ((ended, results) => this.#options.respond(() => bundle(ended, results)));
     return this.#write(records, count, done, (finish) =>
       this.#gateway.createTransfers(records, count, balances, finish, progress),
     );
@@ -130,7 +130,7 @@ export class ServedGateway implements Gateway {
     queries: readonly AccountTransfersRequest[],
     done: StatementsDone,
   ): RequestHandle {
-    return this.#ask(this.#options.queues.reads, 0, queries.length, [], done, (finish) =>
+    return this.#admit(this.#options.queues.reads, 0, queries.length, [], done, (finish) =>
       this.#gateway.consistentStatements(queries, finish),
     );
   }
@@ -167,28 +167,37 @@ export class ServedGateway implements Gateway {
   }
 
   openCrossings(query: CrossingsQuery, done: GatewayDone): RequestHandle {
-    return this.#ask(null, 0, 1, NO_WORDS, done, (finish) =>
+    return this.#admit(null, 0, 1, NO_WORDS, done, (finish) =>
       this.#gateway.openCrossings(query, finish),
     );
   }
 
   trialBalance(epoch: number, done: TrialBalanceDone): RequestHandle {
-    return this.#ask(null, 0, 1, null, done, (finish) => this.#gateway.trialBalance(epoch, finish));
+    return this.#admit(null, 0, 1, null, done, (finish) =>
+      this.#gateway.trialBalance(epoch, finish),
+    );
   }
 
-  #write(records: Uint32Array, count: number, done: GatewayDone, ask: Ask): RequestHandle {
-    return this.#ask(this.#options.queues.writes, records.byteLength, count, NO_WORDS, done, ask);
+  #write(records: Uint32Array, count: number, done: GatewayDone, start: Start): RequestHandle {
+    return this.#admit(
+      this.#options.queues.writes,
+      records.byteLength,
+      count,
+      NO_WORDS,
+      done,
+      start,
+    );
   }
 
-  #read(count: number, done: GatewayDone, ask: Ask): RequestHandle {
-    return this.#ask(this.#options.queues.reads, 0, count, NO_WORDS, done, ask);
+  #read(count: number, done: GatewayDone, start: Start): RequestHandle {
+    return this.#admit(this.#options.queues.reads, 0, count, NO_WORDS, done, start);
   }
 
-  #readPage(done: PageDone, ask: (finish: PageDone) => RequestHandle): RequestHandle {
+  #readPage(done: PageDone, start: (finish: PageDone) => RequestHandle): RequestHandle {
     let nextPageToken: Uint8Array = NO_TOKEN;
-    const told: GatewayDone = (error, words) => done(error, words, nextPageToken);
-    return this.#read(1, told, (finish) =>
-      ask((error, words, token) => {
+    const onDone: GatewayDone = (error, words) => done(error, words, nextPageToken);
+    return this.#read(1, onDone, (finish) =>
+      start((error, words, token) => {
         nextPageToken = token;
         finish(error, words);
       }),
@@ -199,49 +208,54 @@ export class ServedGateway implements Gateway {
    * Admits a request through `queue`, unless that is null, and then runs it. `none` is the empty
    * result that accompanies a refusal.
    */
-  #ask<Answer>(
+  #admit<Result>(
     queue: AdmissionQueue | null,
     bytes: number,
     events: number,
-    none: NoInfer<Answer>,
-    done: Done<Answer>,
-    ask: Ask<Answer>,
+    none: NoInfer<Result>,
+    done: Done<Result>,
+    start: Start<Result>,
   ): RequestHandle {
-    const { caller, reader, asked, leave } = this.#options;
+    const { caller, reader, onRequest, respond } = this.#options;
     let cancelled = false;
-    let place: AdmissionTicket | null = null;
+    let ticket: AdmissionTicket | null = null;
     let handle: RequestHandle | null = null;
-    const tell: Done<Answer> = (error, answer) =>
-      leave(() => {
+    const reply: Done<Result> = (error, answer) =>
+      respond(() => {
         if (!cancelled) done(error, answer);
       });
     const begin = (begun: AdmissionTicket | null) => {
-      place = begun;
-      handle = ask((error, answer) => {
-        tell(error, answer);
-        place?.leave(error === null || reader !== null);
+      ticket = begun;
+      handle = start((error, answer) => {
+        reply(error, answer);
+        ticket?.leave(error === null || reader !== null);
       });
-      reader?.begun();
+      reader?.admitted();
     };
-    const refuse = reader === null ? (error: EvenkeelError) => tell(error, none) : null;
+    const refuse = reader === null ? (error: EvenkeelError) => reply(error, none) : null;
     const read = () => {
       if (cancelled) return;
-      asked(events);
+      onRequest(events);
       if (queue === null || caller === null) begin(null);
       else
-        place = queue.enter({ caller: caller.peer, connection: caller.peer }, bytes, begin, refuse);
+        ticket = queue.enter(
+          { caller: caller.peer, connection: caller.peer },
+          bytes,
+          begin,
+          refuse,
+        );
     };
     if (reader === null) read();
-    else reader.come(read);
+    else reader.push(read);
     return {
       cancel: () => {
         if (cancelled) return;
         cancelled = true;
         handle?.cancel();
-        place?.leave(false);
+        ticket?.leave(false);
       },
     };
   }
 }
 
-type Ask<Answer = Uint32Array> = (finish: Done<Answer>) => RequestHandle;
+type Start<Result = Uint32Array> = (finish: Done<Result>) => RequestHandle;

@@ -48,7 +48,10 @@ export class SparseBytes {
     for (let at = offset; at < to; ) {
       const index = Math.floor(at / CHUNK_BYTES);
       const end = Math.min(to, (index + 1) * CHUNK_BYTES);
-      this.#own(index).set(bytes.subarray(at - offset, end - offset), at - index * CHUNK_BYTES);
+      this.#writable(index).set(
+        bytes.subarray(at - offset, end - offset),
+        at - index * CHUNK_BYTES,
+      );
       at = end;
     }
   }
@@ -58,17 +61,17 @@ export class SparseBytes {
     this.#end = Math.min(this.#end, size);
     const index = Math.floor(size / CHUNK_BYTES);
     if (size % CHUNK_BYTES > 0 && this.#chunks[index] !== undefined)
-      this.#own(index).fill(0, size % CHUNK_BYTES);
+      this.#writable(index).fill(0, size % CHUNK_BYTES);
     this.#chunks.length = Math.min(this.#chunks.length, Math.ceil(size / CHUNK_BYTES));
   }
 
-  #own(index: number): Uint8Array {
+  #writable(index: number): Uint8Array {
     while (this.#chunks.length <= index) this.#chunks.push(undefined);
     const chunk = this.#chunks[index];
     if (chunk !== undefined && this.#shared?.has(index) !== true) return chunk;
-    const own = chunk === undefined ? new Uint8Array(CHUNK_BYTES) : chunk.slice();
-    this.#chunks[index] = own;
+    const chunkCopy = chunk === undefined ? new Uint8Array(CHUNK_BYTES) : chunk.slice();
+    this.#chunks[index] = chunkCopy;
     this.#shared?.delete(index);
-    return own;
+    return chunkCopy;
   }
 }

@@ -1,4 +1,4 @@
-import type { Asker } from '../../server/core/gateway/admission.ts';
+import type { Requester } from '../../server/core/gateway/admission.ts';
 import type { AdmissionQueue } from '../../server/core/gateway/admission-queues.ts';
 
 /**
@@ -12,27 +12,27 @@ const WAITING_MAX = 256;
  * queue has capacity, like `SubmitStream` in server/api/services.
  */
 export class StreamReader {
-  readonly #asker: Asker;
-  readonly #door: AdmissionQueue;
+  readonly #caller: Requester;
+  readonly #queue: AdmissionQueue;
   /** Defers a function to a later round of the server's event loop. */
   readonly #later: (run: () => void) => void;
   #unread: (() => void)[] = [];
   #willRead = false;
 
   constructor(peer: string, queue: AdmissionQueue, later: (run: () => void) => void) {
-    this.#asker = { caller: peer, connection: peer };
-    this.#door = queue;
+    this.#caller = { caller: peer, connection: peer };
+    this.#queue = queue;
     this.#later = later;
   }
 
   /** Queues an arrived message. `read` is called once the admission queue has capacity for it. */
-  come(read: () => void): void {
+  push(read: () => void): void {
     this.#unread.push(read);
     if (!this.#willRead) this.#read();
   }
 
   /** Reports that a waiting request was admitted, so that more of the stream may be read. */
-  begun(): void {
+  admitted(): void {
     if (this.#willRead || this.#unread.length === 0) return;
     this.#willRead = true;
     this.#later(() => this.#read());
@@ -41,17 +41,19 @@ export class StreamReader {
   #read(): void {
     this.#willRead = false;
     let count = 0;
-    while (count < this.#unread.length && this.#hasRoom) {
+    while (count < this.#unread.length && this.#hasCapacity) {
       this.#unread[count]!();
       count += 1;
     }
     this.#unread.splice(0, count);
-    if (!this.#door.hasRoomFor(this.#asker)) this.#door.onRoom(this.#readOn);
+    if (!this.#queue.hasCapacityFor(this.#caller)) this.#queue.onCapacity(this.#resume);
   }
 
-  readonly #readOn = (): void => this.begun();
+  readonly #resume = (): void => this.admitted();
 
-  get #hasRoom(): boolean {
-    return this.#door.hasRoomFor(this.#asker) && this.#door.waitingOf(this.#asker) < WAITING_MAX;
+  get #hasCapacity(): boolean {
+    return (
+      this.#queue.hasCapacityFor(this.#caller) && this.#queue.waitingOf(this.#caller) < WAITING_MAX
+    );
   }
 }

@@ -1,5 +1,5 @@
 import { votersOnly } from '../../consensus/membership.ts';
-import type { Cut } from '../../server/core/promotion/cut.ts';
+import type { PromotionCut } from '../../server/core/promotion/cut.ts';
 import {
   successionEntry,
   successorTopology,
@@ -15,7 +15,12 @@ const SUCCESSOR_ID = 'fedcba9876543210fedcba9876543210';
  * Completes a simulated disaster promotion: writes the new cluster's SQLite books and then its log
  * on the surviving host, in the same order as `evenkeel promote`.
  */
-export function foundSuccessor(world: World, survivor: Survivor, cut: Cut, done: () => void): void {
+export function foundSuccessor(
+  world: World,
+  survivor: Survivor,
+  cut: PromotionCut,
+  done: () => void,
+): void {
   const { self, units } = survivor;
   const entry = successionEntry(survivor, {
     clusterId: CLUSTER_ID,
@@ -33,7 +38,7 @@ export function foundSuccessor(world: World, survivor: Survivor, cut: Cut, done:
     const membership = votersOnly([self]);
     const marks = units.map(({ machine: { index, term } }) => ({ index, term, membership }));
     const topology = successorTopology(survivor);
-    world.host(self).refound(SUCCESSOR_ID, topology, (log) => beginLog(log, [entry], marks));
+    world.host(self).foundCluster(SUCCESSOR_ID, topology, (log) => beginLog(log, [entry], marks));
     world.succeed(self, topology);
     done();
   };

@@ -1,19 +1,19 @@
 import type { Cores } from './cores.ts';
 import type { Costs } from './costs.ts';
 import { EventLoop } from './event-loop.ts';
-import { Work } from './work.ts';
+import { RoundWork } from './work.ts';
 
 export interface ThreadsOptions {
   readonly costs: Costs;
   readonly cores: Cores;
   /** Labels of the two threads' events in the run hash, which fingerprints a simulation. */
-  readonly whats: { readonly turn: number; readonly books: number };
+  readonly labels: { readonly turn: number; readonly books: number };
   /**
    * Slowdown factors for CPU work and SQLite commits. Faults change them while the process runs.
    */
   readonly slowness: { readonly cpuSlowness: number; readonly booksSlowness: number };
   /** Runs one round of the main thread on all queued inputs, and counts the work done in `work`. */
-  round(inputs: readonly (() => void)[], work: Work): void;
+  round(inputs: readonly (() => void)[], work: RoundWork): void;
   roundEnded(): void;
   /**
    * Called when the storage thread has finished a commit. Calling `done` reports it to the server.
@@ -30,32 +30,32 @@ interface Commit {
  * The CPU model of one simulated server process. Its main (logic) thread works in rounds, each of
  * which lasts as long as its work costs. Its storage thread commits to SQLite.
  */
-export class Threads {
+export class SimThreads {
   /** The work counted so far in the main thread's current round. */
-  work = new Work();
+  work = new RoundWork();
   readonly #options: ThreadsOptions;
   readonly #logic: EventLoop<() => void>;
   readonly #storage: EventLoop<Commit>;
   #committing: Commit | null = null;
   #inRound = false;
   /** Outputs of the current round, which are released when its CPU time has elapsed. */
-  #leaving: (() => void)[] = [];
+  #outputs: (() => void)[] = [];
   #hasTick = false;
 
   constructor(options: ThreadsOptions) {
-    const { cores, whats } = options;
+    const { cores, labels } = options;
     this.#options = options;
     this.#logic = new EventLoop({
       cores,
-      what: whats.turn,
-      atOnceMax: Number.POSITIVE_INFINITY,
+      label: labels.turn,
+      batchMax: Number.POSITIVE_INFINITY,
       round: (inputs) => this.#round(inputs),
       roundEnded: () => this.#roundEnded(),
     });
     this.#storage = new EventLoop({
       cores,
-      what: whats.books,
-      atOnceMax: 1,
+      label: labels.books,
+      batchMax: 1,
       round: ([commit]) => this.#beginCommit(commit!),
       roundEnded: () => this.#endCommit(),
     });
@@ -93,9 +93,9 @@ export class Threads {
    * Defers an output until the current round's CPU time has elapsed. Outside a round it runs at
    * once.
    */
-  atRoundEnd(leave: () => void): void {
-    if (this.#inRound) this.#leaving.push(leave);
-    else leave();
+  atRoundEnd(output: () => void): void {
+    if (this.#inRound) this.#outputs.push(output);
+    else output();
   }
 
   /** Pauses both threads until `release`. */
@@ -120,14 +120,14 @@ export class Threads {
     this.#options.round(inputs, this.work);
     this.#inRound = false;
     const us = this.work.us(costs);
-    this.work = new Work();
+    this.work = new RoundWork();
     return us * slowness.cpuSlowness;
   }
 
   #roundEnded(): void {
-    const leaving = this.#leaving;
-    this.#leaving = [];
-    for (const leave of leaving) leave();
+    const outputs = this.#outputs;
+    this.#outputs = [];
+    for (const output of outputs) output();
     this.#options.roundEnded();
   }
 

@@ -1,7 +1,7 @@
 import {
   type Layout,
   REPLICAS_BY_DEFAULT,
-  type ServerPlace,
+  type TopologyServer,
   type Zone,
 } from '../../server/core/topology.ts';
 
@@ -9,9 +9,9 @@ import {
  * A built-in topology, named by its servers per zone in the order hz1, hz2, sh1, sh2, sz1. In
  * `2-2-1`, servers 1 and 2 are in hz1, 3 and 4 in hz2, and 5 in sh1.
  */
-export type TopologyName = '1-1-1' | '2-2-1' | '3-3-3' | typeof FIVE_ROOMS;
+export type TopologyName = '1-1-1' | '2-2-1' | '3-3-3' | typeof FIVE_ZONES;
 /** The topology with 5 zones in 3 cities, and one server in each zone. */
-export const FIVE_ROOMS = '1-1-1-1-1';
+export const FIVE_ZONES = '1-1-1-1-1';
 /** Leader weights of the zones hz1, hz2 and sh1. A zone of weight 0 leads only if it has to. */
 export type WeightsName = '1:1:0' | '1:1:1';
 
@@ -19,22 +19,22 @@ export type WeightsName = '1:1:0' | '1:1:1';
  * A cluster's zones, servers and timing, spelled out. A plan may have it instead of a built-in
  * topology's name.
  */
-export interface Cluster {
+export interface TopologySpec {
   readonly zones: readonly Zone[];
-  readonly servers: readonly Pick<ServerPlace, 'id' | 'zone'>[];
+  readonly servers: readonly Pick<TopologyServer, 'id' | 'zone'>[];
   /**
    * Round-trip times between zones. The default is 1 ms within a city, and 16 ms between cities.
    */
   readonly roundTrips?: readonly RoundTrip[];
   /** Raft's timeouts, as in a server's configuration. */
-  readonly consensus?: Readonly<typeof USUAL_TIMEOUTS>;
+  readonly consensus?: Readonly<typeof DEFAULT_TIMEOUTS>;
   /**
    * Full replicas and placements of units. If unset, units go where a new cluster would put them.
    */
   readonly layout?: Pick<Layout, 'keepers' | 'placements'>;
 }
 
-export const USUAL_TIMEOUTS = {
+export const DEFAULT_TIMEOUTS = {
   tickMs: 5,
   heartbeatMs: 50,
   voteRefusalMs: 300,
@@ -53,7 +53,7 @@ export interface RoundTrip {
 
 export type LeaderWeights = readonly [hz1: number, hz2: number, sh1: number];
 
-export const TOPOLOGIES: Readonly<Record<TopologyName, readonly ServerPlace[]>> = {
+export const TOPOLOGIES: Readonly<Record<TopologyName, readonly TopologyServer[]>> = {
   '1-1-1': [
     { id: 1, zone: 'hz1' },
     { id: 2, zone: 'hz2' },
@@ -69,7 +69,7 @@ export const TOPOLOGIES: Readonly<Record<TopologyName, readonly ServerPlace[]>> 
   '3-3-3': ['hz1', 'hz2', 'sh1'].flatMap((zone, i) =>
     [1, 2, 3].map((n) => ({ id: 3 * i + n, zone })),
   ),
-  [FIVE_ROOMS]: ['hz1', 'hz2', 'sh1', 'sh2', 'sz1'].map((zone, i) => ({ id: i + 1, zone })),
+  [FIVE_ZONES]: ['hz1', 'hz2', 'sh1', 'sh2', 'sz1'].map((zone, i) => ({ id: i + 1, zone })),
 };
 
 export const WEIGHTS: Readonly<Record<WeightsName, LeaderWeights>> = {
@@ -109,10 +109,10 @@ export function roundTripOf(
   a: Zone,
   b: Zone,
 ): Omit<RoundTrip, 'zones'> & { readonly isAssumed: boolean } {
-  const own = trips?.findLast(
+  const given = trips?.findLast(
     ({ zones }) => a.name !== b.name && zones.includes(a.name) && zones.includes(b.name),
   );
-  return { ms: a.city === b.city ? 1 : 16, ...own, isAssumed: own === undefined };
+  return { ms: a.city === b.city ? 1 : 16, ...given, isAssumed: given === undefined };
 }
 
 export function pairsOfZones<T>(zones: readonly T[]): [T, T][] {
@@ -128,15 +128,15 @@ function zonesOf(topology: TopologyName): typeof ZONES {
  * Whether a built-in topology starts with each unit on only some of its servers. In 1-1-1 and
  * 2-2-1, all units are on all servers until an operator places them.
  */
-export function isSpread(topology: TopologyName | Cluster): boolean {
-  return topology === '3-3-3' || topology === FIVE_ROOMS;
+export function placesUnits(topology: TopologyName | TopologySpec): boolean {
+  return topology === '3-3-3' || topology === FIVE_ZONES;
 }
 
 /**
  * Returns the servers, zones and replica count for creating a `World` of a built-in topology. Zones
  * beyond the third lead nothing.
  */
-export function foundingOf(
+export function presetOptions(
   topology: TopologyName,
   weights: WeightsName,
   copies = REPLICAS_BY_DEFAULT,
@@ -147,7 +147,7 @@ export function foundingOf(
       ...zone,
       leaderWeight: WEIGHTS[weights][i] ?? 0,
     })),
-    ...(isSpread(topology) && { copies }),
+    ...(placesUnits(topology) && { copies }),
   };
 }
 
@@ -155,9 +155,9 @@ export function foundingOf(
  * Returns the servers, zones and replica count for creating a `World` with any numbers of servers
  * per zone. The first 2 zones lead.
  */
-export function foundingWith(serversPerZone: readonly number[]): ReturnType<typeof foundingOf> {
+export function sizedOptions(serversPerZone: readonly number[]): ReturnType<typeof presetOptions> {
   const name = serversPerZone.join('-');
-  if (Object.hasOwn(TOPOLOGIES, name)) return foundingOf(name as TopologyName, '1:1:0');
+  if (Object.hasOwn(TOPOLOGIES, name)) return presetOptions(name as TopologyName, '1:1:0');
   const zones = serversPerZone.map((_, i) => ({ ...ALL_ZONES[i]!, leaderWeight: Number(i < 2) }));
   const places = zones.flatMap((zone, i) => Array<string>(serversPerZone[i]!).fill(zone.name));
   const servers = places.map((zone, i) => ({ id: i + 1, zone }));

@@ -3,7 +3,7 @@ import { EntryKind } from '../../consensus/types.ts';
 import { createTransfersSubBatch, EntryBuilder } from '../../ledger/entry-builder.ts';
 import { RECORD_WORDS } from '../../ledger/layout.ts';
 import type { PeerMessage } from '../../server/core/peers/messages.ts';
-import { type LedEntries, Work } from './work.ts';
+import { type LedEntries, RoundWork } from './work.ts';
 
 type Place = readonly [term: number, index: number];
 
@@ -33,7 +33,7 @@ function append(to: number, term: number, entries: readonly Place[]): readonly P
 it('a leader is charged once per entry, however many peers get it, and however late', () => {
   const led: LedEntries = new Map();
   const transfers = (frame: readonly PeerMessage[]) => {
-    const work = new Work();
+    const work = new RoundWork();
     work.sent(frame, led);
     return work.leaderTransfers;
   };

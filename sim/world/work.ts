@@ -16,8 +16,8 @@ export type LedEntries = Map<number, { readonly term: number; readonly index: nu
  * Counts the work of a simulated server's main thread in one round, from its visible inputs and
  * outputs, in order to compute the CPU time.
  */
-export class Work {
-  turns = 0;
+export class RoundWork {
+  iterations = 0;
   tickUnits = 0;
   frames = 0;
   frameKib = 0;
@@ -56,7 +56,7 @@ export class Work {
   /** Returns the CPU time of the counted work, in µs. */
   us({ logic }: Costs): number {
     return (
-      this.turns * logic.turnUs +
+      this.iterations * logic.turnUs +
       this.tickUnits * logic.tickUnitUs +
       this.frames * logic.frameUs +
       this.frameKib * logic.frameKibUs +

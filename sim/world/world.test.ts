@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { ledWorld } from '../testing/led-world.ts';
+import { startedWorld } from '../testing/started-world.ts';
 
 const UNITS = 4;
 
 function loseServer1(cutFirst: boolean) {
-  const { world, leads, until } = ledWorld(1, UNITS);
+  const { world, leads, until } = startedWorld(1, UNITS);
   if (cutFirst) {
     for (const peer of [2, 3]) {
       world.network.cut(1, peer);
@@ -22,7 +22,7 @@ it('peers notice that a process has ended, unless its links were cut before', ()
 });
 
 it('a peer that is still dead when the links return is noticed', () => {
-  const { world, until, leads } = ledWorld(2, UNITS);
+  const { world, until, leads } = startedWorld(2, UNITS);
   const down: number[] = [];
   world.network.cut(1, 2);
   world.network.cut(2, 1);
@@ -41,9 +41,9 @@ it('a peer that is still dead when the links return is noticed', () => {
 });
 
 it('a server that has lost acknowledged entries is rejected by its peers, and ends', () => {
-  const { world, load, runMs, until } = ledWorld(3, UNITS);
+  const { world, load, runMs, until } = startedWorld(3, UNITS);
   const disowned: number[] = [];
-  world.onDisowned = (id) => disowned.push(id);
+  world.onRejected = (id) => disowned.push(id);
   load.start(200);
   // With faster books they would be ahead of the log, and the server would find that by itself.
   world.host(2).booksSlowness = 1_000;

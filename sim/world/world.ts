@@ -1,12 +1,17 @@
 import type { Entry, ServerId } from '../../consensus/types.ts';
-import type { Results } from '../../ledger/machine/machine.ts';
+import type { EntryResults } from '../../ledger/machine/machine.ts';
 import type { ArbiterRecord } from '../../server/core/arbiter/records.ts';
 import { isLogLost } from '../../server/core/catch-up/start-log.ts';
 import type { PeerMessage } from '../../server/core/peers/messages.ts';
 import { type ClusterChange, changedTopology } from '../../server/core/registry/cluster-change.ts';
 import { isReleaseTooOld, RELEASE } from '../../server/core/release.ts';
 import type { ServerOptions } from '../../server/core/server/server.ts';
-import type { LedgerDefinition, ServerPlace, Topology, Zone } from '../../server/core/topology.ts';
+import type {
+  LedgerDefinition,
+  Topology,
+  TopologyServer,
+  Zone,
+} from '../../server/core/topology.ts';
 import { SimulatedBackup } from '../books/backup.ts';
 import type { SimulatedBooksOptions } from '../books/books.ts';
 import { BooksFolder } from '../books/folder.ts';
@@ -14,17 +19,17 @@ import { SimBucket } from './bucket.ts';
 import { Cores } from './cores.ts';
 import type { Costs } from './costs.ts';
 import type { Choose } from './disk-file.ts';
-import { type Busy, Host } from './host.ts';
+import { type CostModel, Host } from './host.ts';
 import { type LinkModel, Network } from './network.ts';
 import { Random } from './random.ts';
 import { Scheduler } from './scheduler.ts';
 import {
   cityOf,
+  DEFAULT_TIMEOUTS,
   type LeaderWeights,
   type RoundTrip,
   roundTripOf,
   TOPOLOGIES,
-  USUAL_TIMEOUTS,
   ZONES,
 } from './topologies.ts';
 
@@ -32,9 +37,9 @@ export interface WorldOptions {
   readonly seed: number;
   readonly units: number;
   /** The cluster's initial servers. The default is one in each of the 3 default zones. */
-  readonly servers?: readonly ServerPlace[];
+  readonly servers?: readonly TopologyServer[];
   /** Servers that aren't members yet. `startLater` starts one, and a membership change adds it. */
-  readonly later?: readonly ServerPlace[];
+  readonly later?: readonly TopologyServer[];
   /** The cluster's initial zones. The default is hz1, hz2 and sh1. */
   readonly zones?: readonly Zone[];
   readonly spareUnits?: number | undefined;
@@ -66,14 +71,14 @@ export interface WorldOptions {
   readonly server?: Partial<ServerOptions>;
   /** Returns overrides of the settings for one server. */
   readonly serverOf?: (id: ServerId) => Partial<ServerOptions>;
-  readonly watch?: Watcher;
+  readonly watch?: WorldWatcher;
   readonly log?: (timeUs: number, server: ServerId, level: string, text: string) => void;
   /** Called when a server's process dies, or closes its connections in order to exit. */
   readonly ended?: (server: ServerId) => void;
 }
 
 /** Observes all simulated servers as they run, so that invariants can be checked. */
-export interface Watcher {
+export interface WorldWatcher {
   sent(from: ServerId, frame: readonly PeerMessage[]): void;
   /**
    * Called after a server has applied a unit's log entry. `results` is null unless it is a command.
@@ -83,7 +88,7 @@ export interface Watcher {
     server: ServerId,
     unit: number,
     entry: Entry,
-    results: Results | null,
+    results: EntryResults | null,
   ): void;
   /** Called after a server has restarted and recovered from its disk. */
   started(host: Host): void;
@@ -100,7 +105,7 @@ const JITTER_MS = 0.1;
  * Number of one-way delays until peers know that a process has ended: 1 to see the connection
  * close, and 2 more to have a new one refused.
  */
-const DOWN_SEEN_WAYS = 3;
+const DOWN_SEEN_HOPS = 3;
 
 /**
  * A whole simulated cluster in one process: scheduler, network and hosts that run the production
@@ -124,13 +129,13 @@ export class World {
   /** Index of the cluster registry's log entry that `#topology` was last updated from. */
   #followedIndex = 0;
   /** Id and zone of every server that has ever existed, including removed ones. */
-  #places: readonly ServerPlace[] = [];
+  #places: readonly TopologyServer[] = [];
   /**
    * Hosts that have left the cluster. They are kept because messages to them may still be in
    * flight.
    */
   readonly #retired = new Map<ServerId, Host>();
-  readonly #busy: Busy | null;
+  readonly #costModel: CostModel | null;
   readonly #members: Set<ServerId>;
   /**
    * Servers with an injected disk fault, whose process may therefore exit without failing the run.
@@ -143,7 +148,7 @@ export class World {
    * Called when a server has lost durable state, so that its peers will never accept it again. Its
    * process has ended. By default this fails the run.
    */
-  onDisowned: (server: ServerId) => void = (server) => {
+  onRejected: (server: ServerId) => void = (server) => {
     throw new Error(`server ${server} is refused by its peers, and its disk was sound`);
   };
   /**
@@ -177,7 +182,7 @@ export class World {
       random: new Random(seed, 'network'),
       link: (from, to) => this.#link(from, to),
       deliver: (from, to, frame) => {
-        if (this.#areApart(from, to)) this.#heardFormer(from, to);
+        if (this.#areApart(from, to)) this.#fenceOnContact(from, to);
         else if (!this.#refused.has(`${from} ${to}`)) this.host(to).receive(from, frame);
       },
       isUp: (server) => this.host(server).server !== null,
@@ -189,7 +194,7 @@ export class World {
     const { costs, sharedCores } = options;
     this.cores = new Cores(this.scheduler, sharedCores ?? Number.POSITIVE_INFINITY);
     const sharedDisk = sharedCores === undefined ? null : new Cores(this.scheduler, 1);
-    this.#busy = costs === undefined ? null : { costs, cores: this.cores, sharedDisk };
+    this.#costModel = costs === undefined ? null : { costs, cores: this.cores, sharedDisk };
     this.#places = [...this.#topology.servers, ...later];
     this.#members = new Set(this.#topology.servers.map(({ id }) => id));
     this.#hosts = this.#places.map((place) =>
@@ -198,7 +203,7 @@ export class World {
   }
 
   #host(
-    { id, zone }: ServerPlace,
+    { id, zone }: TopologyServer,
     topology: Topology,
     founders: readonly ServerId[] = topology.servers.map((place) => place.id),
   ): Host {
@@ -207,8 +212,8 @@ export class World {
       scheduler: this.scheduler,
       seed,
       server: { ...serverOptions(id, zone, topology), founders, ...settings, ...serverOf?.(id) },
-      busy: this.#busy,
-      bucket: this.bucket.from(id),
+      model: this.#costModel,
+      bucket: this.bucket.clientOf(id),
       promoted: ({ far }) => {
         if (far !== id) this.#fence(id);
       },
@@ -222,15 +227,15 @@ export class World {
           watch.applied(this, server, unit, entry, results),
       }),
       log: (server, level, text) => {
-        this.scheduler.note(`${server} ${level} ${text}`);
+        this.scheduler.record(`${server} ${level} ${text}`);
         log?.(this.scheduler.nowUs, server, level, text);
       },
       deleted: (unit) => watch?.deleted(this.host(id), unit),
       fatal: (server, error) => {
         if (!this.#mayFail.has(server) && !this.#isTooOld(server, error)) throw error;
-        this.scheduler.note(`${server} ended: ${error.message}`);
+        this.scheduler.record(`${server} ended: ${error.message}`);
         this.#die(server);
-        if (isLogLost(error)) this.onDisowned(server);
+        if (isLogLost(error)) this.onRejected(server);
         else this.onEnded(server);
       },
     });
@@ -264,7 +269,7 @@ export class World {
   }
 
   /** Id and zone of every server that has ever existed, including removed ones. */
-  get places(): readonly ServerPlace[] {
+  get places(): readonly TopologyServer[] {
     return this.#places;
   }
 
@@ -309,7 +314,7 @@ export class World {
    * Handles a frame between the predecessor cluster and the promoted server. As in production, the
    * promoted server replies with a notice that fences the sender.
    */
-  #heardFormer(from: ServerId, to: ServerId): void {
+  #fenceOnContact(from: ServerId, to: ServerId): void {
     if (to !== this.#successor || this.host(to).server === null) return;
     this.scheduler.after(this.#link(to, from).delayUs, `server ${from} is told`, () => {
       if (!this.#isCut(from, to) && !this.host(from).isPaused) this.#fence(from);
@@ -351,7 +356,7 @@ export class World {
     this.#ended(id);
     this.network.processEnded(id);
     for (const peer of this.#peersOf(id)) {
-      const seenUs = DOWN_SEEN_WAYS * this.#link(id, peer.id).delayUs;
+      const seenUs = DOWN_SEEN_HOPS * this.#link(id, peer.id).delayUs;
       this.scheduler.after(seenUs, `server ${peer.id} sees ${id} down`, () => {
         if (this.host(id).server === null && !this.#isCut(id, peer.id)) peer.serverDown(id);
       });
@@ -373,7 +378,7 @@ export class World {
       throw error;
     }
     this.#options.watch?.started(this.host(id));
-    for (const peer of this.#peersOf(id)) this.#greet(id, peer.id);
+    for (const peer of this.#peersOf(id)) this.#handshake(id, peer.id);
   }
 
   /**
@@ -391,7 +396,7 @@ export class World {
    * Creates a host in `zone` with an unused server id, without starting it. Returns its id and
    * addresses.
    */
-  addHost(zone: string): Required<Omit<ServerPlace, 'certName'>> {
+  addHost(zone: string): Required<Omit<TopologyServer, 'certName'>> {
     const id = 1 + Math.max(...this.#places.map((place) => place.id));
     const place = {
       id,
@@ -481,7 +486,7 @@ export class World {
     for (const [from, to] of [[a, b] as const, [b, a] as const]) {
       if (this.host(to).server === null) this.host(from).serverDown(to);
       else this.host(from).serverReconnected(to);
-      this.#greet(from, to);
+      this.#handshake(from, to);
     }
   }
 
@@ -490,19 +495,19 @@ export class World {
    * peer, it has lost acknowledged entries: the peer refuses it, and its process ends, as in
    * production.
    */
-  #greet(id: ServerId, peerId: ServerId): void {
+  #handshake(id: ServerId, peerId: ServerId): void {
     const { server } = this.host(id);
     const peer = this.host(peerId);
     if (server === null || this.#isCut(id, peerId)) return;
     const { epoch } = this.host(id);
-    peer.whenAwake((heard) => {
+    peer.whenResumed((heard) => {
       if (!heard.hasOlderLog(id, epoch, server.logEnd)) return;
       this.#refused.add(`${id} ${peerId}`);
-      const toldUs = 2 * this.#link(id, peerId).delayUs;
-      this.scheduler.after(toldUs, `server ${id} is refused by ${peerId}`, () => {
+      const replyUs = 2 * this.#link(id, peerId).delayUs;
+      this.scheduler.after(replyUs, `server ${id} is refused by ${peerId}`, () => {
         if (this.host(id).server !== server) return;
         this.kill(id);
-        this.onDisowned(id);
+        this.onRejected(id);
       });
     });
   }
@@ -546,7 +551,7 @@ export function serverOptions(self: ServerId, zone: string, topology: Topology):
     clusterId: CLUSTER_ID,
     topology,
     founders: topology.servers.map(({ id }) => id),
-    ...USUAL_TIMEOUTS,
+    ...DEFAULT_TIMEOUTS,
     segmentBytes: 1 << 20,
     logCacheBytes: 1 << 20,
     diskReserveBytes: 8 << 20,

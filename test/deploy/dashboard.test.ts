@@ -6,7 +6,7 @@ import { until } from '../../live/until.ts';
 import { Command, run } from '../live/support/command.ts';
 import { forFile, tempFolder } from '../live/support/defer.ts';
 import { freePortRange } from '../live/support/ports.ts';
-import { lacks, POLL, titled, WAIT_MS_MAX } from './tools.ts';
+import { POLL, titled, WAIT_MS_MAX, whyMissing } from './tools.ts';
 
 /** Grafana puts these in before it asks. The cluster's is the value of "All". */
 const VARIABLES: Readonly<Record<string, string>> = {
@@ -22,7 +22,7 @@ interface Series {
 }
 
 const defer = forFile();
-const whyNot = lacks('prometheus');
+const whyNot = whyMissing('prometheus');
 let prometheus: string;
 let servers: Command[];
 

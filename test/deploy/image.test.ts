@@ -9,11 +9,11 @@ import { type ContainerSpec, Containers, type Mount, stop, whyNoContainers } fro
 import { buildImage, type Image } from './image.ts';
 import { type PodSpec, type Probe, rendered } from './manifests.ts';
 import { documented } from './page.ts';
-import { DEPLOY, lacks, output, POLL, titled, WAIT_MS_MAX } from './tools.ts';
+import { DEPLOY, output, POLL, titled, WAIT_MS_MAX, whyMissing } from './tools.ts';
 
 const READY = /"ready":true/;
 const defer = forFile();
-const whyNot = lacks('buildah', 'ldd', 'setpriv') ?? whyNoContainers();
+const whyNot = whyMissing('buildah', 'ldd', 'setpriv') ?? whyNoContainers();
 let image: Image;
 
 describe.skipIf(whyNot !== null)(titled('the image, on a stand-in base', whyNot), () => {
@@ -35,7 +35,7 @@ describe.skipIf(whyNot !== null)(titled('the image, on a stand-in base', whyNot)
   test('makes a cluster as the compose file says, which books, stops and comes back', async ({
     skip,
   }) => {
-    const noCompose = lacks('docker-compose');
+    const noCompose = whyMissing('docker-compose');
     skip(noCompose !== null, noCompose ?? '');
     const clone = tempFolder(onTestFinished);
     cpSync(join(DEPLOY, 'compose.yaml'), join(clone, 'deploy/compose.yaml'));
@@ -77,7 +77,7 @@ describe.skipIf(whyNot !== null)(titled('the image, on a stand-in base', whyNot)
   });
 
   test('serves as the pod of a StatefulSet says, and answers its probes', async ({ skip }) => {
-    const noKubectl = lacks('kubectl', 'curl');
+    const noKubectl = whyMissing('kubectl', 'curl');
     skip(noKubectl !== null, noKubectl ?? '');
     const folder = tempFolder(onTestFinished);
     // The pod takes its ports on all addresses of the one network, so its peers need other ports.

@@ -3,7 +3,7 @@ import { forFile } from '../live/support/defer.ts';
 import { CONTROL_PLANE, type Kubectl, startControlPlane } from './control-plane.ts';
 import { MANIFESTS } from './manifests.ts';
 import { documented } from './page.ts';
-import { lacks, POLL, titled } from './tools.ts';
+import { POLL, titled, whyMissing } from './tools.ts';
 
 const ZONE_LABEL = 'topology.kubernetes.io/zone';
 /** No server belongs in zone d. */
@@ -13,7 +13,7 @@ const [A, B, C] = PODS;
 const OVER_BUDGET = "would violate the pod's disruption budget";
 
 const defer = forFile();
-const whyNot = lacks(...CONTROL_PLANE);
+const whyNot = whyMissing(...CONTROL_PLANE);
 let kubectl: Kubectl;
 
 describe.skipIf(whyNot !== null)(titled('Kubernetes with made-up nodes', whyNot), () => {

@@ -9,7 +9,7 @@ export const WAIT_MS_MAX = 90_000;
 export const POLL = { timeout: WAIT_MS_MAX, interval: 200 };
 
 /** Returns the reason to skip a check that needs these programs, or null if all are on the PATH. */
-export function lacks(...programs: string[]): string | null {
+export function whyMissing(...programs: string[]): string | null {
   const missing = programs.filter(
     (program) => spawnSync('sh', ['-c', 'command -v "$0"', program]).status !== 0,
   );

@@ -2,7 +2,7 @@
 import { readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import protobuf from 'protobufjs';
-import { ruleOf, type Who } from '../../server/api/access/rules.ts';
+import { type CallerKind, ruleOf } from '../../server/api/access/rules.ts';
 import { table } from './markdown.ts';
 
 const FOLDER = join(import.meta.dirname, '../../proto/evenkeel/v1');
@@ -16,7 +16,7 @@ const RETRIES: readonly (readonly [ending: string, retry: string])[] = [
   [' A retry may differ.', 'may differ'],
 ];
 
-const CALLERS: Readonly<Partial<Record<Who, string>>> = {
+const CALLERS: Readonly<Partial<Record<CallerKind, string>>> = {
   named: 'any authenticated caller',
   server: 'servers of the cluster',
 };

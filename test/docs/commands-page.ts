@@ -1,6 +1,6 @@
 import type { Command, Option } from 'commander';
 import { CONNECTION_OPTIONS } from '../../cmd/cluster/connect.ts';
-import { SETTINGS } from '../../cmd/servers/config-options.ts';
+import { SETTINGS_HEADING } from '../../cmd/servers/config-options.ts';
 import { table } from './markdown.ts';
 
 const OPENING = `<!-- Generated from the command's help by test/docs/commands-page.ts. To write it anew: npx vitest run test/docs/commands-page.test.ts --update -->
@@ -71,7 +71,7 @@ function sectionOf(path: string, command: Command, usualWaitMs: number): string[
 }
 
 function sharedOf(command: Command, usualWaitMs: number): string[] {
-  if (optionsUnder(command, SETTINGS).length > 0)
+  if (optionsUnder(command, SETTINGS_HEADING).length > 0)
     return ['Every [setting](configuration.md) is also an option.'];
   if (optionsUnder(command, CONNECTION_OPTIONS).length === 0) return [];
   const waitMs = waitOf(command);

@@ -12,7 +12,7 @@ const PAGES = readSources(
   FILES.filter((path) => path.endsWith('.md')),
 );
 /** These tests name pages that they have made up. */
-const MADE_UP = ['test/house.test.ts', 'test/docs/links.test.ts'];
+const MADE_UP = ['test/architecture.test.ts', 'test/docs/links.test.ts'];
 
 /** Tells whether a path from the root, with or without an anchor, leads anywhere. */
 function exists(target: string, pages: Sources = PAGES): boolean {

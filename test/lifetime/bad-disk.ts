@@ -44,7 +44,7 @@ export async function damageDisk({ office, random }: Life): Promise<string> {
   await until('all books to pass a check', REPAIR_MS_MAX, () =>
     books().every((file) => readLastCheck(file)?.corruption === null),
   );
-  await office.untilWell();
+  await office.untilHealthy();
   await machine.stop();
   machine.env = {};
   machine.start();

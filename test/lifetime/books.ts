@@ -59,7 +59,7 @@ export async function block(life: Life): Promise<string> {
   await office.type(`block add ${account} ${kind} --reason Order --id ${added.id}`, {
     as: 'ann',
   });
-  await office.untilWell();
+  await office.untilHealthy();
   const way = { debitAccountId: account, creditAccountId: customers.institution.own('cash') };
   const { status } = await customers.client.transfer({
     id: id(),
@@ -93,7 +93,7 @@ export async function erase(life: Life): Promise<string> {
 }
 
 /** Returns the backup location of a cluster. Each cluster has its own. */
-export function placeOf({ setting, clusters }: Life, cluster = clusters): string {
+export function locationOf({ setting, clusters }: Life, cluster = clusters): string {
   return `${setting.hasBucket ? `s3://${BUCKET}` : STORE}/backup-${cluster}`;
 }
 
@@ -109,7 +109,7 @@ export function keysOf({ office, setting }: Life): { recipient: string; identity
 export async function backUp(life: Life): Promise<string> {
   const { office, model, cuts } = life;
   const [backup, { recipient, identity }] = [
-    `backup ${placeOf(life)} --policy policy.txt`,
+    `backup ${locationOf(life)} --policy policy.txt`,
     keysOf(life),
   ];
   const logs = isUpgraded(life) ? '--access-log' : '';
@@ -118,7 +118,7 @@ export async function backUp(life: Life): Promise<string> {
   await office.type(`${backup} --verify ${identity}`);
   // A later policy may lack the servers that have signed this cut.
   copyFileSync(life.office.path('policy.txt'), life.office.path('backup-policy.txt'));
-  return placeOf(life);
+  return locationOf(life);
 }
 
 /** Gives the day of the cut up to which the cluster could archive now. */
@@ -133,8 +133,8 @@ export async function archive(life: Life): Promise<string> {
   await backUp(life);
   const { recipient, identity } = keysOf(life);
   const shared = `--before ${formatDay(day + 1)} --policy policy.txt ${identity}`;
-  await office.type(`backup ${placeOf(life)} --base ${shared} ${recipient}`);
-  const line = `archive --backup ${placeOf(life)} ${shared}`;
+  await office.type(`backup ${locationOf(life)} --base ${shared} ${recipient}`);
+  const line = `archive --backup ${locationOf(life)} ${shared}`;
   const plan = await office.json<{ confirmation: string; epoch: number }>(`${line} --dry-run`, {
     as: 'ann',
   });
@@ -142,7 +142,7 @@ export async function archive(life: Life): Promise<string> {
   const gone = unarchived(life).findLast(
     (order) => order.what.startsWith('a salary') || (order.text && order.day < day),
   );
-  if (gone !== undefined) life.archived = { id: gone.id!, place: placeOf(life) };
+  if (gone !== undefined) life.archived = { id: gone.id!, place: locationOf(life) };
   life.horizon = { day, epoch: plan.epoch };
   await office.type(`${line} --confirm ${plan.confirmation}`, { as: 'ann' });
   return `up to ${formatDay(day)}`;

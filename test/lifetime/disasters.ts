@@ -4,7 +4,7 @@ import { cpSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EVENKEEL } from '../live/support/command.ts';
-import { backUp, keysOf, placeOf } from './books.ts';
+import { backUp, keysOf, locationOf } from './books.ts';
 import { savePolicy } from './checks.ts';
 import type { Acknowledged } from './customers.ts';
 import type { Life } from './life.ts';
@@ -53,7 +53,7 @@ export async function loseCity(life: Life, salvages: boolean): Promise<string> {
   });
   await office.type(`${line} --confirm ${confirmation} --reason Flood`, { on: far });
   far.start();
-  await office.untilWell();
+  await office.untilHealthy();
   await customers.connect();
   const former = join(
     far.data,
@@ -137,7 +137,7 @@ export async function restore(life: Life): Promise<string> {
   const into = office.path(STORE, office.folder);
   const options = `--policy backup-policy.txt --into ${into} ${keysOf(life).identity}`;
   const before = () => rmSync(into, { recursive: true, force: true });
-  await office.type(`restore ${placeOf(life)} ${options} ${layoutOf(life)}`, { before });
+  await office.type(`restore ${locationOf(life)} ${options} ${layoutOf(life)}`, { before });
   cpSync(into, office.path(office.folder), { recursive: true });
   for (const [i, { options, data }] of office.machines.entries())
     cpSync(office.path(office.folder, `${options.zone}-${i + 1}-data`), data, { recursive: true });
@@ -161,14 +161,16 @@ export async function restore(life: Life): Promise<string> {
 /** A new cluster needs a new arbiter, a new policy and a new location for its backups. */
 async function succeed(life: Life): Promise<void> {
   const { office, horizon } = life;
-  const former = placeOf(life);
+  const former = locationOf(life);
   Object.assign(life, { clusters: life.clusters + 1, cuts: [], hasSucceeded: true });
   await setArbiter(life);
   await savePolicy(life);
   if (horizon !== null) {
     const { recipient, identity } = keysOf(life);
     const base = `--copy-base ${former} --from ${horizon.epoch} --policy backup-policy.txt`;
-    await office.type(`backup ${placeOf(life)} ${base} ${recipient} ${identity}`, { as: 'backup' });
+    await office.type(`backup ${locationOf(life)} ${base} ${recipient} ${identity}`, {
+      as: 'backup',
+    });
   }
   await backUp(life);
 }

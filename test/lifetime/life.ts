@@ -8,7 +8,7 @@ import type { Office } from './office.ts';
 export const UNITS = 4;
 
 /** The configuration of one lifetime run, which the seed draws at the start. */
-export interface Setting {
+export interface LifeSetting {
   /** A restore puts rights in force. */
   rights: 'off' | 'on' | 'four eyes';
   readonly servers: 3 | 5;
@@ -24,7 +24,7 @@ export interface Setting {
 
 /** The state of one lifetime run, which its steps and checks share. */
 export interface Life {
-  readonly setting: Setting;
+  readonly setting: LifeSetting;
   readonly random: Random;
   readonly office: Office;
   readonly customers: Customers;

@@ -15,11 +15,11 @@ import { wakeOn } from './clock.ts';
 import { Customers } from './customers.ts';
 import { drawFault, strike } from './faults.ts';
 import { isolate } from './isolate.ts';
-import { type Life, type Setting, UNITS } from './life.ts';
+import { type Life, type LifeSetting, UNITS } from './life.ts';
 import { Model } from './model.ts';
 import { Office } from './office.ts';
 import { BUCKET, found, isUpgraded } from './servers.ts';
-import { drawStep, type Step, stepNamed } from './steps.ts';
+import { drawStep, type LifeStep, stepNamed } from './steps.ts';
 
 interface Options {
   readonly seed: number;
@@ -27,7 +27,7 @@ interface Options {
   /** Without this the seed draws them. */
   readonly spareUnits: number | undefined;
   /** The steps to take, where the seed is not to draw them. */
-  readonly given: readonly Step[] | undefined;
+  readonly given: readonly LifeStep[] | undefined;
   /** The life's folder, once this program runs in isolation. */
   readonly within: string | undefined;
 }
@@ -66,7 +66,7 @@ function readOptions(): Options {
 
 async function live(root: string): Promise<void> {
   const random = new Random(seed);
-  const setting: Setting = {
+  const setting: LifeSetting = {
     rights: random.pick(['off', 'on', 'four eyes']),
     servers: random.pick([3, 3, 3, 5]),
     hasBucket: random.chance(0.4),
@@ -93,7 +93,7 @@ async function live(root: string): Promise<void> {
     isOver.abort();
     const struck = await striking;
     console.log(`${done && `: ${done}`}${struck ? `, with ${struck}` : ''}`);
-    await life.office.untilWell();
+    await life.office.untilHealthy();
     for (const machine of life.office.machines) machine.expectSteady();
     await life.customers.finish();
     await checkAll(life);
@@ -105,7 +105,7 @@ async function live(root: string): Promise<void> {
   );
 }
 
-async function begin(root: string, setting: Setting, random: Random): Promise<Life> {
+async function begin(root: string, setting: LifeSetting, random: Random): Promise<Life> {
   execFileSync('ip', ['link', 'set', 'lo', 'up']);
   for (const folder of ['etc', 'var']) mkdirSync(join(root, folder));
   if (setting.hasBucket || setting.hasArbiter)

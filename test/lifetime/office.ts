@@ -21,7 +21,7 @@ export const ROLES = {
 } as const;
 export type Name = keyof typeof ROLES;
 
-export interface Typed {
+export interface RunOptions {
   /** Without a name the command gets no connection. */
   readonly as?: Name;
   readonly on?: Machine;
@@ -35,7 +35,7 @@ export interface Typed {
   readonly onProgress?: (stderr: string) => void;
 }
 
-export interface Ended {
+export interface CommandResult {
   readonly code: number | null;
   readonly stdout: string;
   readonly said: string;
@@ -48,7 +48,7 @@ const TRIES_MAX = 10;
 const COMMAND_MS_MAX = 180_000;
 const WELL_MS_MAX = 180_000;
 /** Refusals that are transient, and so are retried. */
-const PASSING = /\b(change_in_flight|move_under_way|server_silent|quorum_at_risk)\b/;
+const TRANSIENT = /\b(change_in_flight|move_under_way|server_silent|quorum_at_risk)\b/;
 
 /** The operators' machine, with the folder that `init` wrote. */
 export class Office {
@@ -81,14 +81,14 @@ export class Office {
   }
 
   /** Runs a command that no fault reaches, and that must succeed at once. */
-  async once(line: string, typed: Typed = {}): Promise<string> {
+  async once(line: string, typed: RunOptions = {}): Promise<string> {
     const end = await this.#run(line, typed, false);
     if (end.code !== 0) throw failure(line, end);
     return end.stdout;
   }
 
   /** Runs a command, and as the manual says again if a fault has ended it. Bob approves what waits. */
-  async type(line: string, typed: Typed = {}): Promise<string> {
+  async type(line: string, typed: RunOptions = {}): Promise<string> {
     for (let tries = 1; ; tries += 1) {
       if ((await typed.before?.()) === true) return '';
       const faults = this.faults;
@@ -99,19 +99,19 @@ export class Office {
       if (end.code === 0) return end.stdout;
       if (typed.mayRefuse && end.said.includes(typed.mayRefuse)) return end.said;
       const wasDisturbed = faults % 2 === 1 || faults !== this.faults;
-      if (tries === TRIES_MAX || !(wasDisturbed || PASSING.test(end.said)))
+      if (tries === TRIES_MAX || !(wasDisturbed || TRANSIENT.test(end.said)))
         throw failure(line, end);
       await sleep(1_000 * tries);
     }
   }
 
-  async json<Result>(line: string, typed: Typed = {}): Promise<Result> {
+  async json<Result>(line: string, typed: RunOptions = {}): Promise<Result> {
     return JSON.parse((await this.type(`${line} --json`, typed)).trim().split('\n').at(-1)!);
   }
 
   /** Waits until `status` reports no problem. */
-  async untilWell(): Promise<void> {
-    let last: Ended | undefined;
+  async untilHealthy(): Promise<void> {
+    let last: CommandResult | undefined;
     await until('the cluster to be well', WELL_MS_MAX, async () => {
       last = await this.#run('status', { as: 'ann' }, false);
       if (last.code !== 0) await sleep(1_000);
@@ -137,9 +137,9 @@ export class Office {
 
   async #run(
     line: string,
-    { as, on, program = this.program, onProgress }: Typed,
+    { as, on, program = this.program, onProgress }: RunOptions,
     isKillable: boolean,
-  ): Promise<Ended> {
+  ): Promise<CommandResult> {
     const tls = as && this.tlsOf(as);
     const connection = tls
       ? `--servers ${this.addresses.join()} --tls-ca ${tls.caFile} --tls-cert ${tls.certFile} --tls-key ${tls.keyFile}`
@@ -171,6 +171,6 @@ export class Office {
   }
 }
 
-function failure(line: string, { code, said }: Ended): Error {
+function failure(line: string, { code, said }: CommandResult): Error {
   return new Error(`'evenkeel ${line}' exited with ${code}:\n${said.slice(-3_000)}`);
 }

@@ -82,7 +82,7 @@ export async function startAll(life: Life): Promise<void> {
     machine.start();
   }
   await certifyClients(life);
-  await office.untilWell();
+  await office.untilHealthy();
 }
 
 export async function setArbiter({ office, setting, clusters }: Life): Promise<void> {
@@ -103,7 +103,7 @@ export async function upgrade(life: Life): Promise<string> {
   await machine.stop();
   machine.options.program = EVENKEEL;
   machine.start();
-  await office.untilWell();
+  await office.untilHealthy();
   await followServers(life);
   return `machine ${machine.options.number}`;
 }
@@ -114,7 +114,7 @@ export async function followServers(life: Life): Promise<void> {
   if (isUpgraded(life) || office.machines.some(({ options }) => options.program !== EVENKEEL))
     return;
   office.program = EVENKEEL;
-  await office.untilWell();
+  await office.untilHealthy();
   await until('the new cluster version', CHANGE_MS_MAX, async () => {
     const { units, ruleVersion } = await customers.client.topology();
     return units.every((unit) => !unit.hasCopy || unit.ruleVersion === ruleVersion);
@@ -235,7 +235,7 @@ export async function moveUnit(life: Life, chosen?: number): Promise<string> {
 
 /** An approval only begins a change. */
 export async function untilPlaced({ office, customers }: Life): Promise<void> {
-  await office.untilWell();
+  await office.untilHealthy();
   await until('replicas to be in place', CHANGE_MS_MAX, async () => {
     await sleep(500);
     const { units } = await customers.client.topology().catch(() => ({ units: null }));

@@ -22,7 +22,7 @@ import {
 } from './servers.ts';
 import { cosign } from './witness.ts';
 
-export interface Step {
+export interface LifeStep {
   readonly name: string;
   /** Runs the step, and returns a description of what it did. */
   readonly take: (life: Life) => Promise<string>;
@@ -36,7 +36,7 @@ export interface Step {
 }
 
 const CERTIFICATE_DAYS = 365;
-const RENEWING: Step = {
+const RENEWING: LifeStep = {
   name: 'renew certificates',
   take: renewCertificates,
   seconds: 10,
@@ -44,11 +44,11 @@ const RENEWING: Step = {
 };
 
 /** A life is short, so a step that takes long is likely only until it has been taken. */
-function rare(name: string, take: Step['take'], seconds: number): Step {
+function rare(name: string, take: LifeStep['take'], seconds: number): LifeStep {
   return { name, take, seconds, weight: (_, taken) => (taken.includes(name) ? 0.1 : 2) };
 }
 
-function losing(name: string, salvages: boolean): Step {
+function losing(name: string, salvages: boolean): LifeStep {
   const step = rare(name, (life) => loseCity(life, salvages), 40);
   return { ...step, weight: (life, taken) => step.weight(life, taken) / 2 };
 }
@@ -57,7 +57,7 @@ const DAMAGING = rare('damage a disk', damageDisk, 25);
 const COSIGNING = rare('cosign', cosign, 2);
 const GROWING = rare('grow', grow, 15);
 
-const STEPS: readonly Step[] = [
+const STEPS: readonly LifeStep[] = [
   { name: 'upgrade', take: upgrade, seconds: 6, weight: (life) => (isUpgraded(life) ? 0 : 14) },
   { name: 'close days', take: closeDays, seconds: 15, weight: () => 7 },
   { name: 'block', take: block, seconds: 2, weight: () => 1 },
@@ -83,15 +83,15 @@ const STEPS: readonly Step[] = [
   rare('restore', restore, 30),
 ];
 
-export function drawStep(life: Life, taken: readonly string[]): Step {
+export function drawStep(life: Life, taken: readonly string[]): LifeStep {
   if (life.model.day + DAYS_MAX >= life.certifiedOn + CERTIFICATE_DAYS) return RENEWING;
   const lots = STEPS.flatMap((step) =>
-    Array<Step>(Math.round(10 * step.weight(life, taken))).fill(step),
+    Array<LifeStep>(Math.round(10 * step.weight(life, taken))).fill(step),
   );
   return life.random.pick(lots);
 }
 
-export function stepNamed(name: string): Step {
+export function stepNamed(name: string): LifeStep {
   const steps = [...STEPS, RENEWING];
   const step = steps.find((one) => one.name === name);
   if (step === undefined)

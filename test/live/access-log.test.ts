@@ -8,7 +8,7 @@ import { AccessLog } from '../../proto/evenkeel/v1/access_log_pb.ts';
 import { Bank, CorrectionKind } from '../../proto/evenkeel/v1/bank_pb.ts';
 import { Cluster } from '../../proto/evenkeel/v1/cluster_pb.ts';
 import { GuardedCluster, ROOT } from '../../server/api/access/testing/cluster.ts';
-import { LogShares } from '../../server/api/access-log/shares.ts';
+import { LogQuotas } from '../../server/api/access-log/quotas.ts';
 import {
   editLines,
   firstFile,
@@ -138,10 +138,10 @@ test("a lender's decisions are logged without amounts or text, in its share", BU
   expect(await linesOf('cert:loans')).toEqual(logged);
 
   // One further call counts as if its lines took half of the log.
-  const add = Reflect.get(LogShares.prototype, 'add');
-  const spy = vi.spyOn(LogShares.prototype, 'add');
+  const add = Reflect.get(LogQuotas.prototype, 'add');
+  const spy = vi.spyOn(LogQuotas.prototype, 'add');
   onTestFinished(() => spy.mockRestore());
-  spy.mockImplementation(function (this: LogShares, name, bytes) {
+  spy.mockImplementation(function (this: LogQuotas, name, bytes) {
     add.call(this, name, name === 'cert:loans' ? 2 ** 28 : bytes);
   });
   const again = () => lender.call(method.writeOff, { ...loan, id: '4', note });

@@ -7,7 +7,7 @@ import { PutObjectCommand } from '@aws-sdk/client-s3';
 import { expect, onTestFinished, test } from 'vitest';
 import { EvenkeelClient } from '../../client/index.ts';
 import { readClientFile } from '../../cmd/cluster/client-file.ts';
-import { control } from '../../live/cluster/control-client.ts';
+import { sendControl } from '../../live/cluster/control-client.ts';
 import { until } from '../../live/until.ts';
 import { CHECK_MS } from '../../server/arbiter/check.ts';
 import { Command, run } from './support/command.ts';
@@ -187,7 +187,7 @@ test('with an arbiter either city goes on without the other, and never both', as
   await hasty.says('stderr', /can be promoted without loss/, 30_000);
   const cut = [{ from: 'c', to: '*', bothWays: true, cut: true }];
   const link = (rules: typeof cut) =>
-    Promise.all([0, 1, 2].map((i) => control(controlPort + i, { command: 'setLinks', rules })));
+    Promise.all([0, 1, 2].map((i) => sendControl(controlPort + i, { command: 'setLinks', rules })));
   await link(cut);
   const cutMs = performance.now();
   await bookInAll(near);

@@ -7,7 +7,7 @@ import { closeArchivedDays } from '../../bank/days/restored.ts';
 import { closeEndedDays, formatDay } from '../../bank/index.ts';
 import { EvenkeelClient, id, TransferFlag } from '../../client/index.ts';
 import { booksFilesOf } from '../../live/checks/books-files.ts';
-import { areLevel } from '../../live/checks/views.ts';
+import { areCaughtUp } from '../../live/checks/views.ts';
 import { until } from '../../live/until.ts';
 import { Access } from '../../proto/evenkeel/v1/access_pb.ts';
 import { Bank, BankStatus } from '../../proto/evenkeel/v1/bank_pb.ts';
@@ -24,7 +24,7 @@ import { connect, startCluster, UNITS } from './support/cluster.ts';
 import { Command, run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
 import { balancesOf, expectAllOk, openPlaced, payment } from './support/placed-accounts.ts';
-import { lackOfRelease, RELEASE_0_3, unpackRelease } from './support/releases.ts';
+import { RELEASE_0_3, unpackRelease, whyNoRelease } from './support/releases.ts';
 
 const WAIT_MS = 60_000;
 const DAY_MS = 86_400_000;
@@ -206,7 +206,7 @@ test('a cluster under load archives twice, loses servers, and is restored and pr
   };
   await expectWhole(client);
   await backup();
-  await until('equal digests', WAIT_MS, async () => areLevel(await views()));
+  await until('equal digests', WAIT_MS, async () => areCaughtUp(await views()));
   four.signal('SIGKILL');
   await four.ended;
   for (const server of [1, 3]) cluster.kill(server, 'SIGKILL', { hold: true });
@@ -349,7 +349,7 @@ test('no horizon passes an open day, and a day that one has passed is closed fro
 }, 240_000);
 
 test('nothing is archived by a server of 0.3.0, or without an audit log', async ({ skip }) => {
-  const lack = lackOfRelease(RELEASE_0_3);
+  const lack = whyNoRelease(RELEASE_0_3);
   skip(lack !== null, lack!);
   const root = tempFolder(onTestFinished);
   const command = [...unpackRelease(RELEASE_0_3, join(root, 'old')), 'server'];

@@ -15,7 +15,7 @@ import {
   voidOf,
 } from '../../client/index.ts';
 import { formatId } from '../../tools/terminal/parse.ts';
-import { checkJournal, journalBalances, lackOf } from './support/auditor-tools.ts';
+import { checkJournal, journalBalances, whyMissing } from './support/auditor-tools.ts';
 import { connect, startCluster } from './support/cluster.ts';
 import { run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
@@ -140,7 +140,7 @@ test('an auditor takes a bundle away, from a running cluster or a stopped one, a
   const proved = await evenkeel('verify', later, '--policy', policy, ...since);
   expect(proved).toMatchObject({ code: 0, stdout: expect.stringContaining('older checkpoint') });
 
-  if (lackOf('hledger') === null) {
+  if (whyMissing('hledger') === null) {
     const journal = join(folder, 'journal');
     expect(await evenkeel('hledger', later, '-o', journal)).toMatchObject({ code: 0 });
     expect(checkJournal(journal)).toEqual({ accepted: true, message: '' });

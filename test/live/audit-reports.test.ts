@@ -2,7 +2,7 @@ import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { StateWord } from '../../ledger/audit-layout.ts';
+import { SealedAccountWord } from '../../ledger/audit-layout.ts';
 import { BundleFixture } from '../../tools/audit-reports/testing/bundle-fixture.ts';
 import { randomBooks } from '../../tools/audit-reports/testing/random-books.ts';
 import { readStatements } from '../../tools/audit-reports/testing/read-statements.ts';
@@ -11,9 +11,9 @@ import {
   checkJournal,
   checkStatements,
   journalBalances,
-  lackOf,
-  lackOfCamtTools,
   parseStatements,
+  whyMissing,
+  whyNoCamtTools,
 } from './support/auditor-tools.ts';
 import { run } from './support/command.ts';
 import { forFile, tempFolder } from './support/defer.ts';
@@ -39,13 +39,13 @@ function tamperedBundle(): string {
   cpSync(bundle, tampered, { recursive: true });
   const path = join(tampered, 'unit-1', 'states-to.bin');
   const states = readFileSync(path);
-  const debitsPosted = (StateWord.balances + 4) * 4;
+  const debitsPosted = (SealedAccountWord.balances + 4) * 4;
   states.writeUInt32LE(states.readUInt32LE(debitsPosted) ^ 1, debitsPosted);
   writeFileSync(path, states);
   return tampered;
 }
 
-const noHledger = lackOf('hledger');
+const noHledger = whyMissing('hledger');
 describe.skipIf(noHledger !== null)(`hledger ${noHledger ?? ''}`, { timeout: 60_000 }, () => {
   it.each([[[]], [['--running']]])('finds every balance as it is, %j', async (flags) => {
     const journal = await report('hledger', bundle, ...flags);
@@ -61,7 +61,7 @@ describe.skipIf(noHledger !== null)(`hledger ${noHledger ?? ''}`, { timeout: 60_
   });
 });
 
-const noTools = lackOfCamtTools();
+const noTools = whyNoCamtTools();
 describe.skipIf(noTools !== null)(`ISO's schema ${noTools ?? ''}`, { timeout: 60_000 }, () => {
   it('accepts statements, and they have every balance as it is', async () => {
     const file = await report('camt053');

@@ -5,7 +5,7 @@ import { configFileOf } from '../../tools/local/cluster-folder.ts';
 import { Command } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
 import { freePortRange } from './support/ports.ts';
-import { lackOfRelease, PREVIOUS_RELEASE, unpackRelease } from './support/releases.ts';
+import { PREVIOUS_RELEASE, unpackRelease, whyNoRelease } from './support/releases.ts';
 
 const TERMS = { product: 1, from: '2024-01-01', rate: '36%', dayCount: 'ACT/360' };
 const CODES = { deposit: 2020, accrued: 2030, expense: 5010 };
@@ -18,7 +18,7 @@ const FILE = {
 test("the previous release's programs work until the ledger is reserved, which a restore keeps", async ({
   skip,
 }) => {
-  const lack = lackOfRelease(PREVIOUS_RELEASE);
+  const lack = whyNoRelease(PREVIOUS_RELEASE);
   if (lack !== null) skip(lack);
   const root = tempFolder(onTestFinished);
   const [data, port] = [join(root, 'data'), await freePortRange(33)];

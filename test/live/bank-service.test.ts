@@ -622,7 +622,7 @@ describe('the worker', () => {
         await left.promise;
         return answered;
       };
-      options!.left!.addEventListener('abort', () => left.resolve());
+      options!.signal!.addEventListener('abort', () => left.resolve());
       return run.call(this, kind, input, { ...options, answer });
     });
     send(order('1'));

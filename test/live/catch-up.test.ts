@@ -4,8 +4,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { loadAtRate, loadCount, openLoad } from '../../bench/runner/load.ts';
 import { booksFilesOf } from '../../live/checks/books-files.ts';
-import { Views } from '../../live/checks/views.ts';
-import { loneClientsOf } from '../../live/cluster/clients.ts';
+import { ServerViews } from '../../live/checks/views.ts';
+import { pinnedClientsOf } from '../../live/cluster/clients.ts';
 import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { until } from '../../live/until.ts';
 import { verifyBooks } from '../../server/books/verify/verify.ts';
@@ -46,7 +46,7 @@ test(
     const dataDir = tempFolder(onTestFinished);
     const limits = { logKeepBytes: 2 ** 20 };
     const cluster = await startCluster(onTestFinished, dataDir, { limits });
-    const clients = loneClientsOf(cluster);
+    const clients = pinnedClientsOf(cluster);
     const others = clients.slice(0, 2);
     const load = await openLoad(others, { accounts: 400, batch: 4_000 });
     cluster.kill(LATE, 'SIGKILL', { hold: true });
@@ -59,7 +59,7 @@ test(
     cluster.kill(LATE, 'SIGKILL');
     await Promise.all([restarted.catch(() => {}), meanwhile]);
     await untilCopied(cluster, UNITS);
-    await new Views(cluster).untilLevel(BUDGET_MS);
+    await new ServerViews(cluster).untilCaughtUp(BUDGET_MS);
 
     await cluster.stop();
     for (const file of booksFilesOf(cluster.server(LATE), UNITS)) {

@@ -10,7 +10,7 @@ import { sealEverywhere } from '../../live/audit/seal-everywhere.ts';
 import { freePorts } from '../../live/cluster/free-ports.ts';
 import { until } from '../../live/until.ts';
 import { AuditCalls } from '../../server/audit/calls.ts';
-import type { Pair } from '../../server/system/tls/certificate.ts';
+import type { CertPair } from '../../server/system/tls/certificate.ts';
 import { issueCa, issueClient, type Validity, validFor } from '../../server/system/tls/issue.ts';
 import { RELOAD_MS } from '../../server/system/tls/limits.ts';
 import { pemOf } from '../../server/system/tls/pem.ts';
@@ -44,12 +44,12 @@ defer(() => calls.close());
 const [debitAccountId, creditAccountId] = [id(), id()];
 let secureContext = contextBy(pki.ca);
 
-function contextBy(ca: Pair) {
+function contextBy(ca: CertPair) {
   const trusted = [pki.ca, newCa].map((one) => pemOf(one).cert);
   return createSecureContext({ ...pemOf(issueClient(ca, 'cards')), ca: trusted });
 }
 
-function configure(server: number, ca: Pair): void {
+function configure(server: number, ca: CertPair): void {
   const isLate = server > founders.length;
   const config = {
     clusterId: 'c'.repeat(32),
@@ -80,7 +80,7 @@ async function change(write: () => void): Promise<void> {
   );
 }
 
-function renewAll(ca: Pair, validity?: Validity): Promise<void> {
+function renewAll(ca: CertPair, validity?: Validity): Promise<void> {
   return change(() => {
     for (const server of founders) pki.writeServer(server.id, ca, validity);
   });

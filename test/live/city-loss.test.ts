@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { parseId } from '../../client/index.ts';
 import { readReport } from '../../tools/promote/report.ts';
-import type { Answer, Found } from './support/city-programs.ts';
+import type { CityAnswer, CityLookup } from './support/city-programs.ts';
 import { CityRunbook, KILL } from './support/city-runbook.ts';
 import { Command } from './support/command.ts';
 import { mayOverlay } from './support/machines.ts';
@@ -28,15 +28,15 @@ function jsonLines<T>(text: string): T[] {
   return (text.match(/^\{.*\}(?=\n)/gm) ?? []).map((line) => JSON.parse(line) as T);
 }
 
-async function find(runbook: CityRunbook, answers: readonly Answer[]): Promise<Found> {
+async function find(runbook: CityRunbook, answers: readonly CityAnswer[]): Promise<CityLookup> {
   writeFileSync(join(runbook.root, 'answers.json'), JSON.stringify(answers));
   const finder = startPrograms(runbook, 'find', 'answers.json');
   await finder.says('stdout', /\}\n/, SOON.timeout);
-  return JSON.parse(finder.stdout) as Found;
+  return JSON.parse(finder.stdout) as CityLookup;
 }
 
 /** The books must hold these transfers, each once, and nothing else. */
-function expectExactly({ timestamps, totals }: Found, answers: readonly Answer[]): void {
+function expectExactly({ timestamps, totals }: CityLookup, answers: readonly CityAnswer[]): void {
   const once = [...new Map(answers.map((answer) => [answer.id, answer])).values()];
   expect(once.filter(({ id }) => !(id in timestamps))).toEqual([]);
   const sum = (side: 'debit' | 'credit', account: string): string =>
@@ -74,7 +74,7 @@ test('a bank outlives its first city, and accounts for every acknowledged transf
 
   // Under load, an auditor takes the policy and keeps a checkpoint.
   const programs = startPrograms(runbook, 'book');
-  const answers = () => jsonLines<Answer>(programs.stdout);
+  const answers = () => jsonLines<CityAnswer>(programs.stdout);
   await programs.says('stdout', /"isOfChain":true/, SOON.timeout);
   await inOffice('evenkeel audit policy > policy.txt', 'evenkeel audit export before');
   await inOffice(
@@ -167,7 +167,7 @@ test('a bank outlives its first city, and accounts for every acknowledged transf
   await runbook.type(far, KILL);
   expectExactly(await find(runbook, all), all);
 
-  const count = (some: readonly Answer[]) => new Set(some.map(({ id }) => id)).size;
+  const count = (some: readonly CityAnswer[]) => new Set(some.map(({ id }) => id)).size;
   const servedMs = all.find(({ bySuccessor }) => bySuccessor)!.atMs;
   const figures = {
     'transfers acknowledged': count(all),

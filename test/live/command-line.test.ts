@@ -1,7 +1,7 @@
 import { appendFileSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { control } from '../../live/cluster/control-client.ts';
+import { sendControl } from '../../live/cluster/control-client.ts';
 import { until } from '../../live/until.ts';
 import { Command, run } from './support/command.ts';
 import { forFile, tempFolder } from './support/defer.ts';
@@ -69,7 +69,8 @@ describe('a cluster of `up --port`', BUDGET, () => {
 describe('with the first zone cut off', BUDGET, () => {
   beforeAll(async () => {
     const rules = [{ from: 'hz1', to: '*', bothWays: true, cut: true }];
-    for (const offset of [20, 21, 22]) await control(port + offset, { command: 'setLinks', rules });
+    for (const offset of [20, 21, 22])
+      await sendControl(port + offset, { command: 'setLinks', rules });
   });
 
   test('accounts and transfers are booked, with their user data', async () => {

@@ -21,7 +21,7 @@ import {
   barriersOf,
   goTo,
   openPage,
-  PATIENCE,
+  POLLING,
   region,
   rowsOf,
   sees,
@@ -145,7 +145,7 @@ const open = (hash: string, options?: BrowserContextOptions) =>
 const seesRows = (page: Page, name: string, pick = (row: string[]): unknown => row) =>
   expect.poll(
     async () => (await rowsOf(page, name)).map((row) => pick(row.map((cell) => cell.trim()))),
-    PATIENCE,
+    POLLING,
   );
 const follow = (page: Page, name: string) =>
   page.getByRole('link', { name, exact: true }).first().click();

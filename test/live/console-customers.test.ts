@@ -8,7 +8,7 @@ import {
   barriersOf,
   goTo,
   openPage,
-  PATIENCE,
+  POLLING,
   region,
   rowsOf,
   sees,
@@ -54,7 +54,7 @@ beforeAll(async () => {
 const open = (hash: string) =>
   openPage(browser, `http://127.0.0.1:${port}/${hash}`, { timezoneId: 'UTC' });
 const seesRows = (page: Page, name: string) =>
-  expect.poll(async () => (await rowsOf(page, name)).map((row) => row.join(' | ')), PATIENCE);
+  expect.poll(async () => (await rowsOf(page, name)).map((row) => row.join(' | ')), POLLING);
 const row = (pattern: RegExp) => expect.stringMatching(pattern);
 
 test('finds a payment by customer, amount and day, and names the other party', async () => {

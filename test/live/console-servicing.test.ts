@@ -6,7 +6,7 @@ import { FIRST, startBanks, TERMS } from '../bank-setup.ts';
 import {
   barriersOf,
   openPage,
-  PATIENCE,
+  POLLING,
   rowsOf,
   startBrowser,
   WITHOUT_BROWSER,
@@ -38,7 +38,7 @@ test("lists a loan's changes with their reasons", async ({ skip }) => {
   const address = `http://127.0.0.1:${port}/#/loan/${institution.ledger.number}/7/1`;
   const page = await openPage(await startBrowser(defer), address);
   await expect
-    .poll(async () => (await rowsOf(page, 'Changes')).map((row) => row.join(' | ')), PATIENCE)
+    .poll(async () => (await rowsOf(page, 'Changes')).map((row) => row.join(' | ')), POLLING)
     .toEqual([
       expect.stringMatching(/^2024-03-25.*103.*6%, arrears added.*Income < 1,200 & falling/),
       expect.stringMatching(/^2024-03-25.*102.*fees waived.*First time late.*15\.00/),

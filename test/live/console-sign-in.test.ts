@@ -8,14 +8,14 @@ import { beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { freePorts } from '../../live/cluster/free-ports.ts';
 import { Ledger } from '../../proto/evenkeel/v1/ledger_pb.ts';
 import { GuardedCluster, u128 } from '../../server/api/access/testing/cluster.ts';
-import { Tokens } from '../../server/api/access/tokens.ts';
+import { JwtVerifier } from '../../server/api/access/tokens.ts';
 import { issueServer } from '../../server/system/tls/issue.ts';
 import { pemOf } from '../../server/system/tls/pem.ts';
 import {
   barriersOf,
   goTo,
   openPage,
-  PATIENCE,
+  POLLING,
   sees,
   startBrowser,
   WITHOUT_BROWSER,
@@ -67,7 +67,7 @@ async function startProxy(edit = (text: string) => text): Promise<string> {
       (answer) => answer.text(),
       () => log,
     );
-  await vi.waitFor(async () => expect(await ping()).toBe('OK'), PATIENCE);
+  await vi.waitFor(async () => expect(await ping()).toBe('OK'), POLLING);
   return `https://${address}`;
 }
 
@@ -126,10 +126,10 @@ test('a teller follows a link, is led back to it whenever the sign-in ends, and 
   await shows(page, '4711');
 
   // Now the token expires, while the proxy's session lasts.
-  const check = Reflect.get(Tokens.prototype, 'check');
-  const expiry = vi.spyOn(Tokens.prototype, 'check');
+  const check = Reflect.get(JwtVerifier.prototype, 'check');
+  const expiry = vi.spyOn(JwtVerifier.prototype, 'check');
   onTestFinished(() => expiry.mockRestore());
-  expiry.mockImplementation(async function (this: Tokens, ...given) {
+  expiry.mockImplementation(async function (this: JwtVerifier, ...given) {
     return { ...(await check.apply(this, given)), untilMs: 0 };
   });
   await page.waitForURL(/\/auth\?/);

@@ -25,7 +25,7 @@ import {
   barriersOf,
   goTo,
   openPage,
-  PATIENCE,
+  POLLING,
   region,
   rowsOf,
   sees,
@@ -133,13 +133,13 @@ const open = (hash: string, options?: BrowserContextOptions, server = 1) =>
 const accountPath = (account: bigint) => `#/account/${formatId(account)}`;
 const euros = (minor: bigint) => `${formatAmount(minor, 2).replace(/\B(?=(\d{3})+\.)/g, ',')} EUR`;
 const seesRows = (page: Page, name: string, pick = (row: string[]): unknown => row) =>
-  expect.poll(async () => (await rowsOf(page, name)).map(pick), PATIENCE);
+  expect.poll(async () => (await rowsOf(page, name)).map(pick), POLLING);
 
 /** Waits until the page names the leaders that this server does, and gives them. */
 async function sameLeaders(page: Page, server: number): Promise<number[]> {
   const asked = connect(onTestFinished, [cluster.server(server).address]);
   let leaders: number[] = [];
-  await until('page and API to name the same leaders', PATIENCE.timeout, async () => {
+  await until('page and API to name the same leaders', POLLING.timeout, async () => {
     leaders = (await asked.topology()).units.map(({ leaderServerId }) => leaderServerId);
     const shown = (await rowsOf(page, 'Units')).map((row) =>
       Number(/server (\d+)/.exec(row[1]!)?.[1]),
@@ -170,7 +170,7 @@ describe('the console', BUDGET, () => {
     expect(await page.locator('.banner').count()).toBe(0);
     await sees(page.locator('.zone h3')).toEqual(['hz1', 'hz2', 'sh1']);
     await sameLeaders(page, 1);
-    await cluster.seal(PATIENCE.timeout);
+    await cluster.seal(POLLING.timeout);
     const twoZones = expect.stringMatching(/^\d \((\w+)\), \d \((?!\1)\w+\).* at \d/);
     await seesRows(page, 'Units', (row) => row.at(-1)).toEqual(new Array(UNITS).fill(twoZones));
 
@@ -455,9 +455,7 @@ describe('the console', BUDGET, () => {
     expect(await sameLeaders(page, 2)).not.toContain(1);
     await sees(news).toContainEqual(expect.stringMatching(/^Server [23] .* has taken over unit/));
     await sees(value('Transfers a second')).toEqual([expect.stringMatching(/^[1-9]/)]);
-    await expect
-      .poll(() => page.locator('.band').allTextContents(), PATIENCE)
-      .toContain('hz1 lost');
+    await expect.poll(() => page.locator('.band').allTextContents(), POLLING).toContain('hz1 lost');
     await page.getByRole('button', { name: 'Pause' }).click();
     expect(await barriersOf(page)).toEqual([]);
     await goTo(page, `#/transfer/${paid}`);

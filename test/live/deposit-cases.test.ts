@@ -2,9 +2,9 @@
 // beside the cases, explains their form.
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { onceOf, postingAfter, transfersOfPosting } from '../../bank/deposits/posting.ts';
-import { readDeposit } from '../../bank/deposits/reading.ts';
-import { send } from '../../bank/deposits/work.ts';
+import { postingAfter, postingKey, transfersOfPosting } from '../../bank/deposits/posting.ts';
+import { readDeposit } from '../../bank/deposits/state.ts';
+import { sendChain } from '../../bank/deposits/work.ts';
 import { type Deposit, depositStandingOf, openDeposit, parseDay } from '../../bank/index.ts';
 import { formatAmount } from '../../client/index.ts';
 import { FIRST, SAVINGS, startBanks } from '../bank-setup.ts';
@@ -111,7 +111,7 @@ async function postNow(deposit: Deposit): Promise<void> {
   if (posting === null) return;
   const to = deposit.account(deposit.rules.payOut ? 'current' : 'principal');
   const transfers = transfersOfPosting(deposit, posting, to);
-  await send(deposit, 'the posting', { transfers, once: onceOf(deposit, posting.first) });
+  await sendChain(deposit, 'the posting', { transfers, once: postingKey(deposit, posting.first) });
 }
 
 /** A day that has not begun can't be closed. The calendar repeats itself after 28 years. */

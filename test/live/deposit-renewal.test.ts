@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { SAVINGS, startBanks, TERMS } from '../bank-setup.ts';
 import { Command, EVENKEEL } from './support/command.ts';
 import { forFile, tempFolder } from './support/defer.ts';
-import { lackOfRelease, RELEASE_0_4, unpackRelease } from './support/releases.ts';
+import { RELEASE_0_4, unpackRelease, whyNoRelease } from './support/releases.ts';
 
 const defer = forFile();
 const { addresses, newBank } = await startBanks();
@@ -39,7 +39,7 @@ it('renews a deposit, shows it, and closes it as previewed', async () => {
 });
 
 it('stops a runner of release 0.4.0 once a deposit renews', async ({ skip }) => {
-  const lack = lackOfRelease(RELEASE_0_4);
+  const lack = whyNoRelease(RELEASE_0_4);
   if (lack !== null) skip(lack);
   const old = unpackRelease(RELEASE_0_4, join(tempFolder(defer), 'release'));
   const { say, open, balance, accountId } = await bankWith({});
@@ -54,7 +54,7 @@ it('stops a runner of release 0.4.0 once a deposit renews', async ({ skip }) => 
 });
 
 it('changes nothing for a file that release 0.4.0 has entered', async ({ skip }) => {
-  const lack = lackOfRelease(RELEASE_0_4);
+  const lack = whyNoRelease(RELEASE_0_4);
   if (lack !== null) skip(lack);
   const folder = tempFolder(defer);
   const old = unpackRelease(RELEASE_0_4, join(folder, 'release'));

@@ -5,7 +5,7 @@ import { draw, repay } from '../../bank/index.ts';
 import { drawTransfer, loadCount, openLoad } from '../../bench/runner/load.ts';
 import { block, blockAccount, chain, id, liftOf } from '../../client/index.ts';
 import { booksFilesOf } from '../../live/checks/books-files.ts';
-import { Views } from '../../live/checks/views.ts';
+import { ServerViews } from '../../live/checks/views.ts';
 import type { LocalServer } from '../../live/cluster/local-server.ts';
 import { until } from '../../live/until.ts';
 import { verifyBooks } from '../../server/books/verify/verify.ts';
@@ -27,7 +27,7 @@ test(
     const dataDir = tempFolder(onTestFinished);
     const cluster = await startCluster(onTestFinished, dataDir, { limits }, { metrics: true });
     const client = connect(onTestFinished, cluster.addresses);
-    const views = new Views(cluster);
+    const views = new ServerViews(cluster);
     const load = await openLoad([client], { accounts: 100, batch: 1 });
     const noted = (name: string) =>
       Array.from({ length: NOTES }, (_, i) => ({
@@ -41,7 +41,7 @@ test(
       for (let i = 0; i < 40; i += 1) await loadCount(load, 1);
       return filesWith('Erika', cluster.server(1)).some((name) => name.endsWith('compressed'));
     });
-    await views.untilLevel(ERASED_MS_MAX);
+    await views.untilCaughtUp(ERASED_MS_MAX);
 
     cluster.kill(AWAY, 'SIGKILL', { hold: true });
     const answers = await client.eraseNotes(erased.map((one) => one.id));
@@ -55,7 +55,7 @@ test(
     expect(filesWith('Erika', cluster.server(AWAY))).not.toEqual([]);
 
     await cluster.restart(AWAY);
-    await views.untilLevel(ERASED_MS_MAX);
+    await views.untilCaughtUp(ERASED_MS_MAX);
     await untilErased(cluster.server(AWAY));
     const ids = [erased[0]!.id, kept[0]!.id];
     const [gone, there] = await client.lookupTransfers(ids, { notes: true });
@@ -90,7 +90,7 @@ test(
     const { a, b, c } = await openPlaced(client, { a: heard!, b: heard!, c: unheard! });
     const rent = { ...payment(a, b, 1n), note: { text: 'Rent of Erika' } };
     expectAllOk([await client.transfer(rent)]);
-    await new Views(cluster).untilLevel(ERASED_MS_MAX);
+    await new ServerViews(cluster).untilCaughtUp(ERASED_MS_MAX);
 
     // The far server gets one side of this payment, so its units no longer fit together.
     await cluster.setLinks([{ from: 1, to: 3, cut: true }]);
@@ -128,7 +128,7 @@ test(
     const { a, b } = await openPlaced(client, { a: { unit }, b: { unit } });
     const rent = { ...payment(a, b, 1n), note: { text: 'Rent of Erika' } };
     expectAllOk([await client.transfer(rent)]);
-    await new Views(cluster).untilLevel(ERASED_MS_MAX);
+    await new ServerViews(cluster).untilCaughtUp(ERASED_MS_MAX);
     expect(filesWith('Erika', from!)).not.toEqual([]);
 
     await evenkeel(`unit move ${unit} --from ${from!.id} --to ${to!.id}`);
@@ -138,7 +138,7 @@ test(
       () => !existsSync(booksFilesOf(from!, UNITS)[unit - 1]!),
     );
     await client.eraseNotes([rent.id]);
-    await new Views(cluster).untilLevel(ERASED_MS_MAX);
+    await new ServerViews(cluster).untilCaughtUp(ERASED_MS_MAX);
     for (const server of cluster.servers) await untilErased(server);
   },
   BUDGET_MS,
@@ -206,7 +206,7 @@ test(
     const ids = [...lifted.map((one) => one.id), order.id, order.id + 1n, rent.id];
     const statuses = (await client.eraseNotes(ids)).map(({ status }) => status);
     expect(statuses).toEqual(['erased', 'erased', 'erased', 'erased', 'archived']);
-    await new Views(cluster).untilLevel(ERASED_MS_MAX);
+    await new ServerViews(cluster).untilCaughtUp(ERASED_MS_MAX);
     for (const server of cluster.servers) await untilErased(server);
 
     await evenkeel('backup', place, '--servers', cluster.addresses.join());

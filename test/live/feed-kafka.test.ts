@@ -10,15 +10,15 @@ import { FeedError } from '../../tools/feed/error.ts';
 import { partitionOf } from '../../tools/feed/kafka/partition.ts';
 import { TransactionalProducer } from '../../tools/feed/kafka/producer.ts';
 import { kafkaTarget } from '../../tools/feed/kafka/target.ts';
-import type { Row } from '../../tools/feed/row.ts';
-import type { OpenTarget, Source, Target } from '../../tools/feed/target.ts';
+import type { EventRow } from '../../tools/feed/row.ts';
+import type { FeedSource, FeedTarget, OpenTarget } from '../../tools/feed/target.ts';
 import { transferAt } from '../../tools/feed/testing/events.ts';
 import { forFile } from './support/defer.ts';
 import { FeedLedger, KILLS, KILLS_MS_MAX, OPENED } from './support/feed.ts';
 import { type Consumed, HAS_KAFKA, Kafka, NO_KAFKA, PASSWORD, USER } from './support/kafka.ts';
 import { KafkaRelay, Request } from './support/kafka-relay.ts';
 
-const SOURCE: Source = { clusterId: 'first', feedName: 'evenkeel', after: 0n };
+const SOURCE: FeedSource = { clusterId: 'first', feedName: 'evenkeel', after: 0n };
 const defer = forFile();
 let kafka: Kafka;
 
@@ -335,7 +335,7 @@ function at(topicAndOptions: string): OpenTarget {
 }
 
 /** Tries again as the feed does, since a broker that has just started may not be ready. */
-async function open(opener: OpenTarget, source: Partial<Source> = {}): Promise<Target> {
+async function open(opener: OpenTarget, source: Partial<FeedSource> = {}): Promise<FeedTarget> {
   for (let tries = 1; ; tries += 1) {
     try {
       const target = await opener({ ...SOURCE, ...source });
@@ -352,7 +352,12 @@ function isPassing(error: unknown): boolean {
 }
 
 /** Expects the refusal, and that no topic was made or written to. */
-async function refuses(opener: OpenTarget, code: string, text: RegExp, source?: Partial<Source>) {
+async function refuses(
+  opener: OpenTarget,
+  code: string,
+  text: RegExp,
+  source?: Partial<FeedSource>,
+) {
   await kafka.settle();
   const before = await kafka.ends();
   const refusal = { code, message: expect.stringMatching(text) };
@@ -366,12 +371,12 @@ function run(unit: number, from: number, to: number) {
   return { unit, events: times.map((time) => transferAt(unit, time)) };
 }
 
-function timesOf({ positions }: Target): Record<number, bigint> {
+function timesOf({ positions }: FeedTarget): Record<number, bigint> {
   return Object.fromEntries([...positions].map(([unit, { timestamp }]) => [unit, timestamp]));
 }
 
 /** A line says what an account is to see of an event. It begins with the account and the unit. */
-function linesOf(row: Row): string[] {
+function linesOf(row: EventRow): string[] {
   const line = (account: bigint | null, side: string | null, balance: bigint | null) =>
     [account, row.unit, row.sequence, row.kind, row.id, row.amount, side, balance].join(' ');
   if (row.side === null) return [line(row.id, null, null)];

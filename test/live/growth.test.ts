@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { accountId, id } from '../../client/index.ts';
-import { configFileOf, placesOf } from '../../tools/local/cluster-folder.ts';
+import { auditLocations, configFileOf } from '../../tools/local/cluster-folder.ts';
 import { connect, startBalancedCluster } from './support/cluster.ts';
 import { run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
@@ -53,7 +53,7 @@ test(
     }));
     expect((await client.createTransfers(transfers)).filter(({ ok }) => !ok)).toEqual([]);
 
-    const { dataDir } = placesOf(folder)[0]!;
+    const { dataDir } = auditLocations(folder)[0]!;
     const file = join(dataDir, 'growth.json');
     const stored = () =>
       JSON.parse(readFileSync(file, 'utf8')) as { samples: Record<string, number[][]> };

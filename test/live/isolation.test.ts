@@ -18,7 +18,7 @@ import {
   openPlaced,
   payment,
 } from './support/placed-accounts.ts';
-import { lackOfRelease, RELEASE_0_2, SETTINGS_0_2, unpackRelease } from './support/releases.ts';
+import { RELEASE_0_2, SETTINGS_0_2, unpackRelease, whyNoRelease } from './support/releases.ts';
 import { Wire } from './support/wire.ts';
 
 /** Slow links keep a crossing open for some 200 ms, and the lags of the trials cover that time. */
@@ -62,7 +62,7 @@ async function countWrong(
 // This shows that the trials hit the moments in which the histories can happen.
 describe('on servers of 0.2.0 it happens that', () => {
   const defer = forFile();
-  const lack = lackOfRelease(RELEASE_0_2);
+  const lack = whyNoRelease(RELEASE_0_2);
   let clients: EvenkeelClient[];
   beforeAll(async () => {
     if (lack !== null) return;

@@ -32,7 +32,7 @@ import { id } from '../../client/index.ts';
 import { connect, startCluster } from './support/cluster.ts';
 import { Command, EVENKEEL } from './support/command.ts';
 import { forFile, tempFolder } from './support/defer.ts';
-import { lackOfRelease, RELEASE_0_2, RELEASE_0_3, unpackRelease } from './support/releases.ts';
+import { RELEASE_0_2, RELEASE_0_3, unpackRelease, whyNoRelease } from './support/releases.ts';
 
 const defer = forFile();
 const cluster = await startCluster(defer, tempFolder(defer));
@@ -167,7 +167,7 @@ describe('the published loans', () => {
   });
 });
 
-const lack = lackOfRelease(RELEASE_0_2);
+const lack = whyNoRelease(RELEASE_0_2);
 
 it('stops a runner of release 0.2.0 only for loans that it would overlook', async ({ skip }) => {
   skip(lack !== null, lack ?? '');
@@ -232,7 +232,7 @@ it('stops a runner of release 0.2.0 only for loans that it would overlook', asyn
 });
 
 describe('loans of release 0.3.0', () => {
-  const lacking = lackOfRelease(RELEASE_0_3);
+  const lacking = whyNoRelease(RELEASE_0_3);
   if (lacking !== null) return it.skip(lacking, () => {});
   const folder = tempFolder(defer);
   const released = unpackRelease(RELEASE_0_3, join(folder, 'release'));

@@ -8,7 +8,7 @@ import { issueClient } from '../../server/system/tls/issue.ts';
 import { TestPki } from '../../server/system/tls/testing/test-pki.ts';
 import { Command, EVENKEEL } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
-import { lackOfRelease, RELEASE_0_1, unpackRelease } from './support/releases.ts';
+import { RELEASE_0_1, unpackRelease, whyNoRelease } from './support/releases.ts';
 
 type Stage = 'released' | 'old configuration' | 'all' | 'loopback';
 
@@ -80,7 +80,7 @@ async function keepBooking(client: EvenkeelClient): Promise<() => Promise<unknow
 test('a cluster of the first release moves to TLS and rights server by server, and back until they count', async ({
   skip,
 }) => {
-  const lack = lackOfRelease(RELEASE_0_1);
+  const lack = whyNoRelease(RELEASE_0_1);
   skip(lack !== null, lack ?? '');
   const pki = new TestPki();
   onTestFinished(() => pki.remove());

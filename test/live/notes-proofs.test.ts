@@ -17,7 +17,7 @@ import {
   openPlaced,
   payment,
 } from './support/placed-accounts.ts';
-import { lackOfRelease, RELEASE_0_1, RELEASE_0_2, unpackRelease } from './support/releases.ts';
+import { RELEASE_0_1, RELEASE_0_2, unpackRelease, whyNoRelease } from './support/releases.ts';
 
 const SECRET = 'Dr Okonkwo, oncology';
 const RENT = {
@@ -52,7 +52,7 @@ function hasText(folder: string, text: string): boolean {
 test('notes are proved, fed, backed up and restored, and an erased one stays erased', async ({
   skip,
 }) => {
-  const lack = lackOfRelease(RELEASE_0_1) ?? lackOfRelease(RELEASE_0_2);
+  const lack = whyNoRelease(RELEASE_0_1) ?? whyNoRelease(RELEASE_0_2);
   skip(lack !== null, lack ?? '');
   const root = tempFolder(onTestFinished);
   const file = (name: string): string => join(root, name);

@@ -5,10 +5,10 @@ import { borrowerAccountId, ownAccountId } from '../../proto/bank/ids.ts';
 import { startBalancedCluster } from './support/cluster.ts';
 import { Command, EVENKEEL } from './support/command.ts';
 import { forFile, tempFolder } from './support/defer.ts';
-import { lackOfRelease, RELEASE_0_4, unpackRelease } from './support/releases.ts';
+import { RELEASE_0_4, unpackRelease, whyNoRelease } from './support/releases.ts';
 
 const defer = forFile();
-const lack = lackOfRelease(RELEASE_0_4);
+const lack = whyNoRelease(RELEASE_0_4);
 
 it('gives a limit by the command, and stops a runner of release 0.4.0 from then on', async ({
   skip,

@@ -26,7 +26,7 @@ import { loadConfig } from '../../server/system/config/config.ts';
 import { clusterIdOf } from '../../server/system/files/data-folder.ts';
 import { formerFolderOf } from '../../server/system/files/promoted-folder.ts';
 import { configFileOf, secretFileOf } from '../../tools/local/cluster-folder.ts';
-import { type Outcome, promote } from '../../tools/promote/promote.ts';
+import { type PromotionOutcome, promote } from '../../tools/promote/promote.ts';
 import { readReport, signersOfReport } from '../../tools/promote/report.ts';
 import { booksFileOf, metaOf } from '../../tools/promote/stopped-folder.ts';
 import { connect, startCluster, UNITS } from './support/cluster.ts';
@@ -35,7 +35,7 @@ import { tempFolder } from './support/defer.ts';
 import { folderDigest } from './support/folder-digest.ts';
 import { EUR, expectAllOk, idIn, payment } from './support/placed-accounts.ts';
 import { freePortRange } from './support/ports.ts';
-import { lackOfRelease, RELEASE_0_2, SETTINGS_0_2, unpackRelease } from './support/releases.ts';
+import { RELEASE_0_2, SETTINGS_0_2, unpackRelease, whyNoRelease } from './support/releases.ts';
 import { seededRandom } from './support/seed.ts';
 
 const ALL_UNITS = Array.from({ length: UNITS }, (_, i) => i + 1);
@@ -128,7 +128,7 @@ function start(configFile: string): Promise<ServerProcess> {
   return ServerProcess.start(loadConfig(configFile, {}, {}), nothing, nothing);
 }
 
-async function promoteNow(configFile: string): Promise<Outcome> {
+async function promoteNow(configFile: string): Promise<PromotionOutcome> {
   const { confirmation: code } = (await promote({ configFile })).report;
   return promote({ configFile, confirm: { code, reason: REASON } });
 }
@@ -467,7 +467,7 @@ test('a configuration that is mounted like a Kubernetes Secret is kept, and repl
 });
 
 test('a folder of 0.2.0 is promoted, and later so is a server that joins it', async ({ skip }) => {
-  const lack = lackOfRelease(RELEASE_0_2);
+  const lack = whyNoRelease(RELEASE_0_2);
   skip(lack !== null, lack ?? '');
   const [root, port] = [tempFolder(onTestFinished), await freePortRange(103)];
   const old = unpackRelease(RELEASE_0_2, join(tempFolder(onTestFinished), 'old'));

@@ -9,7 +9,7 @@ import {
   type LedgerEvent,
   TransferFlag,
 } from '../../client/index.ts';
-import { clientsOf, loneClientsOf } from '../../live/cluster/clients.ts';
+import { clientsOf, pinnedClientsOf } from '../../live/cluster/clients.ts';
 import { until } from '../../live/until.ts';
 import { startCluster, UNITS } from './support/cluster.ts';
 import { tempFolder } from './support/defer.ts';
@@ -35,7 +35,7 @@ test(
     const { random } = seededRandom('reads');
     const cluster = await startCluster(onTestFinished, tempFolder(onTestFinished));
     const writers = clientsOf(cluster);
-    const zones = loneClientsOf(cluster);
+    const zones = pinnedClientsOf(cluster);
     // Two parties, so that some transfers stay in a unit and others, most likely, cross.
     const party = BigInt(random.integer(1, 2 ** 31));
     const accounts = [accountId(party), accountId(party), accountId(), accountId()];

@@ -13,8 +13,8 @@ import {
 } from '../../bench/runner/load.ts';
 import type { EvenkeelClient } from '../../client/index.ts';
 import { booksFilesOf, verifyFiles } from '../../live/checks/books-files.ts';
-import { Views } from '../../live/checks/views.ts';
-import { loneClientsOf } from '../../live/cluster/clients.ts';
+import { ServerViews } from '../../live/checks/views.ts';
+import { pinnedClientsOf } from '../../live/cluster/clients.ts';
 import { ZONES } from '../../live/cluster/cluster-plan.ts';
 import type { LocalServer } from '../../live/cluster/local-server.ts';
 import { until } from '../../live/until.ts';
@@ -22,7 +22,7 @@ import { connect, startCluster, UNITS } from './support/cluster.ts';
 import { run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
 import { filesWith } from './support/erased.ts';
-import { Installation, lackOfRelease, PREVIOUS_RELEASE } from './support/releases.ts';
+import { Installation, PREVIOUS_RELEASE, whyNoRelease } from './support/releases.ts';
 
 const WAIT_MS = 90_000;
 /** Once the books are synced the log lets go of what they hold: every two seconds. */
@@ -54,7 +54,7 @@ test("a new server fetches its units' snapshots in parallel from a follower, thr
 
   const joiner = (await cluster.startJoiners([ZONES[1]!]))[0]!;
   await whenAllowed(() => client.addServer(joiner.member));
-  const own = loneClientsOf(cluster).at(-1)!;
+  const own = pinnedClientsOf(cluster).at(-1)!;
   const isUnderWay = async () => {
     const { units } = await own.topology().catch(() => ({ units: [] }));
     const under = units.filter(({ snapshot }) => (snapshot?.secondsLeft ?? 0) > 0);
@@ -76,7 +76,7 @@ test("a new server fetches its units' snapshots in parallel from a follower, thr
     await sleep(4_000);
   }
   await until('the snapshots', WAIT_MS, () => booksFilesOf(joiner, UNITS).every(isCopied));
-  await new Views(cluster).untilLevel(WAIT_MS);
+  await new ServerViews(cluster).untilCaughtUp(WAIT_MS);
   await until('the erasure', WAIT_MS, () => filesWith('Erika', joiner).length === 0);
   expect(filesWith('Konrad', joiner)).not.toEqual([]);
   expect(logOf(joiner)).toContain('received the sorted runs');
@@ -93,7 +93,7 @@ test('a server finds a corrupt block in the background, reports it, and fetches 
   const client = connect(onTestFinished, cluster.addresses);
   const load = await openLoad([client], { accounts: 400, batch: 4_000 });
   await loadCount(load, 120_000);
-  await new Views(cluster).untilLevel(WAIT_MS);
+  await new ServerViews(cluster).untilCaughtUp(WAIT_MS);
   const victim = cluster.server((await client.topology()).units[0]!.leaderServerId);
   const file = booksFilesOf(victim, UNITS)[0]!;
   const database = new Sqlite(file);
@@ -118,7 +118,7 @@ test('a server finds a corrupt block in the background, reports it, and fetches 
     await loadAtRate({ ...load, batch: 1 }, 50, 1);
     return isCopied(file);
   });
-  await new Views(cluster).untilLevel(WAIT_MS);
+  await new ServerViews(cluster).untilCaughtUp(WAIT_MS);
   await until('a check of the new books', WAIT_MS, () =>
     existsSync(`${realpathSync(file)}-checked`),
   );
@@ -152,7 +152,7 @@ test('books that are deleted come back and are reported, whether the server runs
   for (const end of ['', '-wal', '-shm']) rmSync(second + end, { force: true });
   await cluster.restart(victim.id);
   await cluster.seal(WAIT_MS);
-  await new Views(cluster).untilLevel(WAIT_MS);
+  await new ServerViews(cluster).untilCaughtUp(WAIT_MS);
   expect(logOf(victim)).toContain('unit-2.sqlite was empty or missing');
   await cluster.stop();
   expect(verifyFiles(cluster)).toEqual([]);
@@ -164,7 +164,7 @@ test.for([
 ])(
   'a snapshot goes %s a server of the previous release',
   async ([, senders, receiver], { skip }) => {
-    const lack = lackOfRelease(PREVIOUS_RELEASE);
+    const lack = whyNoRelease(PREVIOUS_RELEASE);
     skip(lack !== null, lack ?? '');
     const root = tempFolder(onTestFinished);
     const installation = new Installation(root, PREVIOUS_RELEASE);
@@ -174,7 +174,7 @@ test.for([
     });
     installation.install(senders);
     if (senders === undefined) for (const id of [1, 2]) await cluster.restart(id);
-    const load = await openLoad(loneClientsOf(cluster).slice(0, 2), {
+    const load = await openLoad(pinnedClientsOf(cluster).slice(0, 2), {
       accounts: 400,
       batch: 4_000,
     });
@@ -186,7 +186,7 @@ test.for([
     await until('the snapshots', WAIT_MS, () =>
       booksFilesOf(cluster.server(3), UNITS).every(isCopied),
     );
-    await new Views(cluster).untilLevel(WAIT_MS);
+    await new ServerViews(cluster).untilCaughtUp(WAIT_MS);
     await cluster.stop();
     expect(verifyFiles(cluster)).toEqual([]);
   },

@@ -5,14 +5,14 @@ import { SteadyLoad } from '../../bench/rooms/load.ts';
 import { accountId } from '../../client/index.ts';
 import { SERVER_COMMAND } from '../../cmd/servers/server-command.ts';
 import { booksFilesOf } from '../../live/checks/books-files.ts';
-import { Checks } from '../../live/checks/told-checks.ts';
-import { Views } from '../../live/checks/views.ts';
+import { ResultChecks } from '../../live/checks/result-checks.ts';
+import { ServerViews } from '../../live/checks/views.ts';
 import { clientsOf } from '../../live/cluster/clients.ts';
 import { FURTHER_ZONES } from '../../live/cluster/joiner-plan.ts';
 import { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { until } from '../../live/until.ts';
 import { TOLERANT } from '../../server/system/config/testing/stalls.ts';
-import { unitPlaces } from '../../tools/cluster/unit-places.ts';
+import { unitPlacements } from '../../tools/cluster/unit-placements.ts';
 import { run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
 
@@ -61,8 +61,8 @@ test(
   async () => {
     const { cluster, client, accounts, load, evenkeel, done, refused } = await start();
     const joiners = await cluster.startJoiners(FURTHER_ZONES);
-    const views = new Views(cluster);
-    const placeOf = async (unit: number) => unitPlaces(await views.look())[unit - 1]!;
+    const views = new ServerViews(cluster);
+    const placeOf = async (unit: number) => unitPlacements(await views.refresh())[unit - 1]!;
 
     expect(await done('unit balance --apply')).toContain('is assigned to these servers');
     // A server that is unwell for a moment is passed over as a keeper, so the test names its own.
@@ -81,7 +81,7 @@ test(
 
     // Server 2 is no keeper, so it deletes what it gives up.
     expect((await client.topology()).keepers).toEqual([1, 3]);
-    const places = unitPlaces(await views.look());
+    const places = unitPlacements(await views.refresh());
     const spare = (servers: readonly number[]) => [2, 4, 5].filter((id) => !servers.includes(id));
     const { id: unit, servers } = places.find((one) => spare(one.servers).length > 0)!;
     const from = servers.find((id) => [2, 4, 5].includes(id))!;
@@ -102,7 +102,7 @@ test(
       ),
     );
     cluster.kill(to, 'SIGKILL');
-    await until('the move', STEP_MS, async () => (await placeOf(unit)).level.includes(to));
+    await until('the move', STEP_MS, async () => (await placeOf(unit)).caughtUp.includes(to));
     await until('the old copy to be deleted', STEP_MS, () => !hasBooks(from));
     await until('the end of the move', STEP_MS, async () => !(await placeOf(unit)).isMoving);
 
@@ -137,8 +137,8 @@ test(
 
     await load.stop();
     expect(load.failures).toEqual([]);
-    await new Views(cluster).untilLevel();
-    const checks = new Checks(cluster, load.told);
+    await new ServerViews(cluster).untilCaughtUp();
+    const checks = new ResultChecks(cluster, load.told);
     expect(await checks.compareSums(accounts.ids)).toEqual([]);
     await cluster.stop();
     expect(checks.checkFiles()).toEqual([]);

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { verifyFiles } from '../../live/checks/books-files.ts';
-import { Views } from '../../live/checks/views.ts';
+import { ServerViews } from '../../live/checks/views.ts';
 import type { LocalCluster } from '../../live/cluster/local-cluster.ts';
 import { until } from '../../live/until.ts';
 import { RELEASE } from '../../server/core/release.ts';
@@ -14,12 +14,12 @@ import { tempFolder } from './support/defer.ts';
 import { folderDigest } from './support/folder-digest.ts';
 import {
   Installation,
-  lackOfRelease,
   RELEASE_0_1,
   RELEASE_0_2,
   RELEASE_0_3,
   RELEASE_0_4,
   SETTINGS_0_2,
+  whyNoRelease,
 } from './support/releases.ts';
 
 const WAIT_MS = 60_000;
@@ -50,7 +50,7 @@ async function expectUpgraded(cluster: LocalCluster): Promise<void> {
   await expect
     .poll(() => versionsAt(cluster, 3), { timeout: WAIT_MS })
     .toEqual([RELEASE.ruleVersion]);
-  await new Views(cluster).untilLevel();
+  await new ServerViews(cluster).untilCaughtUp();
   await cluster.stop();
   expect(verifyFiles(cluster)).toEqual([]);
 }
@@ -63,7 +63,7 @@ test.for([
   'a cluster of %s refuses this release while it runs, and takes it once it is stopped',
   { timeout: 400_000 },
   async ([, commit, version, refusal], { skip }) => {
-    const lack = lackOfRelease(commit);
+    const lack = whyNoRelease(commit);
     skip(lack !== null, lack ?? '');
     const { root, installation, cluster, client, customers } = await oldCluster(commit);
     const { folder } = cluster.server(3);
@@ -117,7 +117,7 @@ test.for([
 test('servers of 0.4.0 are upgraded while a dead one of 0.3.0 holds their version back', async ({
   skip,
 }) => {
-  const lack = lackOfRelease(RELEASE_0_3) ?? lackOfRelease(RELEASE_0_4);
+  const lack = whyNoRelease(RELEASE_0_3) ?? whyNoRelease(RELEASE_0_4);
   skip(lack !== null, lack ?? '');
   const { installation, cluster, client, customers } = await oldCluster(RELEASE_0_3);
   await customers.bookDuring([client], async () => {

@@ -10,7 +10,7 @@ import { configFileOf, writeConfig } from '../../tools/local/cluster-folder.ts';
 import { connect, startCluster } from './support/cluster.ts';
 import { Command, run } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
-import { lackOfRelease, RELEASE_0_4, unpackRelease } from './support/releases.ts';
+import { RELEASE_0_4, unpackRelease, whyNoRelease } from './support/releases.ts';
 
 const WAIT_MS = 90_000;
 const BUDGET_MS = 400_000;
@@ -176,7 +176,7 @@ test(
 );
 
 test('a server of 0.4.0 that joins a cluster with spare units ends', async ({ skip }) => {
-  const lack = lackOfRelease(RELEASE_0_4);
+  const lack = whyNoRelease(RELEASE_0_4);
   if (lack !== null) skip(lack);
   const root = tempFolder(onTestFinished);
   const cluster = await startCluster(

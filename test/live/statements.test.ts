@@ -10,9 +10,9 @@ import {
   checkStatements,
   importStatement,
   journalTags,
-  lackOf,
-  lackOfCamtTools,
   parseStatements,
+  whyMissing,
+  whyNoCamtTools,
 } from './support/auditor-tools.ts';
 import { connect, startCluster } from './support/cluster.ts';
 import { run } from './support/command.ts';
@@ -175,7 +175,7 @@ it("shows an overdraft limit beside the balance, and not as the customer's money
   expect(await amounts(`--from ${new Date().toISOString()}`)).toBe('-200.00 -200.00 limit 500.00');
 });
 
-const noTools = lackOfCamtTools();
+const noTools = whyNoCamtTools();
 describe.skipIf(noTools !== null)(`camt.053 ${noTools ?? ''}`, () => {
   function parsed(xml: string): ReturnType<typeof parseStatements> {
     const file = join(folder, 'statement.xml');
@@ -303,7 +303,7 @@ describe.skipIf(noTools !== null)(`camt.053 ${noTools ?? ''}`, () => {
   });
 });
 
-const noHledger = lackOf('hledger');
+const noHledger = whyMissing('hledger');
 it.skipIf(noHledger !== null)(`has notes as text in a journal ${noHledger ?? ''}`, async () => {
   const file = join(folder, 'journal');
   await offline('audit', 'hledger', `${folder}/all`, '-o', file);

@@ -5,9 +5,9 @@ import { expect, onTestFinished, test } from 'vitest';
 import { type ClientEvent, EvenkeelClient, type LedgerEvent } from '../../client/index.ts';
 import { freePorts } from '../../live/cluster/free-ports.ts';
 import { AuditKeys } from '../../server/audit/signing/keys.ts';
-import { NOT_SIGNED } from '../../server/node/promotion/herald.ts';
+import { deliverNotice } from '../../server/node/promotion/deliver-notice.ts';
 import { makeNotice } from '../../server/node/promotion/notice.ts';
-import { tell } from '../../server/node/promotion/tell.ts';
+import { NOT_SIGNED } from '../../server/node/promotion/notice-sender.ts';
 import { noticeIn } from '../../server/system/files/data-folder.ts';
 import { Command, run } from './support/command.ts';
 
@@ -70,7 +70,7 @@ test('a promotion fences old servers, clients and cursors', { timeout: 300_000 }
     { formerId: FORMER, successorId: 'b'.repeat(32), atMs: 0 },
     new AuditKeys('2'.repeat(64), 'test'),
   );
-  expect(await tell(servers[0]!.peerAddress, forged, null)).toBe(NOT_SIGNED);
+  expect(await deliverNotice(servers[0]!.peerAddress, forged, null)).toBe(NOT_SIGNED);
   await end(far, 'SIGTERM');
   const lost = await open(2n);
   expect(await status(addresses[0]!)).toContain('far server: server 3 does not answer');

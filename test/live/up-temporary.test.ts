@@ -1,7 +1,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { id, pending } from '../../client/index.ts';
-import { control } from '../../live/cluster/control-client.ts';
+import { sendControl } from '../../live/cluster/control-client.ts';
 import { until } from '../../live/until.ts';
 import { checkConfig } from '../../server/system/config/config.ts';
 import { connect, startCluster } from './support/cluster.ts';
@@ -18,7 +18,7 @@ async function up(program?: readonly string[]) {
   await command.says('stdout', /}\n/, WAIT_MS);
   const ready = JSON.parse(command.stdout);
   const advance = (how: object) =>
-    control(+ready.control.split(':')[1], { command: 'advanceClock', ...how });
+    sendControl(+ready.control.split(':')[1], { command: 'advanceClock', ...how });
   return { command, ready, advance, client: connect(onTestFinished, [ready.servers[0].address]) };
 }
 
@@ -117,7 +117,7 @@ test('no other server moves its clock', async () => {
     { drill: true },
   );
   const { controlPort, config } = cluster.server(1).plan;
-  await expect(control(controlPort, { command: 'advanceClock', seconds: 1 })).rejects.toThrow(
+  await expect(sendControl(controlPort, { command: 'advanceClock', seconds: 1 })).rejects.toThrow(
     /clock_fixed/,
   );
   const alone = {

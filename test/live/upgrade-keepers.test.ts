@@ -6,7 +6,7 @@ import { connect, startCluster, UNITS } from './support/cluster.ts';
 import { Command, EVENKEEL } from './support/command.ts';
 import { tempFolder } from './support/defer.ts';
 import { EUR, expectAllOk, idIn, payment } from './support/placed-accounts.ts';
-import { Installation, lackOfRelease, RELEASE_0_2, SETTINGS_0_2 } from './support/releases.ts';
+import { Installation, RELEASE_0_2, SETTINGS_0_2, whyNoRelease } from './support/releases.ts';
 
 const WAIT_MS = 60_000;
 const FAR = 5;
@@ -21,7 +21,7 @@ async function runs(program: readonly string[], line: string): Promise<string> {
 test('a cluster of 0.2.0 gives up one of its two full replicas, and the other is promoted', async ({
   skip,
 }) => {
-  const lack = lackOfRelease(RELEASE_0_2);
+  const lack = whyNoRelease(RELEASE_0_2);
   skip(lack !== null, lack ?? '');
   const root = tempFolder(onTestFinished);
   const at = (...path: string[]) => join(root, ...path);

@@ -13,7 +13,7 @@ import {
   voidOf,
 } from '../../client/index.ts';
 import { verifyFiles } from '../../live/checks/books-files.ts';
-import { Views } from '../../live/checks/views.ts';
+import { ServerViews } from '../../live/checks/views.ts';
 import { addressesFrom } from '../../live/cluster/clients.ts';
 import { until } from '../../live/until.ts';
 import { CLUSTER_VERSION_MIN, RELEASE } from '../../server/core/release.ts';
@@ -26,12 +26,12 @@ import { expectAllOk, openPlaced, payment } from './support/placed-accounts.ts';
 import {
   CHECKOUT,
   Installation,
-  lackOfRelease,
   PREVIOUS_RELEASE,
   RELEASE_0_1,
   RELEASE_0_2,
   RELEASE_0_3,
   RELEASE_0_4,
+  whyNoRelease,
 } from './support/releases.ts';
 
 const WAIT_MS = 60_000;
@@ -46,7 +46,7 @@ async function evenkeel(...args: string[]): Promise<string> {
 test('servers of 0.4.0 are upgraded one by one while crossings of every kind are open', async ({
   skip,
 }) => {
-  const lack = RELEASES.map(lackOfRelease).find(Boolean) ?? null;
+  const lack = RELEASES.map(whyNoRelease).find(Boolean) ?? null;
   skip(lack !== null, lack ?? '');
   const root = tempFolder(onTestFinished);
   const at = (...path: string[]) => join(root, ...path);
@@ -124,7 +124,7 @@ test('servers of 0.4.0 are upgraded one by one while crossings of every kind are
   }
 
   await evenkeel('backup', at('backup'), ...servers);
-  await new Views(cluster).untilLevel();
+  await new ServerViews(cluster).untilCaughtUp();
   await cluster.stop();
   expect(verifyFiles(cluster)).toEqual([]);
   await evenkeel('restore', at('backup'), '--into', at('restored'));

@@ -1,4 +1,4 @@
-import type { SmallPlans } from '../../sim/plan/draw.ts';
+import type { SwarmMode } from '../../sim/plan/draw.ts';
 
 /**
  * A deliberate bug (mutant). It is planted alone in a copy of the checkout, to show that a test or
@@ -45,7 +45,7 @@ export interface SwarmBug extends Bug {
   /** Seed at which the hunt starts, for a bug that few plans expose. */
   readonly firstSeed?: number;
   /** Makes the hunt use the small plans that `drill swarm` draws with this flag. */
-  readonly plans?: SmallPlans;
+  readonly plans?: SwarmMode;
   /**
    * Makes the hunt use only plans with notes. All other hunts strip notes and blocks from their
    * plans.

@@ -53,7 +53,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       name: 'hint-stays',
       fault: 'A gateway keeps the hint to a server that is gone, or that knows of no leader.',
       in: 'LeaderLookup.forget',
-      find: 'this.#named = 0',
+      find: 'this.#hinted = 0',
       firstSeed: 17,
       quick: true,
     },
@@ -147,13 +147,13 @@ export const SWARM_BUGS = allOf<SwarmBug>({
     {
       name: 'failed-sync-ignored',
       fault: 'After a failed sync the server says what had waited for it.',
-      in: 'Flushes.start',
+      in: 'LogFlusher.start',
       find: 'if (error !== null)',
     },
     {
       name: 'compacts-the-unsynced',
       fault: 'The log lets entries go that the books hold, but not durably.',
-      in: 'Compaction.tick',
+      in: 'LogCompactor.tick',
       find: 'this.#syncing = true',
       replace: 'return this.#compact(this.#wanted(this.#options.books.index()))',
     },
@@ -177,14 +177,14 @@ export const SWARM_BUGS = allOf<SwarmBug>({
     {
       name: 'decision-not-remembered',
       fault: 'A repeated Decide is decided again.',
-      in: 'decide',
-      find: 'if (earlier >= 0)',
+      in: 'decideCrossing',
+      find: 'if (decidedAt >= 0)',
       quick: true,
     },
     {
       name: 'late-prepare',
       fault: 'A Decide that comes after its crossing is finished and forgotten is decided anew.',
-      in: 'decide',
+      in: 'decideCrossing',
       find: 'if (sequence <= channel.forgottenThrough)',
     },
     {
@@ -196,7 +196,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
     {
       name: 'answer-repeated-without-amount',
       fault: 'Who repeats a question for the other side’s balance is told that nothing was booked.',
-      in: 'repeat',
+      in: 'repeatDecision',
       find: 'channel.amounts.get(sequence) ??',
       replace: '',
     },
@@ -230,9 +230,9 @@ export const SWARM_BUGS = allOf<SwarmBug>({
     {
       name: 'open-is-booked',
       fault: 'Whoever repeats a transfer whose crossing is open is told that it is booked.',
-      in: 'statusOfKnown',
-      find: 'known === IdStatus.open) return InternalStatus.in_flight',
-      replace: 'known === IdStatus.open) return TransferStatus.exists',
+      in: 'statusOfExisting',
+      find: 'idStatus === IdStatus.open) return InternalStatus.in_flight',
+      replace: 'idStatus === IdStatus.open) return TransferStatus.exists',
     },
     {
       name: 'answer-without-epoch',
@@ -246,7 +246,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
     {
       name: 'far-unit-expires-by-itself',
       fault: 'The far unit of a pending transfer lets it expire by its own clock too.',
-      in: 'notePendingSide',
+      in: 'recordPendingSide',
       find: '&& isHome',
       replace: '',
       quick: true,
@@ -270,7 +270,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
     {
       name: 'expires-under-chain',
       fault: 'A pending transfer expires though an open chain is to end it.',
-      in: 'expire',
+      in: 'expirePending',
       find: 'if (state.resolving.has(',
     },
     {
@@ -287,7 +287,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
         'The second unit of a chain books its part at once and answers, though a third one was to be asked.',
       in: 'prepareChain',
       find: 'nextUnit(state, members)',
-      replace: 'asking === null ? nextUnit(state, members) : NO_UNIT',
+      replace: 'requester === null ? nextUnit(state, members) : NO_UNIT',
     },
     {
       name: 'chain-not-held',
@@ -304,7 +304,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       fault:
         'After a restart a unit knows neither the ids of its open chains over units nor what it keeps for them.',
       in: 'loadState',
-      find: 'earmark(state, place)',
+      find: 'addEarmark(state, place)',
     },
     {
       name: 'chain-refused-in-part',
@@ -317,14 +317,14 @@ export const SWARM_BUGS = allOf<SwarmBug>({
     {
       name: 'chain-answer-not-kept',
       fault: 'A unit between others does not keep what has become of a chain: nobody is told.',
-      in: 'complete',
+      in: 'completeCrossing',
       find: 'recordDecision(',
     },
     {
       name: 'coming-account-created',
       fault: 'Who asks for an account that an open chain is to create gets it at once.',
       in: 'createOwned',
-      find: 'if (state.comingAccounts.has(',
+      find: 'if (state.claimedAccounts.has(',
       quick: true,
     },
     {
@@ -348,7 +348,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
     {
       name: 'refused-for-earmarked-money',
       fault: 'Money that an open crossing has earmarked counts as spent, though that may yet fail.',
-      in: 'statusOfSide',
+      in: 'statusOfAccounts',
       find: 'return InternalStatus.undecided',
       replace:
         'return (state.prepares || state.chain.open) && debit !== NO_ACCOUNT && !state.accounts.isClearing(debit) && flags === 0 && earmarks.count(debit, 0) > 0 ? TransferStatus.exceeds_credits : InternalStatus.undecided',
@@ -358,7 +358,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       name: 'sweep-does-not-wait',
       fault: 'A sweep takes its amount while an open crossing may still change the balance.',
       in: 'isUndecided',
-      find: 'if (within(least, asked) !== within(most, asked))',
+      find: 'if (within(least, wanted) !== within(most, wanted))',
       plans: 'contended',
     },
     {
@@ -387,7 +387,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
     {
       name: 'crossing-shows-as-pending',
       fault: 'A crossing is reserved by a row, so that reads show money of a transfer that fails.',
-      in: 'reserve',
+      in: 'prepareCrossing',
       find: 'state.isSerializable || isEarmarked(words, at)',
       replace: 'isEarmarked(words, at)',
       plans: 'contended',
@@ -397,15 +397,15 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       fault:
         'An id that is only open in the far unit counts as taken, so two transfers refuse each other.',
       in: 'crossings/outcomeOf',
-      find: 'if (known === IdStatus.open && state.isSerializable)',
+      find: 'if (idStatus === IdStatus.open && state.isSerializable)',
       plans: 'contended',
     },
     {
       name: 'first-unit-names-the-reason',
       fault: 'A unit refuses a chain for its own reason, though another unit has an earlier one.',
-      in: 'toTell',
-      find: '!mayDoubt || isFirstFailure(state, members, member, status)',
-      replace: '!mayDoubt || isFirstFailure(state, members, member, status) || members.count > 1',
+      in: 'statusToReport',
+      find: '!mayConfirm || isFirstFailure(state, members, member, status)',
+      replace: '!mayConfirm || isFirstFailure(state, members, member, status) || members.count > 1',
       plans: 'contended',
     },
     {
@@ -474,7 +474,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
     {
       name: 'last-id-is-greatest',
       fault: 'The last id that left memory is taken for the greatest: older ones count as new.',
-      in: 'LeftIds.add',
+      in: 'EvictedIds.add',
       find: 'else this.#gaps.cut(id, at)',
       replace: 'else copy(id, at, this.#max, 0)',
       quick: true,
@@ -498,8 +498,8 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       name: 'resolved-twice',
       fault: 'What became of a pending transfer is forgotten once that has left memory.',
       in: 'KnownIds.stateOf',
-      find: 'PendingState.pending : (own as PendingState)',
-      replace: '(own as PendingState) : PendingState.pending',
+      find: 'PendingState.pending : (stored as PendingState)',
+      replace: '(stored as PendingState) : PendingState.pending',
       quick: true,
     },
     {
@@ -544,7 +544,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
     {
       name: 'events-of-undone-chains',
       fault: 'A chain that is undone leaves its events.',
-      in: 'Chain.undo',
+      in: 'ChainUndoLog.undo',
       find: 'state.events.truncate(',
       quick: true,
     },
@@ -558,7 +558,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       name: 'remainder-untold',
       fault: 'What a post gives back is told in its home unit alone.',
       in: 'followHome',
-      find: 'noteRemainder(',
+      find: 'recordRemainder(',
       quick: true,
     },
     {
@@ -566,7 +566,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       fault:
         'Auditors are not told of an account that a unit has created after it waited for others.',
       in: 'settleAccount',
-      find: 'noteAccount(',
+      find: 'recordAccount(',
       quick: true,
     },
   ],

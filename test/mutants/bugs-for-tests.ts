@@ -283,7 +283,7 @@ export const TEST_BUGS = allOf<TestBug>({
       name: 'applied-before-snapshot',
       fault: 'What was committed before a snapshot is applied after it: the two race.',
       in: 'RaftLog.restore',
-      find: 'this.#applying = mark.index',
+      find: 'this.#applying = meta.index',
       test: 'C125 installed, the log starts after it; term and vote stay',
     },
     {
@@ -291,7 +291,7 @@ export const TEST_BUGS = allOf<TestBug>({
       fault:
         'A replica that lost its newest entries votes by what is left, for one that lacks them.',
       in: 'handleVoteRequest',
-      find: 'reachesWhatWasHeld(core, message)',
+      find: 'coversLostLog(core, message)',
       replace: 'true',
       test: 'C141 neither campaigns nor votes before: an entry that it helped to commit is never lost',
     },
@@ -308,7 +308,7 @@ export const TEST_BUGS = allOf<TestBug>({
     {
       name: 'former-copy-asked',
       fault: 'A gateway asks its own copy who leads, though the unit has let that copy go.',
-      in: 'Directions.#takesPart',
+      in: 'UnitLocator.#takesPart',
       find: '&& votes(group.raft.membership, this.#self) && this.#isWanted(unit)',
       replace: '',
       test: 'a server whose replica was removed finds the next leader when the last one that it knew falls silent',
@@ -399,8 +399,8 @@ export const TEST_BUGS = allOf<TestBug>({
       fault:
         'A server whose disk was wiped comes back under its old id, and has forgotten its votes.',
       in: 'KnownDisks.refusalOf',
-      find: 'known === disk',
-      replace: 'known !== undefined',
+      find: 'recorded === disk',
+      replace: 'recorded !== undefined',
       test: 'C142 a peer that comes back with another disk under its old id is refused, for good',
     },
   ],
@@ -418,7 +418,7 @@ export const TEST_BUGS = allOf<TestBug>({
       name: 'log-let-go-too-early',
       fault:
         'The log lets entries go that the books hold, but not durably: after a crash they are nowhere.',
-      in: 'Compaction.#wanted',
+      in: 'LogCompactor.#wanted',
       find: 'neededAtMost), durableIndex)',
       replace: 'neededAtMost))',
       test: 'C127 keeps what the books do not hold durably, though they hold it',
@@ -444,8 +444,8 @@ export const TEST_BUGS = allOf<TestBug>({
       name: 'runs-taken-unchecked',
       fault: 'A snapshot is kept although blocks of its sorted runs are missing.',
       in: 'CopiedRuns.#walk',
-      find: 'throw differs(',
-      replace: 'void differs(',
+      find: 'throw snapshotDiffers(',
+      replace: 'void snapshotDiffers(',
       test: 'nothing is kept if one of the',
     },
     {
@@ -459,7 +459,7 @@ export const TEST_BUGS = allOf<TestBug>({
     {
       name: 'repair-skips-an-entry',
       fault: 'After a repair the first entry beyond the new books is passed over too.',
-      in: 'Group.#passOver',
+      in: 'Group.#skipForRepair',
       find: 'entry.index <= index',
       replace: 'entry.index <= index + 1',
       test: 'a repaired replica applies the entries that were committed during its snapshot transfer',
@@ -491,7 +491,7 @@ export const TEST_BUGS = allOf<TestBug>({
     {
       name: 'pins-unheeded',
       fault: 'The log is cut though a copy goes on from there.',
-      in: 'Compaction.#wanted',
+      in: 'LogCompactor.#wanted',
       find: 'this.#options.pinnedAt() ??',
       replace: '',
       test: 'keeps the entries that follow a snapshot being sent',
@@ -511,7 +511,7 @@ export const TEST_BUGS = allOf<TestBug>({
       name: 'second-holder-appends',
       fault:
         'A holder loses its replica in the middle of an export, and the next one adds its files.',
-      in: 'askHolders',
+      in: 'withFailover',
       find: 'sentBytes > 0',
       replace: 'false',
       test: 'is never short or mixed if a holder loses its replica in the middle',
@@ -519,7 +519,7 @@ export const TEST_BUGS = allOf<TestBug>({
     {
       name: 'broken-off-unit-left-out',
       fault: 'A unit whose files end early counts as one without anything in the scope.',
-      in: 'answerOfOther',
+      in: 'requestRemote',
       find: "throw unavailable('its files ended early')",
       replace: 'return null',
       test: 'is never short or mixed if a holder loses its replica in the middle',
@@ -601,7 +601,7 @@ export const TEST_BUGS = allOf<TestBug>({
       name: 'founders-differ-in-spare-units',
       fault: 'A server does not compare its spare units with the registry.',
       in: 'checkConfigured',
-      find: 'spare !== toldSpare',
+      find: 'spare !== configSpare',
       replace: 'false',
       test: 'a founder with other spare units than the rest ends',
     },

@@ -6,7 +6,7 @@ export const BOOKS_SWARM_BUGS: readonly SwarmBug[] = [
     name: 'merge-skips-open-blocks',
     fault: 'A slice of a merge loses the entries of blocks that reach beyond its end.',
     in: 'RunWriter.#take',
-    find: ', ...crossing]',
+    find: ', ...partial]',
     replace: ']',
     quick: true,
   },
@@ -21,9 +21,9 @@ export const BOOKS_SWARM_BUGS: readonly SwarmBug[] = [
   {
     name: 'old-balances-over-snapshot',
     fault: "A replica's own newest balances stay, and hide those that a snapshot brings.",
-    in: 'SnapshotWriter.#dropChanging',
-    find: "[...CHANGING, 'account_block']",
-    replace: '[...CHANGING]',
+    in: 'SnapshotWriter.#clearMutable',
+    find: "[...MUTABLE, 'account_block']",
+    replace: '[...MUTABLE]',
     plans: 'horizons',
   },
   {
@@ -39,7 +39,7 @@ export const BOOKS_SWARM_BUGS: readonly SwarmBug[] = [
   {
     name: 'pages-believed',
     fault: 'A read takes the rows that SQLite gives, without comparing them with their tree.',
-    in: 'Table.rows',
+    in: 'CheckedTable.rows',
     find: 'row && this.#isRow(row, words, at)',
     replace: 'true',
     plans: 'disks',

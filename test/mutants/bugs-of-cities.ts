@@ -13,7 +13,7 @@ export const CITY_SWARM_BUGS: readonly SwarmBug[] = [
   {
     name: 'completes-unchecked',
     fault: 'The cut keeps a Complete whose decision is lost.',
-    in: 'Replay.mayApply',
+    in: 'CausalReplay.mayApply',
     find: 'this.#isDecided(unit, subBatch, words)',
     replace: 'true',
     plans: 'promotions',
@@ -30,7 +30,7 @@ export const CITY_SWARM_BUGS: readonly SwarmBug[] = [
     name: 'timer-passes-hold',
     fault: 'Folds go on when no round has ended for a while.',
     in: 'WriteBackHold.step',
-    find: 'this.releaseIfFitting();',
+    find: 'this.releaseIfConsistent();',
     replace: 'for (const unit of this.#held.keys()) this.#release(unit);',
     plans: 'promotions',
     firstSeed: 65,
@@ -38,7 +38,7 @@ export const CITY_SWARM_BUGS: readonly SwarmBug[] = [
   {
     name: 'halves-fit',
     fault: 'Without a quorum folds go on, though the machines have half-finished crossings.',
-    in: 'WriteBackHold.releaseIfFitting',
+    in: 'WriteBackHold.releaseIfConsistent',
     find: '|| brokenChannels(machines).length > 0',
     replace: '',
     plans: 'promotions',
@@ -77,9 +77,9 @@ export const CITY_SWARM_BUGS: readonly SwarmBug[] = [
     name: 'waiver-before-record',
     fault: 'The first city goes on alone as soon as it has asked the bucket to record that.',
     in: 'Arbiter.#append',
-    find: "this.#records.append(this.newest, statement, this.#ask('create'));",
+    find: "this.#records.append(this.newest, statement, this.#track('create'));",
     replace:
-      "this.#records.append(this.newest, statement, this.#ask('create')); if (statement.says === 'alone' && this.newest) this.#learn({ ...this.newest, ...statement, number: this.newest.number + 1 });",
+      "this.#records.append(this.newest, statement, this.#track('create')); if (statement.says === 'alone' && this.newest) this.#learn({ ...this.newest, ...statement, number: this.newest.number + 1 });",
     plans: 'splits',
   },
   {
@@ -97,7 +97,7 @@ export const CITY_TEST_BUGS: readonly TestBug[] = [
   {
     name: 'forgets-what-is-open',
     fault: 'The cut keeps a Decide that forgets crossings which its home has not completed.',
-    in: 'Replay.#isOpened',
+    in: 'CausalReplay.#isOpened',
     find: '> finishedThrough(home)) return false',
     replace: '> Infinity) return false',
     test: 'waits until the crossings that it forgets are complete',
@@ -113,14 +113,14 @@ export const CITY_TEST_BUGS: readonly TestBug[] = [
   {
     name: 'sequences-without-records',
     fault: "The cut takes a deposed leader's crossing for the one that was decided.",
-    in: 'Replay.#isOpened',
+    in: 'CausalReplay.#isOpened',
     find: 'if (place >= 0 &&',
     test: "is not kept if a deposed leader's transfer has its sequence",
   },
   {
     name: 'epochs-not-compared',
     fault: 'The cut keeps a decision of one epoch whose crossing is opened in a later one.',
-    in: 'Replay.#channelsIn',
+    in: 'CausalReplay.#channelsIn',
     find: 'next?.channels ??',
     replace: '',
     test: 'is not kept if its crossing was opened only after a later seal',
@@ -128,14 +128,14 @@ export const CITY_TEST_BUGS: readonly TestBug[] = [
   {
     name: 'amounts-not-compared',
     fault: 'The cut keeps a Complete that books another amount than the other unit has.',
-    in: 'Replay.#isDecided',
+    in: 'CausalReplay.#isDecided',
     find: 'if (booked === undefined ?',
     test: 'is not kept if a deposed leader has booked another amount',
   },
   {
     name: 'part-without-account',
     fault: 'The cut keeps a part of a spread account that its own unit has never created.',
-    in: 'Replay.mayApply',
+    in: 'CausalReplay.mayApply',
     find: 'this.#isCreated(unit, subBatch, words)',
     replace: 'true',
     test: 'a part of a spread account is kept once its own unit has the account',
@@ -159,7 +159,7 @@ export const CITY_TEST_BUGS: readonly TestBug[] = [
   {
     name: 'client-goes-back',
     fault: 'A client that has followed a successor still names the former cluster.',
-    in: 'OwnCluster.learn',
+    in: 'ClusterPin.learn',
     find: 'if (isFollowed) this.#id = id',
     test: 'a client follows two promotions, reports them once, and never goes back',
   },

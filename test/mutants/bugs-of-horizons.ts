@@ -47,7 +47,7 @@ export const HORIZON_SWARM_BUGS: readonly SwarmBug[] = [
     name: 'copy-across-a-gap',
     fault: 'A replica goes on from its own rows, although the leader has deleted the next ones.',
     in: 'SnapshotTotals.#takeBase',
-    find: 'throw differs(',
+    find: 'throw snapshotDiffers(',
     plans: 'horizons',
   },
   {

@@ -2,7 +2,7 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } f
 import { rename, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import type { Place } from './place.ts';
+import type { BugEdit } from './locate.ts';
 
 export const ROOT = dirname(dirname(import.meta.dirname));
 const LEFT_OUT = new Set([
@@ -41,7 +41,7 @@ function copyCheckout(to: string): string {
 
 /** Plants a bug in the copy, and returns a function that removes it. */
 export async function plant(
-  { path, start, end, text }: Place,
+  { path, start, end, text }: BugEdit,
   copy: string,
 ): Promise<() => Promise<void>> {
   const file = join(copy, path);

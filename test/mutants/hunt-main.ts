@@ -3,13 +3,13 @@ import type { Finding } from '../../sim/check/checker.ts';
 import {
   drawPlan,
   SMALL_PLANS,
-  type SmallPlans,
-  withoutBundles,
+  type SwarmMode,
+  withoutCoalescing,
   withoutHorizons,
   withoutNotes,
   withoutSpareUnits,
 } from '../../sim/plan/draw.ts';
-import type { Plan } from '../../sim/plan/plan.ts';
+import type { RunPlan } from '../../sim/plan/plan.ts';
 import { runPlan } from '../../sim/run/run-plan.ts';
 
 // The swarm starts this program in a copy of the checkout that may have a bug. It reads the runs
@@ -19,7 +19,7 @@ import { runPlan } from '../../sim/run/run-plan.ts';
 export interface HuntRun {
   readonly seed: number;
   readonly calm: boolean;
-  readonly plans: SmallPlans | null;
+  readonly plans: SwarmMode | null;
   readonly notes: boolean;
 }
 
@@ -39,7 +39,7 @@ for (const run of runs) {
 
 /** Returns what the run's first check saw, or null. */
 function hunt({ seed, calm, plans, notes }: HuntRun): Caught | null {
-  const drawn = plans === null ? withoutBundles(drawPlan(seed)) : SMALL_PLANS[plans](seed);
+  const drawn = plans === null ? withoutCoalescing(drawPlan(seed)) : SMALL_PLANS[plans](seed);
   if (notes && drawn.load.notes === undefined) return null;
   const noted = notes ? drawn : withoutNotes(drawn);
   const plan = withoutSpareUnits(plans === 'horizons' ? noted : withoutHorizons(noted));
@@ -50,7 +50,7 @@ function hunt({ seed, calm, plans, notes }: HuntRun): Caught | null {
   return { check: first.check, text };
 }
 
-function findingsOf(plan: Plan): readonly Finding[] {
+function findingsOf(plan: RunPlan): readonly Finding[] {
   try {
     return runPlan(plan).findings;
   } catch (error) {

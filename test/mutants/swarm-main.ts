@@ -7,7 +7,7 @@ import {
   numberAbove0,
   wholeNumber,
 } from './flags.ts';
-import { placesInCheckout } from './place.ts';
+import { editsInCheckout } from './locate.ts';
 import { type HuntOutcome, huntNone, huntOne } from './swarm.ts';
 
 interface Flags extends MutantsFlags {
@@ -33,7 +33,7 @@ function line({ bug, verdict, caught, run, runs, cpuMs }: HuntOutcome): string {
 
 const quick = SWARM_BUGS.filter((bug) => bug.quick === true);
 const chosen = chosenBugs(command, flags, SWARM_BUGS, quick);
-const places = placesInCheckout(chosen);
+const places = editsInCheckout(chosen);
 // The unbroken tree must survive for as long as a bug may take, but a sample or a few chosen bugs
 // don't need that.
 const isAll = flags.only === undefined && flags.sample === undefined;

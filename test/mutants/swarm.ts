@@ -9,7 +9,7 @@ import { createInterface } from 'node:readline';
 import type { SwarmBug } from './bug.ts';
 import { plant } from './copy.ts';
 import type { Caught, HuntRun } from './hunt-main.ts';
-import type { Place } from './place.ts';
+import type { BugEdit } from './locate.ts';
 
 /** Number of runs given to one process: more than any time budget allows. */
 const SEEDS_MAX = 10_000;
@@ -41,7 +41,7 @@ export interface HuntOutcome extends Hunted {
 export async function huntOne(
   copy: string,
   bug: SwarmBug & { readonly topic: string },
-  place: Place | string,
+  place: BugEdit | string,
   options: HuntOptions,
 ): Promise<HuntOutcome> {
   if (typeof place === 'string') {

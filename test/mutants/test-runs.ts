@@ -4,7 +4,7 @@
  */
 import type { TestBug } from './bug.ts';
 import { makeCopies, plant } from './copy.ts';
-import { type Places, placesInCheckout } from './place.ts';
+import { type BugEdits, editsInCheckout } from './locate.ts';
 import { testFilesOf } from './test-files.ts';
 import { runTests, type TestResult } from './vitest.ts';
 
@@ -12,7 +12,7 @@ import { runTests, type TestResult } from './vitest.ts';
 const RUN_MS_MAX = 60_000;
 const UNBROKEN_RUN_MS_MAX = 300_000;
 
-export type Verdict =
+export type BugVerdict =
   | 'found_out'
   | 'survived'
   | 'not_applicable'
@@ -21,9 +21,9 @@ export type Verdict =
   /** The test failed over a name that does not exist, not over what the bug does. */
   | 'nonsense';
 
-export interface Outcome {
+export interface BugOutcome {
   readonly bug: TestBug;
-  readonly verdict: Verdict;
+  readonly verdict: BugVerdict;
   /** The first line of what the test said. */
   readonly said: string;
   readonly ms: number;
@@ -32,21 +32,21 @@ export interface Outcome {
 export interface RunOptions {
   /** This many tests run at a time. */
   readonly jobs: number;
-  readonly onOutcome: (outcome: Outcome, done: number) => void;
+  readonly onOutcome: (outcome: BugOutcome, done: number) => void;
 }
 
-type Said = Pick<Outcome, 'verdict' | 'said'>;
+type Said = Pick<BugOutcome, 'verdict' | 'said'>;
 
 export async function findByTests(
   bugs: readonly TestBug[],
   { jobs, onOutcome }: RunOptions,
-): Promise<Outcome[]> {
-  const places = placesInCheckout(bugs);
+): Promise<BugOutcome[]> {
+  const places = editsInCheckout(bugs);
   const testFiles = testFilesOf(bugs);
   const { copies, remove } = makeCopies(Math.min(jobs, bugs.length));
   try {
     const unbroken = await runUnbroken(copies[0]!, testFiles);
-    const outcomes: Outcome[] = [];
+    const outcomes: BugOutcome[] = [];
     const queue = [...bugs];
     const work = async (copy: string) => {
       for (let bug = queue.shift(); bug !== undefined; bug = queue.shift()) {
@@ -67,7 +67,7 @@ export async function findByTests(
 async function tryOne(
   copy: string,
   bug: TestBug,
-  places: Places,
+  places: BugEdits,
   unbroken: readonly TestResult[],
 ): Promise<Said> {
   const before = resultsOf(bug, unbroken);

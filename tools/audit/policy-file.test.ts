@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { isQuorum, parsePolicy } from '../../ledger/audit/bundle/verify.mjs';
 import { formatVerifierKey, KEY_TYPE, signerKey } from '../../ledger/audit/key.ts';
-import { policyOf, policyText } from './policy-file.ts';
+import { fetchPolicy, policyText } from './policy-file.ts';
 
 const key = (name: string, type: 1 | 4, byte: number) =>
   formatVerifierKey(signerKey(name, type, new Uint8Array(32).fill(byte)));
@@ -47,7 +47,7 @@ const keysAt = (address: string) => ({
 });
 
 it('takes the zone of a server from the registry, not from the server', async () => {
-  const { policy } = await policyOf(SERVERS, async (address) => keysAt(address));
+  const { policy } = await fetchPolicy(SERVERS, async (address) => keysAt(address));
   expect(policy.match(/^(witness|group).*$/gm)).toEqual([
     'witness hz1/server-1 key-a',
     'witness hz1/server-2 key-b',
@@ -59,7 +59,7 @@ it('takes the zone of a server from the registry, not from the server', async ()
 });
 
 it('fails if one server names another key for a log', async () => {
-  const split = policyOf(SERVERS, async (address) =>
+  const split = fetchPolicy(SERVERS, async (address) =>
     address === 'b' ? { ...keysAt(address), logKeys: ['log', 'own'] } : keysAt(address),
   );
   await expect(split).rejects.toThrow('server 2 does not name the same keys');
@@ -69,7 +69,7 @@ const KEY_OF_D = 'evenkeel/c0ffee/hz3/server-4+key';
 
 /** Server 4 is down. The others answer if `memories` has what they remember. */
 const withFourthDown = (memories: Readonly<Record<string, string[]>>) =>
-  policyOf([...SERVERS, { id: 4, zone: 'hz3', address: 'd' }], async (address) => {
+  fetchPolicy([...SERVERS, { id: 4, zone: 'hz3', address: 'd' }], async (address) => {
     const otherCosignerKeys = memories[address];
     if (otherCosignerKeys === undefined) throw new Error('gone');
     return { ...keysAt(address), otherCosignerKeys };

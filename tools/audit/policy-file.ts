@@ -3,12 +3,12 @@ import { basename, dirname } from 'node:path';
 import { GrpcStatus } from '../../client/connection/call-end.ts';
 import { cosignerName } from '../../server/audit/signing/keys.ts';
 import type { ServerKeys } from '../../server/audit/signing/signatures.ts';
-import { writeWholeText } from '../../server/system/files/whole-file.ts';
+import { writeAtomicText } from '../../server/system/files/atomic-file.ts';
 import type { CallError } from '../cluster/user-calls.ts';
 import { FailedError } from '../terminal/exit.ts';
 
 const WITNESS = /^witness ([^/\s]+)\/(\S+) (\S+)$/gm;
-const HEAD = `# Whose signatures make a checkpoint of this cluster's audit log valid: that of the log, and those of servers in two zones.
+const HEADER = `# Whose signatures make a checkpoint of this cluster's audit log valid: that of the log, and those of servers in two zones.
 # As C2SP's tlog-policy. Give it to auditors by a way of its own, not with what they are to check.
 `;
 
@@ -24,7 +24,7 @@ interface Member {
   readonly address: string;
 }
 
-export interface Policy {
+export interface ClusterPolicy {
   readonly policy: string;
   /**
    * Servers whose keys could not be obtained. The policy omits them, so their signatures don't
@@ -39,9 +39,9 @@ export interface Policy {
  * Formats the policy file (C2SP tlog-policy) with which auditors verify the cluster's checkpoints.
  * Witnesses in the `previous` policy text are kept, unless `servers` has their current key.
  */
-export function policyText(servers: readonly ServerKeys[], former: string): string {
+export function policyText(servers: readonly ServerKeys[], previous: string): string {
   const witnesses = new Map<string, { readonly zone: string; readonly key: string }>();
-  for (const [, zone, server, key] of former.matchAll(WITNESS)) {
+  for (const [, zone, server, key] of previous.matchAll(WITNESS)) {
     witnesses.set(`${zone}/${server}`, { zone: zone!, key: key! });
   }
   for (const { zone, serverId, cosignerKey } of servers) {
@@ -60,13 +60,13 @@ export function policyText(servers: readonly ServerKeys[], former: string): stri
     `group zones ${Math.min(2, zones.length)} ${zones.map((zone) => `zone/${zone}`).join(' ')}`,
     'quorum zones',
   ];
-  return `${HEAD}${lines.join('\n')}\n`;
+  return `${HEADER}${lines.join('\n')}\n`;
 }
 
 /** Creates or updates the audit policy file with these servers' keys. */
 export function writePolicy(file: string, servers: readonly ServerKeys[]): void {
-  const former = existsSync(file) ? readFileSync(file, 'utf8') : '';
-  writeWholeText(dirname(file), basename(file), policyText(servers, former));
+  const previous = existsSync(file) ? readFileSync(file, 'utf8') : '';
+  writeAtomicText(dirname(file), basename(file), policyText(servers, previous));
 }
 
 /**
@@ -75,19 +75,19 @@ export function writePolicy(file: string, servers: readonly ServerKeys[]): void 
  * Each server's zone is taken from `servers` (the cluster registry), not from its response.
  * Otherwise servers of one zone could claim different zones, and count as two witnesses.
  */
-export async function policyOf(
+export async function fetchPolicy(
   servers: readonly Member[],
-  ask: (address: string) => Promise<ServerKeys>,
-): Promise<Policy> {
-  const answers = await Promise.allSettled(servers.map(({ address }) => ask(address)));
-  const told: ServerKeys[] = [];
+  getKeys: (address: string) => Promise<ServerKeys>,
+): Promise<ClusterPolicy> {
+  const results = await Promise.allSettled(servers.map(({ address }) => getKeys(address)));
+  const keys: ServerKeys[] = [];
   const absent: (Member & { readonly why: string })[] = [];
-  for (const [i, answer] of answers.entries()) {
+  for (const [i, result] of results.entries()) {
     const server = servers[i]!;
     const { id, zone, address } = server;
-    if (answer.status === 'fulfilled') told.push({ ...answer.value, serverId: id, zone });
+    if (result.status === 'fulfilled') keys.push({ ...result.value, serverId: id, zone });
     else {
-      const cause = answer.reason as CallError;
+      const cause = result.reason as CallError;
       if (cause.code === GrpcStatus.permissionDenied)
         throw new FailedError(cause.message, { cause });
       const why = `server ${id} at ${address} does not tell its key: ${cause.message}`;
@@ -95,39 +95,41 @@ export async function policyOf(
     }
   }
   // With fewer zones the policy would let one zone sign alone.
-  if (zonesOf(told) < Math.min(ZONES_MIN, zonesOf(servers))) {
+  if (zonesOf(keys) < Math.min(ZONES_MIN, zonesOf(servers))) {
     throw new FailedError(absent.map(({ why }) => why).join('\n'), {
       code: 'unavailable',
       hint: 'a policy needs the answers of servers in two zones',
     });
   }
-  const other = told.find(({ logKeys }) => logKeys.join() !== told[0]!.logKeys.join());
+  const other = keys.find(({ logKeys }) => logKeys.join() !== keys[0]!.logKeys.join());
   // All responses must agree, or a single server could put a log key of its own into the policy.
   if (other !== undefined) {
-    const text = `server ${other.serverId} does not name the same keys of the logs as server ${told[0]!.serverId}: all need the same secret file`;
+    const text = `server ${other.serverId} does not name the same keys of the logs as server ${keys[0]!.serverId}: all need the same secret file`;
     throw new FailedError(text);
   }
-  const witnesses = [...told];
+  const witnesses = [...keys];
   const missingServerIds: number[] = [];
   const notes = absent.map(({ id, zone, why }) => {
-    const cosignerKey = rememberedKey(told, id, zone);
+    const cosignerKey = rememberedKey(keys, id, zone);
     if (cosignerKey === null) {
       missingServerIds.push(id);
       return `${why}; the policy lacks it, and refuses what it has signed: print it again when the server is back`;
     }
-    witnesses.push({ ...told[0]!, serverId: id, zone, cosignerKey });
+    witnesses.push({ ...keys[0]!, serverId: id, zone, cosignerKey });
     return `${why}; the policy has the key that the other servers remember`;
   });
-  const lacks = missingServerIds.map((id) => `# Server ${id} was down, and its key is missing.\n`);
-  return { policy: `${policyText(witnesses, '')}${lacks.join('')}`, missingServerIds, notes };
+  const remarks = missingServerIds.map(
+    (id) => `# Server ${id} was down, and its key is missing.\n`,
+  );
+  return { policy: `${policyText(witnesses, '')}${remarks.join('')}`, missingServerIds, notes };
 }
 
 /**
  * Returns the cosigning key of a server that is down, as the other servers remember it. Returns
  * null unless servers of 2 zones remember it and none remembers a different key.
  */
-function rememberedKey(told: readonly ServerKeys[], id: number, zone: string): string | null {
-  const memories = told.flatMap((server) => {
+function rememberedKey(keys: readonly ServerKeys[], id: number, zone: string): string | null {
+  const memories = keys.flatMap((server) => {
     const name = cosignerName(server.clusterId, zone, id);
     const key = server.otherCosignerKeys?.find((one) => one.startsWith(`${name}+`));
     return key === undefined ? [] : { key, zone: server.zone };

@@ -2,14 +2,14 @@ import { existsSync } from 'node:fs';
 import { type OpenLogs, openLogs } from '../../server/audit/export/open-logs.ts';
 import { EPOCHS_LOG, storeFile } from '../../server/audit/log/store.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
-import { placesOf } from '../local/cluster-folder.ts';
+import { auditLocations } from '../local/cluster-folder.ts';
 
 /**
  * Opens the audit logs in the folder of a stopped local cluster. Throws `no_audit_log` and
  * `data_folder_read_only`.
  */
 export function openStoppedCluster(folder: string): OpenLogs {
-  const places = placesOf(folder);
+  const places = auditLocations(folder);
   if (!places.some(({ dataDir }) => existsSync(storeFile(dataDir, EPOCHS_LOG))))
     throw new EvenkeelError('no_audit_log', `no_audit_log: no server in ${folder} has kept one`);
   try {

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
 import { MadeUpUnit, madeUpLogs, slotsOf } from '../../server/audit/testing/made-up-logs.ts';
 import { smallBank } from '../../server/audit/testing/small-bank.ts';
-import { unsealedText } from './unsealed.ts';
+import { unsealedWarning } from './unsealed.ts';
 
 it('counts what a killed cluster has booked after its last seal', () => {
-  expect(unsealedText(madeUpLogs(smallBank(), 2))).toMatch(/: 1 in unit 1\. /);
+  expect(unsealedWarning(madeUpLogs(smallBank(), 2))).toMatch(/: 1 in unit 1\. /);
   // Nothing is signed of the seal of epoch 2.
-  expect(unsealedText(madeUpLogs(smallBank(), 1))).toMatch(/: 5 in unit 1\. /);
+  expect(unsealedWarning(madeUpLogs(smallBank(), 1))).toMatch(/: 5 in unit 1\. /);
 });
 
 it('gives no warning for a cluster that was stopped cleanly', () => {
@@ -15,5 +15,5 @@ it('gives no warning for a cluster that was stopped cleanly', () => {
   unit.account(2n);
   unit.transfer({ id: 10n, debit: 1n, credit: 2n, amount: 5n, moves: [0n, 5n] });
   unit.seal(1);
-  expect(unsealedText(madeUpLogs([unit], 1))).toBe(null);
+  expect(unsealedWarning(madeUpLogs([unit], 1))).toBe(null);
 });

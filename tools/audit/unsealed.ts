@@ -5,7 +5,7 @@ import { newestEpoch, sealAt } from '../../server/audit/export/period.ts';
  * Returns a warning that counts, by unit, the transfers booked after the newest signed seal
  * (balance snapshot), which no audit bundle can include yet. Returns null if there are none.
  */
-export function unsealedText(logs: ExportedLogs): string | null {
+export function unsealedWarning(logs: ExportedLogs): string | null {
   const epoch = newestEpoch(logs);
   const left = logs.units.flatMap(({ unit, store, transfersAfter }) => {
     const count = transfersAfter(sealAt(store, epoch).cursor.row);

@@ -1,16 +1,16 @@
 import { AccessLog, type AccessLogFile } from '../../proto/evenkeel/v1/access_log_pb.ts';
 import { PAGE_MS_MAX } from '../../server/api/access-log/limits.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
-import type { Calls } from '../../server/system/net/server-calls.ts';
-import type { Store } from '../../server/system/store/store.ts';
-import { ENCRYPTED_ENDING } from './cut-index.ts';
+import type { GrpcCalls } from '../../server/system/net/server-calls.ts';
+import type { FileStore } from '../../server/system/store/store.ts';
+import { ENCRYPTED_SUFFIX } from './cut-index.ts';
 import type { Recipients } from './keys.ts';
 
 /** A server whose access log is to be backed up. */
 export interface LoggingServer {
   readonly id: number;
   readonly address: string;
-  readonly calls: Calls;
+  readonly calls: GrpcCalls;
   readonly signal?: AbortSignal;
 }
 
@@ -26,7 +26,7 @@ const FILE_NAME = /^\d{15}-[0-9a-f]{16}\.jsonl$/;
  * `access_log_failed` and RPC errors.
  */
 export async function addAccessLog(
-  store: Store,
+  store: FileStore,
   recipients: Recipients | undefined,
   server: LoggingServer,
 ): Promise<number> {
@@ -34,17 +34,17 @@ export async function addAccessLog(
   const trim = (storedThrough: string) =>
     calls.call(address, AccessLog.method.trimAccessLog, { storedThrough }, PAGE_MS_MAX);
   const folder = `access-log/server-${id}`;
-  const ending = recipients === undefined ? '' : ENCRYPTED_ENDING;
+  const suffix = recipients === undefined ? '' : ENCRYPTED_SUFFIX;
   const stored = new Set(await store.names(folder));
   const { files } = await trim('');
-  const lacking = files.filter(({ name }) => !stored.has(`${name}${ending}`));
-  for (const file of lacking) {
+  const missing = files.filter(({ name }) => !stored.has(`${name}${suffix}`));
+  for (const file of missing) {
     server.signal?.throwIfAborted();
     const bytes = await read(server, file);
-    await store.put(`${folder}/${file.name}${ending}`, (await recipients?.encrypt(bytes)) ?? bytes);
+    await store.put(`${folder}/${file.name}${suffix}`, (await recipients?.encrypt(bytes)) ?? bytes);
   }
   if (files.length > 0) await trim(files.at(-1)!.name);
-  return lacking.length;
+  return missing.length;
 }
 
 async function read({ address, calls }: LoggingServer, file: AccessLogFile): Promise<Buffer> {

@@ -5,22 +5,22 @@ import { AUDIT_RECORD_WORDS } from '../../ledger/audit-layout.ts';
 import { type BackupRequest, bytesMaxOf, CutFile } from '../../ledger/backup/cut.ts';
 import type { CutAbout } from '../../server/audit/export/cut-about.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
-import type { Store } from '../../server/system/store/store.ts';
-import { Cut, fingerprintOf, parseAbout, verifyRoots } from './cut.ts';
-import { ENCRYPTED_ENDING, encodeIndex, INDEX_FILE } from './cut-index.ts';
+import type { FileStore } from '../../server/system/store/store.ts';
+import { BackupCut, fingerprintOf, parseCutAbout, verifyRoots } from './cut.ts';
+import { ENCRYPTED_SUFFIX, encodeIndex, INDEX_FILE } from './cut-index.ts';
 import { parseSettings } from './cut-settings.ts';
-import { newFolderOf } from './cuts.ts';
 import { cutShort } from './errors.ts';
+import { newFolderOf } from './folder-names.ts';
 import type { Recipients } from './keys.ts';
 import { lastCut } from './last-cut.ts';
-import { type BlockFiles, RecordsCheck } from './unit-records.ts';
+import { type BlockFiles, CutVerifier } from './unit-records.ts';
 
 /** Requests the next backup increment (cut) from a server, and streams its files in chunks. */
-export type AskForCut = (request: BackupRequest) => AsyncIterable<BundlePart>;
+export type FetchCut = (request: BackupRequest) => AsyncIterable<BundlePart>;
 
 export interface AddCutOptions {
-  readonly store: Store;
-  readonly ask: AskForCut;
+  readonly store: FileStore;
+  readonly ask: FetchCut;
   /**
    * The user's policy file: the public keys that must have signed the increment. Null trusts the
    * keys that the increment itself names.
@@ -75,7 +75,7 @@ export async function addCut(options: AddCutOptions): Promise<AddedCut> {
   );
   const next = async (path: string) => {
     const { value } = await files.next();
-    if (value?.path !== path) throw brokeOff(path);
+    if (value?.path !== path) throw endedEarly(path);
     return value.bytes;
   };
   try {
@@ -84,17 +84,17 @@ export async function addCut(options: AddCutOptions): Promise<AddedCut> {
       checkpoint: await next(CutFile.checkpoint),
       policy: await next(CutFile.policy),
     };
-    const about = parseAbout('the new cut', texts.about);
+    const about = parseCutAbout('the new cut', texts.about);
     await verifyRoots('the new cut', about, texts, policy);
     const folder = newFolderOf(about, recipients !== undefined);
     const hasher = new Hasher();
-    const checks = about.units.map((_, i) => new RecordsCheck(hasher, i + 1, about, before));
+    const checks = about.units.map((_, i) => new CutVerifier(hasher, i + 1, about, before));
     const records = about.units.reduce((sum, { size, fromSize }) => sum + size - fromSize, 0);
     const rate = options.recordsPerSecondMax ?? defaultRate(records, before?.time, about.time);
     const fingerprints = new Map<string, string>();
     const startMs = performance.now();
     let [done, bytes] = [0, 0];
-    let beside: Omit<BlockFiles, 'block'> = {};
+    let sideFiles: Omit<BlockFiles, 'block'> = {};
     const write = async (path: string, content: Uint8Array) => {
       bytes += content.length;
       await store.put(`${folder}/${path}`, content);
@@ -102,13 +102,13 @@ export async function addCut(options: AddCutOptions): Promise<AddedCut> {
     const put = async (path: string, content: Uint8Array) => {
       fingerprints.set(path, fingerprintOf(content));
       if (recipients === undefined) await write(path, content);
-      else await write(`${path}${ENCRYPTED_ENDING}`, await recipients.encrypt(content));
+      else await write(`${path}${ENCRYPTED_SUFFIX}`, await recipients.encrypt(content));
     };
     for (const name of ['about', 'checkpoint', 'policy'] as const)
       await put(CutFile[name], texts[name]);
     for await (const { path, bytes: content } of files) {
       if (path === CutFile.manifest) {
-        const cut = new Cut(folder, { ...texts, manifest: content });
+        const cut = new BackupCut(folder, { ...texts, manifest: content });
         for (const listed of cut.files.keys()) cut.check(listed, fingerprints.get(listed) ?? '');
         for (const check of checks) check.finish();
         await cut.verifyManifest(texts.policy, policy);
@@ -125,15 +125,15 @@ export async function addCut(options: AddCutOptions): Promise<AddedCut> {
       const check = checks[Number(unit) - 1];
       if (check === undefined) throw unfit(`no cut has a file '${path}'`);
       if (kind === 'block') {
-        done += check.add({ ...beside, block: content }).records.length / AUDIT_RECORD_WORDS;
-        beside = {};
-      } else if (kind !== undefined) beside = { ...beside, [kind]: content };
+        done += check.add({ ...sideFiles, block: content }).records.length / AUDIT_RECORD_WORDS;
+        sideFiles = {};
+      } else if (kind !== undefined) sideFiles = { ...sideFiles, [kind]: content };
       await put(path, content);
       onProgress(done, records);
       const aheadMs = startMs + (done / rate) * 1_000 - performance.now();
       if (aheadMs > 0) await sleep(aheadMs);
     }
-    throw brokeOff(CutFile.manifest);
+    throw endedEarly(CutFile.manifest);
   } finally {
     await files.return();
   }
@@ -154,7 +154,7 @@ export function defaultRate(records: number, from: string | undefined, to: strin
  * its size limit.
  */
 export async function* wholeFiles(
-  pieces: AsyncIterable<BundlePart>,
+  chunks: AsyncIterable<BundlePart>,
 ): AsyncGenerator<BundlePart, void> {
   const held: BundlePart[] = [];
   let length = 0;
@@ -162,17 +162,17 @@ export async function* wholeFiles(
     length = 0;
     return { path: held[0]!.path, bytes: Buffer.concat(held.splice(0).map(({ bytes }) => bytes)) };
   };
-  for await (const piece of pieces) {
-    if (held.length > 0 && held[0]!.path !== piece.path) yield take();
-    held.push(piece);
-    length += piece.bytes.length;
-    const bytesMax = bytesMaxOf(piece.path);
-    if (length > bytesMax) throw unfit(`${piece.path} has more than ${bytesMax} bytes`);
+  for await (const chunk of chunks) {
+    if (held.length > 0 && held[0]!.path !== chunk.path) yield take();
+    held.push(chunk);
+    length += chunk.bytes.length;
+    const bytesMax = bytesMaxOf(chunk.path);
+    if (length > bytesMax) throw unfit(`${chunk.path} has more than ${bytesMax} bytes`);
   }
   if (held.length > 0) yield take();
 }
 
-function brokeOff(path: string): EvenkeelError {
+function endedEarly(path: string): EvenkeelError {
   return cutShort(`the server ended the cut before ${path}`, 'run the backup again');
 }
 

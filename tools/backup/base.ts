@@ -21,11 +21,11 @@ import { decodeState } from '../../server/core/catch-up/state-text.ts';
 import { parseJson } from '../../server/core/json-text.ts';
 import type { ClusterHorizon } from '../../server/core/registry/horizon.ts';
 import { concat } from '../../server/core/words.ts';
-import type { Files } from '../../server/system/store/store.ts';
-import { Cut, fingerprintOf, getFile } from './cut.ts';
-import { BASE_FILE, type NamedCut } from './cuts.ts';
-import { baseDiffers, foreign } from './errors.ts';
-import { unpack } from './unpack.ts';
+import type { StoreReader } from '../../server/system/store/store.ts';
+import { BackupCut, fingerprintOf, getFile } from './cut.ts';
+import { decompress } from './decompress.ts';
+import { backupForeign, baseDiffers } from './errors.ts';
+import { BASE_FILE, type NamedCut } from './folder-names.ts';
 
 /** Format version of base.json, a base backup's manifest. */
 export const BASE_FORMAT = 1;
@@ -72,9 +72,9 @@ export interface BaseFile {
 /**
  * A base backup: a snapshot of all units at one increment (cut), from which a restore can start.
  */
-export class Base {
-  readonly cut: Cut;
-  readonly files: Files;
+export class BaseBackup {
+  readonly cut: BackupCut;
+  readonly files: StoreReader;
   readonly text: Uint8Array;
   readonly about: BaseAbout;
   readonly horizon: ClusterHorizon;
@@ -83,21 +83,21 @@ export class Base {
    * Reads a base backup's metadata, and checks that it matches its increment (cut). Throws
    * `base_differs`, `backup_foreign`, `backup_changed` and `backup_cut_short`.
    */
-  static async read(files: Files, named: NamedCut): Promise<Base> {
+  static async read(files: StoreReader, named: NamedCut): Promise<BaseBackup> {
     const text = await getFile(files, `${named.folder}/${BASE_FILE}`);
-    const cut = await Cut.read(files, named);
+    const cut = await BackupCut.read(files, named);
     let value: { format?: number } | null = null;
     try {
       value = parseJson(text.toString(), VALUES_MAX) as { format?: number };
-      return new Base(files, cut, text, aboutSchema.parse(value));
+      return new BaseBackup(files, cut, text, aboutSchema.parse(value));
     } catch (error) {
       if ((value?.format ?? 0) > BASE_FORMAT)
-        throw foreign(`${cut.folder} has a later format`, 'use the release that made it');
+        throw backupForeign(`${cut.folder} has a later format`, 'use the release that made it');
       throw baseDiffers(cut.folder, `${BASE_FILE} is malformed, or of another cut`, error);
     }
   }
 
-  constructor(files: Files, cut: Cut, text: Uint8Array, about: BaseAbout) {
+  constructor(files: StoreReader, cut: BackupCut, text: Uint8Array, about: BaseAbout) {
     this.files = files;
     this.cut = cut;
     this.text = text;
@@ -133,7 +133,7 @@ export class Base {
  * cut's time has only milliseconds and no seal may be later than the horizon, so it is the last ns
  * of that millisecond.
  */
-export function horizonTimeOf({ about }: Cut): string {
+export function horizonTimeOf({ about }: BackupCut): string {
   return `${BigInt(Date.parse(about.time) + 1) * 1_000_000n - 1n}`;
 }
 
@@ -161,8 +161,8 @@ export function decodeChunks(words: Uint32Array): BooksChunk[] {
  * and `backup_changed`.
  */
 export function chunksIn(file: BaseFile): BooksChunk[] {
-  const chunks = decodeChunks(unpack(file.path, file.bytes));
-  if (hashOf(chunks) === file.hash) return chunks;
+  const chunks = decodeChunks(decompress(file.path, file.bytes));
+  if (baseFileHash(chunks) === file.hash) return chunks;
   throw baseDiffers(file.path, `it is not as ${BASE_FILE} lists it`);
 }
 
@@ -171,15 +171,15 @@ export function chunksIn(file: BaseFile): BooksChunk[] {
  * text does not change a base backup's hash. Each text is covered by the hash in its note; one that
  * does not match that hash is left in.
  */
-export function hashOf(chunks: readonly BooksChunk[]): string {
-  const isSound = (note: Uint32Array): boolean => isErased(note, 0) || fitsHash(note, 0);
-  return hash('sha256', encodeChunks(chunks.map((chunk) => erasing(chunk, isSound))));
+export function baseFileHash(chunks: readonly BooksChunk[]): string {
+  const isIntact = (note: Uint32Array): boolean => isErased(note, 0) || fitsHash(note, 0);
+  return hash('sha256', encodeChunks(chunks.map((chunk) => eraseTexts(chunk, isIntact))));
 }
 
 /**
  * Returns the snapshot chunk without the texts of the transfer notes for which `isGone` is true.
  */
-export function erasing(chunk: BooksChunk, isGone: (note: Uint32Array) => boolean): BooksChunk {
+export function eraseTexts(chunk: BooksChunk, isGone: (note: Uint32Array) => boolean): BooksChunk {
   if (chunk.table !== SnapshotTable.keptNotes) return chunk;
   return { ...chunk, rows: withoutTexts(chunk.rows, isGone) };
 }

@@ -13,18 +13,18 @@ import type { CrossingRows } from '../../ledger/state/channels.ts';
 import type { CutSettings } from '../../server/audit/export/cut-settings.ts';
 import type { ClusterHorizon } from '../../server/core/registry/horizon.ts';
 import { spareUnitsAmong } from '../../server/core/topology.ts';
-import type { Files, Store } from '../../server/system/store/store.ts';
-import type { Base } from './base.ts';
-import { Cut, getFile } from './cut.ts';
+import type { FileStore, StoreReader } from '../../server/system/store/store.ts';
+import { Backup, signedBaseHash } from './backup.ts';
+import type { BaseBackup } from './base.ts';
+import { BackupCut, getFile } from './cut.ts';
 import { encodeIndex, INDEX_FILE, parseIndex } from './cut-index.ts';
 import { parseSettings } from './cut-settings.ts';
-import type { CutPoint, NamedCut } from './cuts.ts';
-import { changed } from './errors.ts';
+import { decompress } from './decompress.ts';
+import { backupChanged } from './errors.ts';
+import type { CutPoint, NamedCut } from './folder-names.ts';
 import type { Identities } from './keys.ts';
-import { Place, signedHash } from './place.ts';
-import { ChainCheck, type CutPart, partsOfCuts } from './unit-records.ts';
-import { unpack } from './unpack.ts';
-import { verifyInPlace } from './vouch.ts';
+import { ChainVerifier, type CutPart, partsOfCuts } from './unit-records.ts';
+import { verifyOrVouch } from './vouch.ts';
 
 /**
  * Where a chain of backup increments starts:
@@ -38,14 +38,14 @@ export type ChainStart = 'horizon' | 'first' | NonNullable<CutPoint>;
  * The consecutive increments (cuts) of a backup that lead from a base backup, or from the beginning
  * of the books, to a chosen increment. Restores and verification read it.
  */
-export class Chain {
-  readonly place: Place;
-  readonly base: Base | null;
-  readonly last: Cut;
+export class BackupChain {
+  readonly backup: Backup;
+  readonly base: BaseBackup | null;
+  readonly last: BackupCut;
   readonly isEncrypted: boolean;
   /** Reads the backup's files, decrypted if necessary. */
-  readonly #files: Files;
-  readonly #cuts: readonly Cut[];
+  readonly #files: StoreReader;
+  readonly #cuts: readonly BackupCut[];
   readonly #hasher = new Hasher();
 
   /**
@@ -53,14 +53,14 @@ export class Chain {
    * `no_cut`, and whatever `of` throws.
    */
   static async open(
-    store: Store,
+    store: FileStore,
     point: CutPoint,
     policy: Uint8Array | null,
     identities?: Identities,
     start: ChainStart = 'horizon',
-  ): Promise<Chain> {
-    const place = await Place.open(store, policy, identities);
-    return Chain.of(place, await place.folders.choose(point), start);
+  ): Promise<BackupChain> {
+    const backup = await Backup.open(store, policy, identities);
+    return BackupChain.of(backup, await backup.folders.choose(point), start);
   }
 
   /**
@@ -74,33 +74,39 @@ export class Chain {
    * `backup_foreign`, `backup_encrypted` and `store_failed`.
    */
   static async of(
-    place: Place,
+    backup: Backup,
     chosen: NamedCut,
     start: ChainStart,
     adopted?: Pick<ClusterHorizon, 'epoch' | 'baseHash'> | null,
-  ): Promise<Chain> {
-    const files = place.filesOf(chosen);
-    const last = await Cut.read(files, chosen);
-    await verifyInPlace(place, files, last);
-    const from = await place.epochOf(start, chosen, last.about.registry.horizon?.epoch);
-    const cuts: Cut[] = [];
-    for (const named of await place.folders.chainTo(chosen, from)) {
-      const cut = named === chosen ? last : await Cut.read(files, named);
+  ): Promise<BackupChain> {
+    const files = backup.filesOf(chosen);
+    const last = await BackupCut.read(files, chosen);
+    await verifyOrVouch(backup, files, last);
+    const from = await backup.startEpoch(start, chosen, last.about.registry.horizon?.epoch);
+    const cuts: BackupCut[] = [];
+    for (const named of await backup.folders.chainTo(chosen, from)) {
+      const cut = named === chosen ? last : await BackupCut.read(files, named);
       if (cut.about.cluster !== last.about.cluster)
-        throw changed(`${cut.folder} is of another cluster`);
-      await cut.verifyManifest(last.texts.policy, place.policy);
+        throw backupChanged(`${cut.folder} is of another cluster`);
+      await cut.verifyManifest(last.texts.policy, backup.policy);
       cuts.push(cut);
     }
     const hash = adopted?.epoch === from ? adopted.baseHash : undefined;
-    const base = from === 0 ? null : await place.baseAt(from, [...cuts, last], hash);
-    return new Chain(place, files, base, cuts, last);
+    const base = from === 0 ? null : await backup.baseAt(from, [...cuts, last], hash);
+    return new BackupChain(backup, files, base, cuts, last);
   }
 
-  private constructor(place: Place, files: Files, base: Base | null, cuts: Cut[], last: Cut) {
-    this.place = place;
+  private constructor(
+    backup: Backup,
+    files: StoreReader,
+    base: BaseBackup | null,
+    cuts: BackupCut[],
+    last: BackupCut,
+  ) {
+    this.backup = backup;
     this.base = base;
     this.last = last;
-    this.isEncrypted = files !== place.store;
+    this.isEncrypted = files !== backup.store;
     this.#files = files;
     this.#cuts = cuts;
   }
@@ -109,17 +115,17 @@ export class Chain {
    * Returns the base backup at an epoch of this chain. Throws `base_differs` if none matches the
    * chain's increments.
    */
-  baseAt(epoch: number): Promise<Base> {
-    return this.place.baseAt(epoch, [...this.#cuts, this.last]);
+  baseAt(epoch: number): Promise<BaseBackup> {
+    return this.backup.baseAt(epoch, [...this.#cuts, this.last]);
   }
 
   /**
    * Returns the part of this chain from one base backup (null for the beginning) to a later one.
    */
-  between(from: Base | null, to: Base): Chain {
+  between(from: BaseBackup | null, to: BaseBackup): BackupChain {
     const [after, through] = [from?.epoch ?? 0, to.epoch];
     const cuts = this.#cuts.filter(({ about: { epoch } }) => epoch > after && epoch <= through);
-    return new Chain(this.place, this.#files, from, cuts, to.cut);
+    return new BackupChain(this.backup, this.#files, from, cuts, to.cut);
   }
 
   /**
@@ -127,7 +133,7 @@ export class Chain {
    * cluster has not archived up to it.
    */
   get hasUnsignedBase(): boolean {
-    return this.base !== null && signedHash(this.base.epoch, this.#cuts) === undefined;
+    return this.base !== null && signedBaseHash(this.base.epoch, this.#cuts) === undefined;
   }
 
   /**
@@ -165,7 +171,7 @@ export class Chain {
    * don't produce its Merkle root.
    */
   async *blocksOf(unit: number): AsyncGenerator<BlockWithNotes> {
-    const check = new ChainCheck(this.#hasher, unit);
+    const check = new ChainVerifier(this.#hasher, unit);
     for await (const part of this.partsOf(unit)) {
       const block = check.add(part);
       if (block !== null) yield block;
@@ -189,7 +195,7 @@ export class Chain {
   async #firstSlots(): Promise<Uint16Array> {
     for await (const { contents } of this.blocksOf(1))
       if (contents.length > 0) return slotsAt(contents[0]!, 0);
-    throw changed('the records of unit 1 have no slot map');
+    throw backupChanged('the records of unit 1 have no slot map');
   }
 
   /**
@@ -200,12 +206,12 @@ export class Chain {
    */
   async erasures(warn: (text: string) => void): Promise<Uint32Array[][]> {
     const all = this.units.map((): Uint32Array[] => []);
-    const add = async (cut: Cut) => {
+    const add = async (cut: BackupCut) => {
       for (const unit of this.units) {
         for (let block = 1; cut.files.has(blockFile(unit, block)); block += 1) {
           const path = erasuresFile(unit, block);
           if (cut.files.has(path))
-            all[unit - 1]!.push(unpack(path, await cut.get(this.#files, path)));
+            all[unit - 1]!.push(decompress(path, await cut.get(this.#files, path)));
         }
       }
     };
@@ -213,16 +219,16 @@ export class Chain {
     // A cut in the first format predates transfer notes, and so do all cuts before it.
     if (this.last.about.format === BackupFormat.first) return all;
     const { cluster, epoch } = this.last.about;
-    for await (const named of this.place.folders.finished(
+    for await (const named of this.backup.folders.finished(
       (one) => !one.isBase && one.epoch > epoch,
     )) {
       try {
-        const cut = await Cut.read(this.#files, named);
+        const cut = await BackupCut.read(this.#files, named);
         // A restored or promoted cluster continues from its predecessor's base, so a chain of only
         // a base may precede its cuts.
         if (cut.about.cluster !== cluster && this.#cuts.length > 0)
           throw new Error('of another cluster');
-        await cut.verifyManifest(cut.texts.policy, this.place.policy);
+        await cut.verifyManifest(cut.texts.policy, this.backup.policy);
         await add(cut);
       } catch (error) {
         const why = (error as Error).message.split('; ', 1)[0];
@@ -242,7 +248,7 @@ export class Chain {
     const all: CrossingRows[] = [];
     for (const unit of this.units) {
       const path = CutFile.crossings(unit);
-      all.push(decodeCrossings(unpack(path, await cut.get(this.#files, path))));
+      all.push(decodeCrossings(decompress(path, await cut.get(this.#files, path))));
     }
     return all;
   }
@@ -276,9 +282,9 @@ export class Chain {
    * Checks an encrypted increment's plaintext index.json against the increment. A restore does not
    * use the index, but the next backup run does.
    */
-  async #verifyIndex(cut: Cut): Promise<void> {
-    const bytes = await getFile(this.place.store, `${cut.folder}/${INDEX_FILE}`);
+  async #verifyIndex(cut: BackupCut): Promise<void> {
+    const bytes = await getFile(this.backup.store, `${cut.folder}/${INDEX_FILE}`);
     if (bytes.equals(encodeIndex(cut, parseIndex(cut.folder, bytes).readers))) return;
-    throw changed(`${cut.folder}/${INDEX_FILE} does not agree with its cut`);
+    throw backupChanged(`${cut.folder}/${INDEX_FILE} does not agree with its cut`);
   }
 }

@@ -1,14 +1,14 @@
 import { z } from 'zod';
 import { CutFile } from '../../ledger/backup/cut.ts';
 import { parseJson } from '../../server/core/json-text.ts';
-import { changed, foreign } from './errors.ts';
+import { backupChanged, backupForeign } from './errors.ts';
 
 /**
  * The only plaintext file of an encrypted backup increment. It is written last, and lets the next
  * run continue without a secret key.
  */
 export const INDEX_FILE = 'index.json';
-export const ENCRYPTED_ENDING = '.age';
+export const ENCRYPTED_SUFFIX = '.age';
 const FORMAT = 2;
 /**
  * Limit on the number of JSON values in index.json. An increment with more files would exceed the
@@ -53,7 +53,7 @@ export function encodeIndex(
 ): Buffer {
   const { cluster, epoch } = cut.about;
   const units = cut.about.units.map(({ size, root }) => ({ size, root }));
-  const files = paths.map((path) => path + ENCRYPTED_ENDING);
+  const files = paths.map((path) => path + ENCRYPTED_SUFFIX);
   const index = { format: FORMAT, cluster, epoch, units, readers, files };
   return Buffer.from(`${JSON.stringify(index, null, 2)}\n`);
 }
@@ -67,16 +67,16 @@ export function parseIndex(folder: string, bytes: Buffer): CutIndex {
   try {
     value = parseJson(bytes.toString(), VALUES_MAX) as typeof value;
   } catch (error) {
-    throw changed(
+    throw backupChanged(
       `${folder}/${INDEX_FILE} can't be read as JSON: ${(error as Error).message}`,
       error,
     );
   }
   if (typeof value?.format === 'number' && value.format > FORMAT) {
     const what = `${folder} has format ${value.format}, and this release knows ${FORMAT}`;
-    throw foreign(what, 'use a release as new as the one that made it');
+    throw backupForeign(what, 'use a release as new as the one that made it');
   }
   const { data, error } = indexSchema.safeParse(value);
-  if (data === undefined) throw changed(`${folder}/${INDEX_FILE} is malformed`, error);
+  if (data === undefined) throw backupChanged(`${folder}/${INDEX_FILE} is malformed`, error);
   return data;
 }

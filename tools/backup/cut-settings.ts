@@ -1,7 +1,7 @@
 import { CutFile } from '../../ledger/backup/cut.ts';
 import { type CutSettings, cutSettingsSchema } from '../../server/audit/export/cut-settings.ts';
 import { parseJson } from '../../server/core/json-text.ts';
-import { changed } from './errors.ts';
+import { backupChanged } from './errors.ts';
 
 /**
  * Parses the cluster settings stored with a backup increment. Throws `backup_changed` if they are
@@ -11,6 +11,6 @@ export function parseSettings(folder: string, bytes: Uint8Array): CutSettings {
   try {
     return cutSettingsSchema.parse(parseJson(Buffer.from(bytes).toString()));
   } catch (error) {
-    throw changed(`${folder}/${CutFile.settings} is malformed`, error);
+    throw backupChanged(`${folder}/${CutFile.settings} is malformed`, error);
   }
 }

@@ -15,10 +15,10 @@ import { type CutAbout, cutAboutSchema } from '../../server/audit/export/cut-abo
 import { EPOCHS_LOG } from '../../server/audit/log/store.ts';
 import { bundleName, originOf } from '../../server/audit/signing/keys.ts';
 import { parseJson } from '../../server/core/json-text.ts';
-import type { Files } from '../../server/system/store/store.ts';
-import { type NamedCut, nameOf } from './cuts.ts';
-import { changed, cutShort, foreign, notByPolicy } from './errors.ts';
-import { isRewritten } from './rewritten.ts';
+import type { StoreReader } from '../../server/system/store/store.ts';
+import { backupChanged, backupForeign, backupUnsigned, cutShort } from './errors.ts';
+import { cutName, type NamedCut } from './folder-names.ts';
+import { isRewritten } from './rewritten-notes.ts';
 
 /**
  * Limit on the number of JSON values in cut.json. Enough for as many units, ledgers and grants as a
@@ -40,22 +40,22 @@ export function fingerprintOf(bytes: Uint8Array): string {
  * Parses cut.json, a backup increment's metadata. Throws `backup_foreign` for a later release's
  * format, and `backup_changed` if it is malformed.
  */
-export function parseAbout(folder: string, bytes: Uint8Array): CutAbout {
+export function parseCutAbout(folder: string, bytes: Uint8Array): CutAbout {
   let value: { format?: unknown } | null;
   try {
     value = parseJson(Buffer.from(bytes).toString(), ABOUT_VALUES_MAX) as typeof value;
   } catch (error) {
-    throw changed(
+    throw backupChanged(
       `${folder}/${CutFile.about} can't be read as JSON: ${(error as Error).message}`,
       error,
     );
   }
   if (typeof value?.format === 'number' && value.format > BackupFormat.last) {
     const what = `${folder} has format ${value.format}, and this release knows ${BackupFormat.last}`;
-    throw foreign(what, 'use a release as new as the one that made it');
+    throw backupForeign(what, 'use a release as new as the one that made it');
   }
   const { data, error } = cutAboutSchema.safeParse(value);
-  if (data === undefined) throw changed(`${folder}/${CutFile.about} is malformed`, error);
+  if (data === undefined) throw backupChanged(`${folder}/${CutFile.about} is malformed`, error);
   return data;
 }
 
@@ -63,7 +63,7 @@ export function parseAbout(folder: string, bytes: Uint8Array): CutAbout {
  * One increment (cut) of a backup: the audit-log records of all units between two epochs. Its
  * metadata files have been checked against its manifest; `verify` checks the signatures.
  */
-export class Cut {
+export class BackupCut {
   readonly folder: string;
   readonly about: CutAbout;
   readonly texts: CutTexts;
@@ -78,9 +78,9 @@ export class Cut {
    */
   readonly rewritten = new Set<string>();
 
-  static async read(store: Files, { folder }: NamedCut): Promise<Cut> {
+  static async read(store: StoreReader, { folder }: NamedCut): Promise<BackupCut> {
     const get = (path: string) => getFile(store, `${folder}/${path}`);
-    return new Cut(folder, {
+    return new BackupCut(folder, {
       manifest: await get(CutFile.manifest),
       about: await get(CutFile.about),
       checkpoint: await get(CutFile.checkpoint),
@@ -95,13 +95,13 @@ export class Cut {
   constructor(folder: string, texts: CutTexts) {
     this.folder = folder;
     this.texts = texts;
-    this.files = filesOf(texts.manifest);
+    this.files = parseManifest(texts.manifest);
     for (const name of ['about', 'checkpoint', 'policy'] as const) {
       this.check(CutFile[name], fingerprintOf(texts[name]));
     }
-    this.about = parseAbout(folder, texts.about);
-    const name = nameOf(this.about);
-    if (!folder.startsWith(`${name}-`)) throw changed(`${folder} holds the cut ${name}`);
+    this.about = parseCutAbout(folder, texts.about);
+    const name = cutName(this.about);
+    if (!folder.startsWith(`${name}-`)) throw backupChanged(`${folder} holds the cut ${name}`);
   }
 
   /**
@@ -118,14 +118,14 @@ export class Cut {
    */
   check(path: string, fingerprint: string): void {
     if (this.files.get(path) === fingerprint) return;
-    throw changed(`${this.folder}/${path} is not as ${CutFile.manifest} lists it`);
+    throw backupChanged(`${this.folder}/${path} is not as ${CutFile.manifest} lists it`);
   }
 
   /**
    * Reads one of the increment's files, and checks it against the manifest. A file of notes that an
    * erasure rewrote is checked by its own checksum instead.
    */
-  async get(store: Files, path: string): Promise<Buffer> {
+  async get(store: StoreReader, path: string): Promise<Buffer> {
     const bytes = await getFile(store, `${this.folder}/${path}`);
     if (isRewritten(path, bytes)) this.rewritten.add(path);
     else this.check(path, fingerprintOf(bytes));
@@ -136,9 +136,9 @@ export class Cut {
    * Checks that the increment's Merkle roots and manifest are signed by the keys that it names, and
    * also by those of the user's policy `trusted`, if given.
    */
-  async verify(outside: Uint8Array | null): Promise<void> {
-    await verifyRoots(this.folder, this.about, this.texts, outside);
-    await this.verifyManifest(this.texts.policy, outside);
+  async verify(trusted: Uint8Array | null): Promise<void> {
+    await verifyRoots(this.folder, this.about, this.texts, trusted);
+    await this.verifyManifest(this.texts.policy, trusted);
   }
 
   /**
@@ -146,8 +146,8 @@ export class Cut {
    * `backup_changed`), and by one of `trusted`, the user's policy, if given (else
    * `backup_unsigned`).
    */
-  verifyManifest(own: Uint8Array, outside: Uint8Array | null): Promise<void> {
-    return signedBy(this.folder, own, outside, async ({ logs }) => {
+  verifyManifest(stored: Uint8Array, trusted: Uint8Array | null): Promise<void> {
+    return signedBy(this.folder, stored, trusted, async ({ logs }) => {
       const keys = logs.filter(({ name }) => name === bundleName(this.about.cluster));
       const signers = await signersOf(parseNote(this.texts.manifest), keys);
       if (signers.size === 0) throw new Error(`none of the keys has signed ${CutFile.manifest}`);
@@ -164,39 +164,39 @@ export function verifyRoots(
   name: string,
   { cluster, epoch, units, proof }: CutAbout,
   texts: Omit<CutTexts, 'manifest'>,
-  outside: Uint8Array | null,
+  trusted: Uint8Array | null,
 ): Promise<void> {
-  return signedBy(name, texts.policy, outside, async (policy) => {
+  return signedBy(name, texts.policy, trusted, async (policy) => {
     const checkpoint = parseCheckpoint(texts.checkpoint);
     if (checkpoint.origin !== originOf(cluster, EPOCHS_LOG) || checkpoint.size !== epoch) {
       throw new Error('the checkpoint is of another cut');
     }
     await verifyCheckpoint(checkpoint, policy);
-    const heads = units.map(({ size, root }) => ({ size, root: bytesOf64(root) }));
+    const heads = units.map(({ size, root }) => ({ size, root: fromBase64(root) }));
     const leaf = leafHash(epochEntry(epoch, heads));
-    verifyInclusion(epoch - 1, epoch, leaf, proof.map(bytesOf64), checkpoint.root);
+    verifyInclusion(epoch - 1, epoch, leaf, proof.map(fromBase64), checkpoint.root);
   });
 }
 
 async function signedBy(
   name: string,
-  own: Uint8Array,
-  outside: Uint8Array | null,
+  stored: Uint8Array,
+  trusted: Uint8Array | null,
   check: (policy: Policy) => Promise<void>,
 ): Promise<void> {
   try {
-    await check(parsePolicy(own));
+    await check(parsePolicy(stored));
   } catch (error) {
-    throw changed(`the signatures of ${name} don't hold: ${(error as Error).message}`, error);
+    throw backupChanged(`the signatures of ${name} don't hold: ${(error as Error).message}`, error);
   }
-  if (outside === null) return;
-  await check(parsePolicy(outside)).catch((error: unknown) => {
-    throw notByPolicy(name, error);
+  if (trusted === null) return;
+  await check(parsePolicy(trusted)).catch((error: unknown) => {
+    throw backupUnsigned(name, error);
   });
 }
 
 /** Parses a manifest into a map from each path to its hash and size. */
-export function filesOf(manifest: Uint8Array): Map<string, string> {
+export function parseManifest(manifest: Uint8Array): Map<string, string> {
   const [signed = ''] = Buffer.from(manifest).toString().split('\n\n', 1);
   const lines = signed.split('\n').slice(1);
   return new Map(
@@ -207,12 +207,12 @@ export function filesOf(manifest: Uint8Array): Map<string, string> {
   );
 }
 
-export async function getFile(store: Files, path: string): Promise<Buffer> {
+export async function getFile(store: StoreReader, path: string): Promise<Buffer> {
   const bytes = await store.get(path, bytesMaxOf(path));
   if (bytes === null) throw cutShort(`${path} is missing`);
   return bytes;
 }
 
-export function bytesOf64(base64: string): Buffer {
+export function fromBase64(base64: string): Buffer {
   return Buffer.from(base64, 'base64');
 }

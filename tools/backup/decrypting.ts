@@ -1,7 +1,7 @@
-import type { Files, Store } from '../../server/system/store/store.ts';
+import type { FileStore, StoreReader } from '../../server/system/store/store.ts';
 import { getFile } from './cut.ts';
-import { ENCRYPTED_ENDING, INDEX_FILE, parseIndex } from './cut-index.ts';
-import { changed, cutShort, encrypted } from './errors.ts';
+import { ENCRYPTED_SUFFIX, INDEX_FILE, parseIndex } from './cut-index.ts';
+import { backupChanged, backupEncrypted, cutShort } from './errors.ts';
 import { type Identities, shortKey } from './keys.ts';
 
 /**
@@ -14,20 +14,24 @@ const AGE_BYTES_MAX = 1 << 20;
  * The index in `folder` supplies the keys that error messages suggest. Reads throw
  * `backup_encrypted`, `backup_changed` and `backup_cut_short`.
  */
-export function decrypting(store: Store, folder: string, identities?: Identities): Files {
+export function decryptedFiles(
+  store: FileStore,
+  folder: string,
+  identities?: Identities,
+): StoreReader {
   const locked = async (what: string) => {
     const { readers } = parseIndex(folder, await getFile(store, `${folder}/${INDEX_FILE}`));
     const keys = readers.map(shortKey).join(' or ');
-    return encrypted(what, `give --identity with the secret key of ${keys}`);
+    return backupEncrypted(what, `give --identity with the secret key of ${keys}`);
   };
   return {
     async get(plainPath, bytesMax = Number.POSITIVE_INFINITY) {
       if (identities === undefined) throw await locked(`${store.name} is encrypted`);
-      const path = `${plainPath}${ENCRYPTED_ENDING}`;
+      const path = `${plainPath}${ENCRYPTED_SUFFIX}`;
       const bytes = await store.get(path, bytesMax + AGE_BYTES_MAX);
       if (bytes === null) throw cutShort(`${path} is missing`);
       const plain = await identities.decrypt(bytes).catch((error: Error) => {
-        throw changed(`${path} can't be decrypted: ${error.message}`, error);
+        throw backupChanged(`${path} can't be decrypted: ${error.message}`, error);
       });
       if (plain !== null) return Buffer.from(plain.buffer, plain.byteOffset, plain.length);
       throw await locked(

@@ -4,7 +4,7 @@ const ELSEWHERE =
   'restore from another copy or an earlier cut (--to), and make new backups in another place';
 export const PUT_BACK = 'put it back, or begin a new backup in another place';
 
-export function changed(what: string, cause?: unknown): EvenkeelError {
+export function backupChanged(what: string, cause?: unknown): EvenkeelError {
   return new EvenkeelError('backup_changed', `backup_changed: ${what}; ${ELSEWHERE}`, { cause });
 }
 
@@ -12,11 +12,11 @@ export function cutShort(what: string, todo = ELSEWHERE): EvenkeelError {
   return new EvenkeelError('backup_cut_short', `backup_cut_short: ${what}; ${todo}`);
 }
 
-export function foreign(what: string, todo: string): EvenkeelError {
+export function backupForeign(what: string, todo: string): EvenkeelError {
   return new EvenkeelError('backup_foreign', `backup_foreign: ${what}; ${todo}`);
 }
 
-export function encrypted(what: string, todo: string): EvenkeelError {
+export function backupEncrypted(what: string, todo: string): EvenkeelError {
   return new EvenkeelError('backup_encrypted', `backup_encrypted: ${what}; ${todo}`);
 }
 
@@ -42,7 +42,7 @@ export function restoreFailed(what: string, cause: unknown): EvenkeelError {
  * Returns `backup_unsigned`, for signatures that don't satisfy the user's policy. It differs from
  * `backup_changed` because the backup may be intact and the policy wrong.
  */
-export function notByPolicy(what: string, cause: unknown): EvenkeelError {
+export function backupUnsigned(what: string, cause: unknown): EvenkeelError {
   const text = `backup_unsigned: ${what} is not signed as the policy asks: ${(cause as Error).message}; use what 'evenkeel audit policy' printed for this cluster at the time of the cut. If you did, the cut is forged`;
   return new EvenkeelError('backup_unsigned', text, { cause });
 }

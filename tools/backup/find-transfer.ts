@@ -9,21 +9,21 @@ import { joinRows } from '../../ledger/state/seals.ts';
 import { isRecordOf } from '../../server/audit/export/transfer.ts';
 import { saltedEntries } from '../../server/audit/log/entries.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
-import type { Files, Store } from '../../server/system/store/store.ts';
-import { bytesOf64, Cut } from './cut.ts';
-import type { NamedCut } from './cuts.ts';
-import { decrypting } from './decrypting.ts';
-import { changed } from './errors.ts';
-import { Folders } from './folders.ts';
+import type { FileStore, StoreReader } from '../../server/system/store/store.ts';
+import { BackupCut, fromBase64 } from './cut.ts';
+import { decompress } from './decompress.ts';
+import { decryptedFiles } from './decrypting.ts';
+import { backupChanged } from './errors.ts';
+import type { NamedCut } from './folder-names.ts';
+import { CutFolders } from './folders.ts';
 import type { Identities } from './keys.ts';
-import { unpack } from './unpack.ts';
 
 /**
  * A search for an archived transfer in a backup. `from` and `to`, unless null, bound the time of
  * its booking.
  */
 export interface TransferSearch extends Pick<BundleRequest, 'from' | 'to'> {
-  readonly store: Store;
+  readonly store: FileStore;
   readonly transfer: bigint;
   readonly identities?: Identities | undefined;
   /**
@@ -33,7 +33,7 @@ export interface TransferSearch extends Pick<BundleRequest, 'from' | 'to'> {
   readonly onProgress: (cut: number, cuts: number, path: string) => void;
 }
 
-interface Found extends ArchivedEntry {
+interface FoundEntry extends ArchivedEntry {
   /** The unit with the transfer's other side, or 0 if there is none to look for. */
   readonly otherUnit: number;
 }
@@ -54,17 +54,17 @@ const RESOLVES = (TransferFlag.postPendingTransfer | TransferFlag.voidPendingTra
  */
 export async function findInBackup(search: TransferSearch): Promise<ArchivedEntry[]> {
   const { store, transfer, identities } = search;
-  const folders = await Folders.of(store);
+  const folders = await CutFolders.of(store);
   const all = folders.all.filter(({ isBase }) => !isBase);
   const cuts = likelyCuts(all, search);
   for (const [i, named] of cuts.entries()) {
-    const searchIn = async (one: NamedCut, only?: number): Promise<Found | null> => {
+    const searchIn = async (one: NamedCut, only?: number): Promise<FoundEntry | null> => {
       if (!(await folders.isFinished(one))) return null;
-      const files = one.isEncrypted ? decrypting(store, one.folder, identities) : store;
-      const cut = await Cut.read(files, one);
+      const files = one.isEncrypted ? decryptedFiles(store, one.folder, identities) : store;
+      const cut = await BackupCut.read(files, one);
       for (const unit of only ? [only] : cut.about.units.map((_, i) => i + 1)) {
-        const told = (path: string) => search.onProgress(i + 1, cuts.length, path);
-        const found = await findInUnit(files, cut, unit, transfer, told);
+        const onFile = (path: string) => search.onProgress(i + 1, cuts.length, path);
+        const found = await findInUnit(files, cut, unit, transfer, onFile);
         if (found !== null) return found;
       }
       return null;
@@ -72,10 +72,10 @@ export async function findInBackup(search: TransferSearch): Promise<ArchivedEntr
     const found = await searchIn(named);
     if (found === null) continue;
     // The other side may be in an adjacent cut.
-    const beside = all.filter(
+    const adjacent = all.filter(
       (one) => one.fromEpoch === named.epoch || one.epoch === named.fromEpoch,
     );
-    for (const one of found.otherUnit === 0 ? [] : [named, ...beside]) {
+    for (const one of found.otherUnit === 0 ? [] : [named, ...adjacent]) {
       const other = await searchIn(one, found.otherUnit);
       if (other !== null) return [found, other];
     }
@@ -116,12 +116,12 @@ function likelyCuts(all: readonly NamedCut[], { transfer, from, to }: TransferSe
 }
 
 async function findInUnit(
-  files: Files,
-  cut: Cut,
+  files: StoreReader,
+  cut: BackupCut,
   unit: number,
   transfer: bigint,
-  told: (path: string) => void,
-): Promise<Found | null> {
+  onFile: (path: string) => void,
+): Promise<FoundEntry | null> {
   const { saltKey, fromSize } = cut.about.units[unit - 1]!;
   // `records` holds the leaves from index `first` on: the last block read, and the earlier leaves
   // of its first Merkle tile.
@@ -132,9 +132,9 @@ async function findInUnit(
   for (let number = 1; leaf < 0 || end < tileOf(leaf) + TILE_HASHES; number += 1) {
     const path = blockFile(unit, number);
     if (!cut.files.has(path)) break;
-    told(`${cut.folder}/${path}`);
-    const block = decodeBlock(unpack(path, await cut.get(files, path)));
-    if (block === null) throw changed(`${cut.folder}/${path} is malformed`);
+    onFile(`${cut.folder}/${path}`);
+    const block = decodeBlock(decompress(path, await cut.get(files, path)));
+    if (block === null) throw backupChanged(`${cut.folder}/${path} is malformed`);
     const kept = Math.max(first, tileOf(end));
     [first, records] = [kept, joinRows([records.subarray(at(kept)), block.records])];
     for (; at(end) < records.length; end += 1) if (isOf(transfer, records, at(end))) leaf = end;
@@ -142,7 +142,7 @@ async function findInUnit(
   if (leaf < 0) return null;
   const entryAt = (index: number) =>
     saltedEntries(
-      { saltKey: bytesOf64(saltKey) },
+      { saltKey: fromBase64(saltKey) },
       index,
       records.subarray(at(index), at(index + 1)),
     );
@@ -150,7 +150,7 @@ async function findInUnit(
   const isWhole = first <= tileOf(leaf) && tileOf(leaf) + TILE_HASHES <= end;
   const length = isWhole ? TILE_HASHES : 0;
   const tile = Buffer.concat(Array.from({ length }, (_, i) => leafHash(entryAt(tileOf(leaf) + i))));
-  const leg = records[at(leaf) + AuditRecordWord.leg]!;
+  const leg = records[at(leaf) + AuditRecordWord.rowKind]!;
   const hasOther = (leg & 0xff) !== RowKind.both && !resolves(records, at(leaf));
   return { unit, leaf, entry: entryAt(leaf), tile, otherUnit: hasOther ? leg >>> 16 : 0 };
 }
@@ -160,7 +160,7 @@ async function findInUnit(
  * reservation rows and the credit side of a post or void don't count.
  */
 function isOf(transfer: bigint, records: Uint32Array, at: number): boolean {
-  const leg = records[at + AuditRecordWord.leg]! & 0xff;
+  const leg = records[at + AuditRecordWord.rowKind]! & 0xff;
   const isFound =
     leg < RowKind.creditSide || (leg === RowKind.creditSide && !resolves(records, at));
   return isFound && isRecordOf(transfer, records, at);

@@ -1,44 +1,50 @@
 import { EvenkeelError } from '../../server/core/error.ts';
-import type { Store } from '../../server/system/store/store.ts';
-import { type CutPoint, cutsNamed, isUpTo, lastFileOf, type NamedCut } from './cuts.ts';
-import { cutShort, foreign, PUT_BACK } from './errors.ts';
+import type { FileStore } from '../../server/system/store/store.ts';
+import { backupForeign, cutShort, PUT_BACK } from './errors.ts';
+import {
+  type CutPoint,
+  isUpTo,
+  lastFileOf,
+  type NamedCut,
+  parseFolderNames,
+} from './folder-names.ts';
 
 export interface ListedCut extends NamedCut {
   readonly isFinished: boolean;
 }
 
-type Test = (cut: NamedCut) => boolean;
+type CutFilter = (cut: NamedCut) => boolean;
 
 /** Number of folders that `list` checks concurrently. */
-const LOOKS_AT_ONCE = 32;
+const CHECKS_AT_ONCE = 32;
 
 /**
  * The folders of a backup's increments (cuts) and base backups. There may be a million, so only
  * their names are listed, and a folder is opened when it is needed.
  */
-export class Folders {
+export class CutFolders {
   /**
    * All folders, finished or not, oldest first. A base backup comes before the increment of its
    * epoch.
    */
   readonly all: readonly NamedCut[];
-  readonly #store: Store;
-  readonly #isTrusted: Test;
+  readonly #store: FileStore;
+  readonly #isTrusted: CutFilter;
   readonly #finished = new Map<NamedCut, boolean>();
 
   /**
    * Lists a backup's folders. Those that pass `isTrusted` count as finished without being opened.
    * Throws `backup_foreign` if the store holds other files and no backup.
    */
-  static async of(store: Store, isTrusted: Test = () => false): Promise<Folders> {
-    const all = cutsNamed(await store.names(''));
+  static async of(store: FileStore, isTrusted: CutFilter = () => false): Promise<CutFolders> {
+    const all = parseFolderNames(await store.names(''));
     const other = all.length > 0 ? undefined : (await store.list()).find((path) => path[0] !== '.');
-    if (other === undefined) return new Folders(store, all, isTrusted);
+    if (other === undefined) return new CutFolders(store, all, isTrusted);
     const what = `${store.name} holds '${other.split('/', 1)[0]}', and no backup`;
-    throw foreign(what, 'name the place of a backup, or a new one');
+    throw backupForeign(what, 'name the place of a backup, or a new one');
   }
 
-  private constructor(store: Store, all: readonly NamedCut[], isTrusted: Test) {
+  private constructor(store: FileStore, all: readonly NamedCut[], isTrusted: CutFilter) {
     this.all = all;
     this.#store = store;
     this.#isTrusted = isTrusted;
@@ -60,19 +66,19 @@ export class Folders {
    */
   async list(): Promise<ListedCut[]> {
     const listed: ListedCut[] = [];
-    const look = async (cut: NamedCut) => ({ ...cut, isFinished: await this.isFinished(cut) });
-    for (let at = 0; at < this.all.length; at += LOOKS_AT_ONCE)
-      listed.push(...(await Promise.all(this.all.slice(at, at + LOOKS_AT_ONCE).map(look))));
+    const check = async (cut: NamedCut) => ({ ...cut, isFinished: await this.isFinished(cut) });
+    for (let at = 0; at < this.all.length; at += CHECKS_AT_ONCE)
+      listed.push(...(await Promise.all(this.all.slice(at, at + CHECKS_AT_ONCE).map(check))));
     return listed.sort((a, b) => a.epoch - b.epoch || Number(a.isFinished) - Number(b.isFinished));
   }
 
   /** Yields the finished folders that pass the test, oldest first. */
-  async *finished(test: Test): AsyncGenerator<NamedCut, undefined> {
+  async *finished(test: CutFilter): AsyncGenerator<NamedCut, undefined> {
     for (const cut of this.all.filter(test)) if (await this.isFinished(cut)) yield cut;
   }
 
   /** Returns the newest finished folder that passes the test. */
-  async findLast(test: Test): Promise<NamedCut | undefined> {
+  async findLast(test: CutFilter): Promise<NamedCut | undefined> {
     for (const cut of this.all.filter(test).reverse()) if (await this.isFinished(cut)) return cut;
     return undefined;
   }
@@ -112,7 +118,7 @@ export class Folders {
    * first, back to epoch `from` or to a gap. Where overlapping runs have left branches, it follows
    * one.
    */
-  async *lineTo(last: NamedCut, from = 0): AsyncGenerator<NamedCut> {
+  async *lineage(last: NamedCut, from = 0): AsyncGenerator<NamedCut> {
     // The last cut yielded covers the epochs from `start` to `end`.
     let [start, end] = [last.epoch, Number.POSITIVE_INFINITY];
     for (let i = this.all.length - 1; i >= 0; i -= 1) {
@@ -133,10 +139,10 @@ export class Folders {
    * Returns the newest folder that passes the test, among `last` and the finished folders that lead
    * to it.
    */
-  async findOnLine(last: NamedCut, test: Test): Promise<NamedCut | undefined> {
+  async findAncestor(last: NamedCut, test: CutFilter): Promise<NamedCut | undefined> {
     const oldest = this.all.find(test);
     if (oldest === undefined) return undefined;
-    for await (const one of this.lineTo(last, oldest.epoch)) if (test(one)) return one;
+    for await (const one of this.lineage(last, oldest.epoch)) if (test(one)) return one;
     return undefined;
   }
 
@@ -145,12 +151,12 @@ export class Folders {
    * `backup_cut_short` if one is missing.
    */
   async chainTo(last: NamedCut, from = 0): Promise<NamedCut[]> {
-    const line = (await Array.fromAsync(this.lineTo(last, from + 1))).reverse();
-    const chain = line.filter(({ isBase }) => !isBase);
+    const folders = (await Array.fromAsync(this.lineage(last, from + 1))).reverse();
+    const chain = folders.filter(({ isBase }) => !isBase);
     const reached = chain[0]?.fromEpoch ?? last.epoch;
     if (reached === from) return chain;
     const what = `${(chain[0] ?? last).folder} continues from epoch ${reached}, and that cut is missing or incomplete`;
-    const base = line.find(({ isBase }) => isBase);
+    const base = folders.find(({ isBase }) => isBase);
     throw cutShort(
       what,
       base ? `put it back, or do without the records up to it: --from ${base.epoch}` : PUT_BACK,
@@ -162,7 +168,7 @@ export class Folders {
  * Returns the error `no_cut`. `first` is the backup's oldest increment, or undefined if the store
  * is empty.
  */
-export function noCut(store: Store, first: NamedCut | undefined): EvenkeelError {
+export function noCut(store: FileStore, first: NamedCut | undefined): EvenkeelError {
   const text =
     first === undefined
       ? `${store.name} holds no backup; 'evenkeel backup' makes one`

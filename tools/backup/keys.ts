@@ -48,7 +48,7 @@ export async function recipientsOf(given: readonly GivenKey[]): Promise<Recipien
       throw new Error(`${source} is a secret key; ${todo}`);
     }
     if (keys.has(key)) continue;
-    if (!RECIPIENT.test(key) || !isTaken(() => encrypter.addRecipient(key))) {
+    if (!RECIPIENT.test(key) || !succeeds(() => encrypter.addRecipient(key))) {
       const todo = "give one that 'age-keygen' has printed. Keys of SSH and plugins don't work";
       throw new Error(`${source} is not an age public key; ${todo}`);
     }
@@ -64,7 +64,7 @@ export async function identitiesOf(given: readonly GivenKey[]): Promise<Identiti
   const { Decrypter } = await import('age-encryption');
   const decrypter = new Decrypter();
   for (const { key, source } of given) {
-    if (isTaken(() => decrypter.addIdentity(key))) continue;
+    if (succeeds(() => decrypter.addIdentity(key))) continue;
     const todo = "give the file that 'age-keygen' has written, decrypted if it has a passphrase";
     throw new Error(`${source} is not an age secret key; ${todo}`);
   }
@@ -83,7 +83,7 @@ export function shortKey(key: string): string {
 }
 
 /** Whether `add` succeeds. The library's error is dropped, because it quotes the key. */
-function isTaken(add: () => void): boolean {
+function succeeds(add: () => void): boolean {
   try {
     add();
     return true;

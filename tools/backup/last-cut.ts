@@ -1,9 +1,9 @@
-import type { Store } from '../../server/system/store/store.ts';
-import { Cut, getFile } from './cut.ts';
+import type { FileStore } from '../../server/system/store/store.ts';
+import { BackupCut, getFile } from './cut.ts';
 import { type CutEnd, INDEX_FILE, parseIndex } from './cut-index.ts';
-import { lastFileOf, type NamedCut } from './cuts.ts';
-import { cutShort, encrypted, otherRecipients, PUT_BACK } from './errors.ts';
-import { Folders } from './folders.ts';
+import { backupEncrypted, cutShort, otherRecipients, PUT_BACK } from './errors.ts';
+import { lastFileOf, type NamedCut } from './folder-names.ts';
+import { CutFolders } from './folders.ts';
 import { shortKey } from './keys.ts';
 
 /** Where the next backup run continues. */
@@ -25,15 +25,15 @@ export interface LastCut {
  * A backup may have 100,000 increments, the old ones in cold storage, so only the last is read, and
  * the names of the others show whether one is missing. `BackupChain.verify` checks their files.
  */
-export async function lastCut(store: Store, recipients: readonly string[]): Promise<LastCut> {
+export async function lastCut(store: FileStore, recipients: readonly string[]): Promise<LastCut> {
   // Check the first cut's files: a cleanup by age deletes those first, and may leave the folder.
-  const folders = await Folders.of(store, ({ isBase, fromEpoch }) => !isBase && fromEpoch > 0);
+  const folders = await CutFolders.of(store, ({ isBase, fromEpoch }) => !isBase && fromEpoch > 0);
   assertSameKind(store, folders.all, recipients.length > 0);
   for (const last of folders.all.toReversed()) {
     const paths = await pathsIfFinished(store, last);
     if (paths === null) continue;
     // Cuts before a base may have been deleted.
-    if ((await folders.findOnLine(last, (one) => one.isBase)) === undefined)
+    if ((await folders.findAncestor(last, (one) => one.isBase)) === undefined)
       await folders.chainTo(last);
     const { folder, time, isBase } = last;
     const endOf = ({ cluster, epoch, units }: CutEnd) => {
@@ -48,7 +48,7 @@ export async function lastCut(store: Store, recipients: readonly string[]): Prom
       assertThere(index.files);
       return { before: endOf(index), readers: commonReaders(store, index.readers, recipients) };
     }
-    const cut = await Cut.read(store, last);
+    const cut = await BackupCut.read(store, last);
     if (!isBase) assertThere(cut.files.keys());
     await cut.verify(null);
     return { before: endOf(cut.about), readers: [] };
@@ -60,14 +60,14 @@ export async function lastCut(store: Store, recipients: readonly string[]): Prom
  * Throws if a run would mix encrypted and plaintext increments. Unfinished increments count too,
  * because they also hold records.
  */
-function assertSameKind(store: Store, cuts: readonly NamedCut[], encrypts: boolean): void {
+function assertSameKind(store: FileStore, cuts: readonly NamedCut[], encrypts: boolean): void {
   if (cuts.every(({ isEncrypted }) => isEncrypted === encrypts)) return;
   if (encrypts) {
     const what = `${store.name} holds cuts that are not encrypted`;
     throw otherRecipients(what, 'begin the encrypted backup in a new place');
   }
   const what = `${store.name} is encrypted, and does not accept an unencrypted cut`;
-  throw encrypted(what, 'give --recipient or --recipients-file');
+  throw backupEncrypted(what, 'give --recipient or --recipients-file');
 }
 
 /**
@@ -76,19 +76,19 @@ function assertSameKind(store: Store, cuts: readonly NamedCut[], encrypts: boole
  * own.
  */
 function commonReaders(
-  store: Store,
-  former: readonly string[],
+  store: FileStore,
+  previous: readonly string[],
   recipients: readonly string[],
 ): string[] {
-  const readers = recipients.filter((key) => former.includes(key));
+  const readers = recipients.filter((key) => previous.includes(key));
   if (readers.length > 0) return readers;
   throw otherRecipients(
     `none of the recipients can decrypt the earlier cuts in ${store.name}, so none could restore it`,
-    `keep ${former.map(shortKey).join(' or ')} among them, or begin a new backup in another place`,
+    `keep ${previous.map(shortKey).join(' or ')} among them, or begin a new backup in another place`,
   );
 }
 
-async function pathsIfFinished(store: Store, cut: NamedCut): Promise<Set<string> | null> {
+async function pathsIfFinished(store: FileStore, cut: NamedCut): Promise<Set<string> | null> {
   const paths = new Set(await store.list(cut.folder));
   return paths.has(`${cut.folder}/${lastFileOf(cut)}`) ? paths : null;
 }

@@ -6,12 +6,12 @@ import { type BlockWithNotes, decodeBlock } from '../../ledger/backup/block.ts';
 import { blockFile, erasuresFile, notesFile } from '../../ledger/backup/cut.ts';
 import { erasuresOf, notesOf } from '../../ledger/backup/notes.ts';
 import type { CutAbout } from '../../server/audit/export/cut-about.ts';
-import type { Files } from '../../server/system/store/store.ts';
-import { bytesOf64, type Cut } from './cut.ts';
+import type { StoreReader } from '../../server/system/store/store.ts';
+import { type BackupCut, fromBase64 } from './cut.ts';
 import type { CutEnd } from './cut-index.ts';
-import { nameOf } from './cuts.ts';
-import { changed } from './errors.ts';
-import { unpack } from './unpack.ts';
+import { decompress } from './decompress.ts';
+import { backupChanged } from './errors.ts';
+import { cutName } from './folder-names.ts';
 
 /**
  * The compressed files of one block of audit-log records in a backup: the records, and their
@@ -37,7 +37,7 @@ export type CutPart =
  * Verifies one unit's records in one backup increment (cut): appended to the audit log's Merkle
  * tree at the increment's start, they must produce the root at its end.
  */
-export class RecordsCheck {
+export class CutVerifier {
   readonly #name: string;
   readonly #end: CutAbout['units'][number];
   readonly #frontier: Frontier;
@@ -47,25 +47,25 @@ export class RecordsCheck {
    * increment continues from it.
    */
   constructor(hasher: Hasher, unit: number, about: CutSpan, before: Pick<CutEnd, 'units'> | null) {
-    this.#name = `unit ${unit} of ${nameOf(about)}`;
+    this.#name = `unit ${unit} of ${cutName(about)}`;
     this.#end = about.units[unit - 1]!;
     const { saltKey, fromSize, frontier } = this.#end;
-    this.#frontier = new Frontier(hasher, bytesOf64(saltKey), fromSize, frontier.map(bytesOf64));
+    this.#frontier = new Frontier(hasher, fromBase64(saltKey), fromSize, frontier.map(fromBase64));
     const start = before?.units[unit - 1];
-    const goesOn = before === null ? fromSize === 0 : start !== undefined && this.#isAt(start);
-    if (!goesOn) throw changed(`${this.#name} does not continue from the cut before it`);
+    const continues = before === null ? fromSize === 0 : start !== undefined && this.#isAt(start);
+    if (!continues) throw backupChanged(`${this.#name} does not continue from the cut before it`);
   }
 
   add(files: BlockFiles): BlockWithNotes {
     const name = `a block of ${this.#name}`;
-    const wordsOf = (bytes?: Uint8Array) => (bytes ? unpack(name, bytes) : new Uint32Array(0));
+    const wordsOf = (bytes?: Uint8Array) => (bytes ? decompress(name, bytes) : new Uint32Array(0));
     const block = decodeBlock(wordsOf(files.block));
-    if (block === null) throw changed(`${name} is malformed`);
+    if (block === null) throw backupChanged(`${name} is malformed`);
     const notes = notesOf(block.records, wordsOf(files.notes));
-    if (notes === null) throw changed(`the notes of ${name} don't fit their hashes`);
+    if (notes === null) throw backupChanged(`the notes of ${name} don't fit their hashes`);
     const erasures = erasuresOf(block.records, notes, this.#frontier.size);
     if (Buffer.compare(bytesOf(erasures), bytesOf(wordsOf(files.erasures))) !== 0) {
-      throw changed(`the list of erasures of ${name} does not agree with its records`);
+      throw backupChanged(`the list of erasures of ${name} does not agree with its records`);
     }
     this.#frontier.add(block.records);
     return { ...block, notes };
@@ -73,7 +73,7 @@ export class RecordsCheck {
 
   finish(): void {
     if (this.#isAt(this.#end)) return;
-    throw changed(`the records of ${this.#name} are not those that the audit log has signed`);
+    throw backupChanged(`the records of ${this.#name} are not those that the audit log has signed`);
   }
 
   #isAt({ size, root }: { readonly size: number; readonly root: string }): boolean {
@@ -86,9 +86,9 @@ export class RecordsCheck {
  * `start`. Each file is checked against its manifest.
  */
 export async function* partsOfCuts(
-  store: Files,
-  start: Cut | undefined,
-  chain: readonly Cut[],
+  store: StoreReader,
+  start: BackupCut | undefined,
+  chain: readonly BackupCut[],
   unit: number,
 ): AsyncGenerator<CutPart> {
   for (const [i, cut] of chain.entries()) {
@@ -110,10 +110,10 @@ export async function* partsOfCuts(
  * Verifies a unit's records across consecutive backup increments against their Merkle roots.
  * Nothing built from the records may be trusted until `finish` has returned.
  */
-export class ChainCheck {
+export class ChainVerifier {
   readonly #hasher: Hasher;
   readonly #unit: number;
-  #check: RecordsCheck | null = null;
+  #check: CutVerifier | null = null;
 
   constructor(hasher: Hasher, unit: number) {
     this.#hasher = hasher;
@@ -123,7 +123,7 @@ export class ChainCheck {
   add(part: CutPart): BlockWithNotes | null {
     if ('block' in part) return this.#check!.add(part);
     this.finish();
-    this.#check = new RecordsCheck(this.#hasher, this.#unit, part.about, part.before);
+    this.#check = new CutVerifier(this.#hasher, this.#unit, part.about, part.before);
     return null;
   }
 

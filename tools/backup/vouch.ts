@@ -8,23 +8,27 @@ import {
 } from '../../ledger/audit-layout.ts';
 import { readSafeU64 } from '../../ledger/words.ts';
 import type { EvenkeelError } from '../../server/core/error.ts';
-import type { Files } from '../../server/system/store/store.ts';
-import { Cut, verifyRoots } from './cut.ts';
-import type { Place } from './place.ts';
-import { ChainCheck, partsOfCuts } from './unit-records.ts';
+import type { StoreReader } from '../../server/system/store/store.ts';
+import type { Backup } from './backup.ts';
+import { BackupCut, verifyRoots } from './cut.ts';
+import { ChainVerifier, partsOfCuts } from './unit-records.ts';
 
 /**
  * Checks a backup increment's signatures against the user's policy. Today's policy may not name the
  * servers that cosigned an old increment, if they have since left or lost their disks. A later
  * increment then vouches for it, because its Merkle roots cover all earlier records.
  */
-export async function verifyInPlace(place: Place, files: Files, cut: Cut): Promise<void> {
-  await cut.verifyManifest(cut.texts.policy, place.policy);
+export async function verifyOrVouch(
+  backup: Backup,
+  files: StoreReader,
+  cut: BackupCut,
+): Promise<void> {
+  await cut.verifyManifest(cut.texts.policy, backup.policy);
   try {
-    await verifyRoots(cut.folder, cut.about, cut.texts, place.policy);
+    await verifyRoots(cut.folder, cut.about, cut.texts, backup.policy);
   } catch (error) {
     if ((error as EvenkeelError).code !== 'backup_unsigned') throw error;
-    if (!(await isVouchedFor(place, files, cut))) throw error;
+    if (!(await isVouchedFor(backup, files, cut))) throw error;
   }
 }
 
@@ -32,18 +36,18 @@ export async function verifyInPlace(place: Place, files: Files, cut: Cut): Promi
  * Whether the records after `cut` lead to the Merkle roots of the first later increment that
  * satisfies the user's policy.
  */
-async function isVouchedFor(place: Place, files: Files, cut: Cut): Promise<boolean> {
+async function isVouchedFor(backup: Backup, files: StoreReader, cut: BackupCut): Promise<boolean> {
   const { cluster, epoch, units } = cut.about;
-  const later: Cut[] = [];
+  const later: BackupCut[] = [];
   try {
-    for (const named of await place.folders.chainTo(await place.folders.newest(), epoch)) {
-      const next = await Cut.read(files, named);
+    for (const named of await backup.folders.chainTo(await backup.folders.newest(), epoch)) {
+      const next = await BackupCut.read(files, named);
       if (next.about.cluster !== cluster || next.about.units.length !== units.length) return false;
       later.push(next);
-      if (!(await isSigned(next, place.policy))) continue;
+      if (!(await isSigned(next, backup.policy))) continue;
       const hasher = new Hasher();
       for (const [i, { size }] of units.entries()) {
-        const check = new ChainCheck(hasher, i + 1);
+        const check = new ChainVerifier(hasher, i + 1);
         let seal: Uint32Array | undefined;
         for await (const part of partsOfCuts(files, cut, later, i + 1)) {
           const block = check.add(part);
@@ -73,7 +77,10 @@ function firstSealIn(records: Uint32Array): Uint32Array | undefined {
   return undefined;
 }
 
-function isSigned({ folder, about, texts }: Cut, policy: Uint8Array | null): Promise<boolean> {
+function isSigned(
+  { folder, about, texts }: BackupCut,
+  policy: Uint8Array | null,
+): Promise<boolean> {
   return verifyRoots(folder, about, texts, policy).then(
     () => true,
     () => false,

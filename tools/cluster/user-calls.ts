@@ -8,14 +8,14 @@ import { onAbort } from '../../client/abort.ts';
 import { type CallEnd, GrpcStatus, unavailable } from '../../client/connection/call-end.ts';
 import { frame } from '../../client/connection/frames.ts';
 import type { TlsOptions } from '../../client/index.ts';
-import { Servers } from '../../client/servers.ts';
-import { opened } from '../../client/unary.ts';
+import { ServerPool } from '../../client/server-pool.ts';
+import { awaitOpen } from '../../client/unary.ts';
 import { encodeMessage } from '../../server/core/codec/messages.ts';
 import {
   CALL_MS_MAX,
-  type Calls,
-  type Method,
+  type GrpcCalls,
   pathOf,
+  type TypedMethod,
 } from '../../server/system/net/server-calls.ts';
 
 /** The credentials that a command presents to servers. The client takes the same options. */
@@ -63,8 +63,8 @@ export class CallError extends Error {
  * Unlike grpc-js channels, which wait forever for a handshake, those detect a silent server and
  * leak no sockets.
  */
-export class UserCalls implements Calls {
-  readonly #servers: Servers;
+export class UserCalls implements GrpcCalls {
+  readonly #servers: ServerPool;
   readonly #stallMs: number | null;
 
   /**
@@ -75,7 +75,7 @@ export class UserCalls implements Calls {
     this.#stallMs = stallMs === null ? null : Math.min(stallMs, TIMER_MS_MAX);
     const timeouts = { silenceTimeoutMs: SILENCE_MS, stallTimeoutMs: SILENCE_MS };
     // Each call names its server, so the list is never used.
-    this.#servers = new Servers({
+    this.#servers = new ServerPool({
       addresses: [''],
       ...timeouts,
       onEvent: () => {},
@@ -87,16 +87,16 @@ export class UserCalls implements Calls {
 
   async call<Input extends DescMessage, Output extends DescMessage>(
     address: string,
-    method: Method<Input, Output>,
+    method: TypedMethod<Input, Output>,
     request: MessageInitShape<Input>,
     withinMs = CALL_MS_MAX,
   ): Promise<MessageShape<Output>> {
     const late = AbortSignal.timeout(Math.ceil(withinMs));
     try {
-      const [answer] = await Array.fromAsync(
-        this.#answers(address, method, request, late, withinMs),
+      const [response] = await Array.fromAsync(
+        this.#responses(address, method, request, late, withinMs),
       );
-      if (answer !== undefined) return answer;
+      if (response !== undefined) return response;
     } catch (error) {
       if (error !== late.reason) throw error;
     }
@@ -105,20 +105,20 @@ export class UserCalls implements Calls {
 
   stream<Input extends DescMessage, Output extends DescMessage>(
     address: string,
-    method: Method<Input, Output>,
+    method: TypedMethod<Input, Output>,
     request: MessageInitShape<Input>,
     signal: AbortSignal,
   ): AsyncGenerator<MessageShape<Output>> {
-    return this.#answers(address, method, request, signal, OPEN_MS);
+    return this.#responses(address, method, request, signal, OPEN_MS);
   }
 
   close(): void {
     this.#servers.close();
   }
 
-  async *#answers<Input extends DescMessage, Output extends DescMessage>(
+  async *#responses<Input extends DescMessage, Output extends DescMessage>(
     address: string,
-    method: Method<Input, Output>,
+    method: TypedMethod<Input, Output>,
     request: MessageInitShape<Input>,
     signal: AbortSignal,
     openMs: number,
@@ -126,7 +126,7 @@ export class UserCalls implements Calls {
     signal.throwIfAborted();
     const message = frame(encodeMessage(method.input, request));
     const connection = this.#servers.connection(address, 0);
-    let end = await opened(connection, performance.now() + openMs, signal);
+    let end = await awaitOpen(connection, performance.now() + openMs, signal);
     signal.throwIfAborted();
     if (end !== null) throw new CallError(address, end);
     const waiting: Buffer[] = [];

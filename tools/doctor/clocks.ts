@@ -1,8 +1,8 @@
 import { CLOCK_OFF_MS_MAX } from '../../server/core/limits.ts';
-import type { Visit } from '../../server/node/process/visit.ts';
+import type { Inspection } from '../../server/node/process/inspect-server.ts';
 import type { ServerConfig } from '../../server/system/config/config.ts';
-import { answersOf } from './answers.ts';
-import { type Finding, fail, ok, orOk, warn } from './finding.ts';
+import { type DoctorFinding, fail, ok, orOk, warn } from './finding.ts';
+import { responsesOf } from './responses.ts';
 
 const SYNCHRONISE = 'check that NTP synchronizes the clocks on all machines';
 
@@ -11,16 +11,19 @@ const SYNCHRONISE = 'check that NTP synchronizes the clocks on all machines';
  * millisecond. If this machine's server is not running, only the dates of the other servers'
  * responses can be compared, which are in whole seconds.
  */
-export function clockFindings(config: ServerConfig, visits: readonly Visit[]): Finding[] {
-  const answers = answersOf(config, visits);
-  const others = answers.filter(({ topology }) => topology.serverId !== config.server);
+export function clockFindings(
+  config: ServerConfig,
+  visits: readonly Inspection[],
+): DoctorFinding[] {
+  const responses = responsesOf(config, visits);
+  const others = responses.filter(({ topology }) => topology.serverId !== config.server);
   if (others.length === 0 && config.servers.length === 1) {
     return [ok('clocks', 'there is no other server to compare with')];
   }
   if (others.length === 0) {
     return [warn('clocks', 'no other server answers, so none was compared', SYNCHRONISE)];
   }
-  const findings = answers.flatMap(({ topology: { serverId, clockErrorMs }, aheadMs }) => {
+  const findings = responses.flatMap(({ topology: { serverId, clockErrorMs }, aheadMs }) => {
     const off = (ms: number, from: string) =>
       fail(
         'clocks',
@@ -32,10 +35,10 @@ export function clockFindings(config: ServerConfig, visits: readonly Visit[]): F
     const isOff = serverId !== config.server && Math.abs(aheadMs) > CLOCK_OFF_MS_MAX;
     return isOff ? [off(aheadMs, "this machine's")] : [];
   });
-  const own = answers.find((answer) => !others.includes(answer));
+  const local = responses.find((response) => !others.includes(response));
   const text =
-    own === undefined
+    local === undefined
       ? "this machine's agrees with the other servers', as far as whole seconds tell"
-      : `this server's is ${own.topology.clockErrorMs} ms off the others', and may be ${CLOCK_OFF_MS_MAX}`;
+      : `this server's is ${local.topology.clockErrorMs} ms off the others', and may be ${CLOCK_OFF_MS_MAX}`;
   return orOk(findings, 'clocks', text);
 }

@@ -6,25 +6,25 @@ import { AddedObject } from '../../server/books/upgrade/old-schema.ts';
 import { lackOfSpace, planConversion } from '../../server/books/upgrade/plan.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import type { ServerConfig } from '../../server/system/config/config.ts';
-import { type Finding, fail, ok, reasonOf, warn } from './finding.ts';
+import { type DoctorFinding, fail, ok, reasonOf, warn } from './finding.ts';
 import { bytesText, durationText } from './forecast.ts';
 
 /**
  * Reports whether the next start will convert the SQLite books to a newer format, and the time and
  * disk space that this takes. An earlier release may still be running on the files.
  */
-export function conversionFinding({ dataDir, units, server }: ServerConfig): Finding {
+export function conversionFinding({ dataDir, units, server }: ServerConfig): DoctorFinding {
   const files = Array.from({ length: units }, (_, i) => booksFile(join(dataDir, 'books'), i + 1));
   try {
     const plan = planConversion(files, openUntouched);
     const { books, seconds, neededBytes } = plan;
     if (books.length === 0) return ok('conversion', 'no books need to be converted');
-    const lack = lackOfSpace(plan);
+    const shortage = lackOfSpace(plan);
     const text = `the next start converts the books of ${books.length} of ${units} units, which takes about ${durationText(seconds)} and up to ${bytesText(neededBytes)} of disk`;
     const finding =
-      lack === null
+      shortage === null
         ? ok('conversion', text)
-        : fail('conversion', lack, `free some space, or ${replaceHint(server)}`);
+        : fail('conversion', shortage, `free some space, or ${replaceHint(server)}`);
     return { ...finding, seconds };
   } catch (error) {
     // A file that a server is writing may look corrupt to this reader, so that is only a warning.

@@ -1,6 +1,6 @@
 import { checkServerIdentity } from 'node:tls';
 import { Issuers } from '../../server/api/access/issuers.ts';
-import type { Tokens } from '../../server/api/access/tokens.ts';
+import type { JwtVerifier } from '../../server/api/access/tokens.ts';
 import { AuditKeys } from '../../server/audit/signing/keys.ts';
 import { openTls } from '../../server/node/process/members.ts';
 import type { ServerConfig } from '../../server/system/config/config.ts';
@@ -9,7 +9,7 @@ import { hostAndPort } from '../../server/system/net/host-and-port.ts';
 import { timeText } from '../../server/system/tls/certificate.ts';
 import { endingSoon } from '../../server/system/tls/expiry.ts';
 import type { ServerTls } from '../../server/system/tls/server-tls.ts';
-import { type Finding, fail, ok, reasonOf, warn } from './finding.ts';
+import { type DoctorFinding, fail, ok, reasonOf, warn } from './finding.ts';
 
 const RENEW =
   "install a new certificate and key, for example from 'evenkeel cert server' (docs/operate/security.md)";
@@ -21,7 +21,7 @@ interface Credentials {
    */
   readonly tls: ServerTls | null;
   readonly keys: AuditKeys | null;
-  readonly findings: Finding[];
+  readonly findings: DoctorFinding[];
 }
 
 /**
@@ -30,7 +30,7 @@ interface Credentials {
  */
 export async function checkCredentials(config: ServerConfig): Promise<Credentials> {
   const { audit, access } = config;
-  const findings: Finding[] = [];
+  const findings: DoctorFinding[] = [];
   let tls: ServerTls | null = null;
   let keys: AuditKeys | null = null;
   try {
@@ -63,8 +63,8 @@ export async function checkCredentials(config: ServerConfig): Promise<Credential
  * Checks that a token issuer's keys can be fetched. A problem is only a warning, because a server
  * starts even while its identity provider is down.
  */
-async function keysFinding({ issuer, keys }: Tokens): Promise<Finding> {
-  await keys.look();
+async function keysFinding({ issuer, keys }: JwtVerifier): Promise<DoctorFinding> {
+  await keys.reload();
   return keys.problem === ''
     ? ok('tokens', `the keys of ${issuer} can be read`)
     : warn(
@@ -74,7 +74,7 @@ async function keysFinding({ issuer, keys }: Tokens): Promise<Finding> {
       );
 }
 
-function certificateFinding({ state }: ServerTls): Finding {
+function certificateFinding({ state }: ServerTls): DoctorFinding {
   const { filesProblem, expiresAtMs } = state;
   if (filesProblem !== '') return fail('certificates', reasonOf(filesProblem), RENEW);
   const until = timeText(expiresAtMs);
@@ -88,7 +88,7 @@ function certificateFinding({ state }: ServerTls): Finding {
  * Checks that the certificate names the host that clients connect to. Servers verify `certName`
  * instead, which was checked when the files were loaded.
  */
-function nameFinding(config: ServerConfig, { credentials }: ServerTls): Finding {
+function nameFinding(config: ServerConfig, { credentials }: ServerTls): DoctorFinding {
   const row = config.servers.find(({ id }) => id === config.server)!;
   const { host } = hostAndPort(row.address);
   if (checkServerIdentity(host, credentials.path[0].toLegacyObject()) === undefined) {

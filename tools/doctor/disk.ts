@@ -9,7 +9,7 @@ import {
   isMemoryFileSystem,
   noticeIn,
 } from '../../server/system/files/data-folder.ts';
-import { type Finding, fail, ok, reasonOf, warn } from './finding.ts';
+import { type DoctorFinding, fail, ok, reasonOf, warn } from './finding.ts';
 
 const MIB = 1 << 20;
 /** Linux's `statfs` type numbers of NFS, SMB and CIFS. */
@@ -20,7 +20,7 @@ const { R_OK, W_OK, X_OK } = constants;
  * Checks the permissions, identity, free space and file system of the data folder, or of its
  * nearest ancestor if it doesn't exist yet. Nothing is written or locked.
  */
-export function diskFindings(config: ServerConfig): Finding[] {
+export function diskFindings(config: ServerConfig): DoctorFinding[] {
   const path = resolve(config.dataDir);
   let existing = path;
   while (!existsSync(existing)) existing = dirname(existing);
@@ -28,10 +28,10 @@ export function diskFindings(config: ServerConfig): Finding[] {
     return [fail('disk', `${existing} is not a folder`, 'correct dataDir')];
   }
   const folder = folderFinding(config, path, existing);
-  return [folder, roomFinding(config, existing), ...fileSystemFindings(existing)];
+  return [folder, freeSpaceFinding(config, existing), ...fileSystemFindings(existing)];
 }
 
-function folderFinding(config: ServerConfig, path: string, existing: string): Finding {
+function folderFinding(config: ServerConfig, path: string, existing: string): DoctorFinding {
   const { clusterId, server, zone } = config;
   const hint = `make ${path} and all in it belong to the server's user`;
   try {
@@ -42,10 +42,10 @@ function folderFinding(config: ServerConfig, path: string, existing: string): Fi
       if (name !== 'lost+found') accessSync(join(path, name), R_OK | W_OK);
     }
   } catch (error) {
-    const { code, path: closed } = error as NodeJS.ErrnoException;
+    const { code, path: denied } = error as NodeJS.ErrnoException;
     // A running server may rename a temporary file at any moment.
     if (code !== 'ENOENT')
-      return fail('disk', `this user may not write to ${closed} (${code})`, hint);
+      return fail('disk', `this user may not write to ${denied} (${code})`, hint);
   }
   try {
     const isOwn = checkIdentity(path, {
@@ -64,7 +64,7 @@ function folderFinding(config: ServerConfig, path: string, existing: string): Fi
   }
 }
 
-function roomFinding({ limits }: ServerConfig, folder: string): Finding {
+function freeSpaceFinding({ limits }: ServerConfig, folder: string): DoctorFinding {
   const { bavail, bsize } = statfsSync(folder);
   const freeBytes = bavail * bsize;
   const mib = (bytes: number) => `${Math.floor(bytes / MIB)} MiB`;
@@ -86,7 +86,7 @@ function roomFinding({ limits }: ServerConfig, folder: string): Finding {
   );
 }
 
-function fileSystemFindings(folder: string): Finding[] {
+function fileSystemFindings(folder: string): DoctorFinding[] {
   const hint = 'put dataDir on a disk of this machine';
   if (isMemoryFileSystem(folder)) {
     return [warn('disk', `${folder} is in memory, so a reboot loses all that was synced`, hint)];
@@ -101,7 +101,7 @@ function fileSystemFindings(folder: string): Finding[] {
  * Fails if this server is a founder of a cluster restored from a backup, but its data folder has no
  * books.
  */
-export function restoredFindings(config: ServerConfig, keys: AuditKeys | null): Finding[] {
+export function restoredFindings(config: ServerConfig, keys: AuditKeys | null): DoctorFinding[] {
   try {
     if (keys !== null) assertRestoredBooks(config, keys);
     return [];

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { MOUNTED, mountOf } from '../../server/system/files/mounts.ts';
-import { type Finding, ok, warn } from './finding.ts';
+import { type DoctorFinding, ok, warn } from './finding.ts';
 
 /** Matches the device-mapper UUID of a cryptsetup device, except the kinds that don't encrypt. */
 const CRYPT_ID = /^CRYPT-(?!VERITY|INTEGRITY|SUBDEV)/;
@@ -13,7 +13,7 @@ const CRYPT_ID = /^CRYPT-(?!VERITY|INTEGRITY|SUBDEV)/;
 export function encryptionFinding(
   dataDir: string,
   { mounted, devices } = { mounted: MOUNTED, devices: '/sys/class/block' },
-): Finding {
+): DoctorFinding {
   const path = resolve(dataDir);
   const source = mountOf(path, mounted)?.source ?? '';
   // Names in /dev/mapper are symlinks to the kernel's device names.

@@ -6,17 +6,17 @@ import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../../live/cluster/free-ports.ts';
 import { stored } from '../../server/books/testing/old-books.ts';
 import { CLUSTER_VERSION_MIN } from '../../server/core/release.ts';
+import type { Inspection } from '../../server/node/process/inspect-server.ts';
 import { ServerProcess } from '../../server/node/process/server-process.ts';
 import { VERSION } from '../../server/node/process/version.ts';
-import type { Visit } from '../../server/node/process/visit.ts';
 import { loadConfig } from '../../server/system/config/config.ts';
 import { issueCa, issueServer, validFor } from '../../server/system/tls/issue.ts';
 import { DAY_MS } from '../../server/system/tls/limits.ts';
 import { PAST, TestPki } from '../../server/system/tls/testing/test-pki.ts';
 import { clockFindings } from './clocks.ts';
 import { diskFindings } from './disk.ts';
-import { examine } from './examine.ts';
-import type { Finding } from './finding.ts';
+import { runDoctor } from './examine.ts';
+import type { DoctorFinding } from './finding.ts';
 import { openFilesFinding } from './open-files.ts';
 import { versionFindings } from './servers.ts';
 
@@ -60,10 +60,10 @@ beforeEach(async () => {
 
 type Flags = Record<string, string>;
 
-const textOf = (findings: readonly Finding[]) =>
+const textOf = (findings: readonly DoctorFinding[]) =>
   findings.map(({ status, check, message }) => `${status} ${check}: ${message}`).join('\n');
 const doctor = async (flags: Flags = {}, id = 1) =>
-  textOf(await examine(path(`${id}.json`), flags, {}));
+  textOf(await runDoctor(path(`${id}.json`), flags, {}));
 
 it('finds no problem before the first start, and creates no file', async () => {
   const before = readdirSync(pki.folder, { recursive: true });
@@ -200,7 +200,7 @@ it('compares a configuration with a server that runs', async () => {
 function answerOf(
   serverId: number,
   { aheadMs = 0, clockErrorMs = 0n, version = VERSION, ruleVersion = CLUSTER_VERSION_MIN },
-): Visit {
+): Inspection {
   const topology = {
     clusterId: CLUSTER,
     serverId,
@@ -208,12 +208,12 @@ function answerOf(
     ruleVersion,
     program: { version },
   };
-  return { users: { topology, aheadMs } } as Visit;
+  return { users: { topology, aheadMs } } as Inspection;
 }
 
 it('checks clocks, versions and open files', () => {
   const config = loadConfig(path('1.json'), {}, {});
-  const clocks = (...visits: Visit[]) => textOf(clockFindings(config, visits));
+  const clocks = (...visits: Inspection[]) => textOf(clockFindings(config, visits));
   expect(clocks(answerOf(1, {}))).toMatch(/^warn/);
   expect(clocks(answerOf(2, { aheadMs: 500 }))).toMatch(/^ok/);
   expect(clocks(answerOf(2, { aheadMs: -501 }))).toMatch(

@@ -1,7 +1,6 @@
+import { inspectServer } from '../../server/node/process/inspect-server.ts';
 import { membersOf } from '../../server/node/process/members.ts';
-import { visit } from '../../server/node/process/visit.ts';
 import { loadConfig, type ServerConfig } from '../../server/system/config/config.ts';
-import { answersOf } from './answers.ts';
 import { clockFindings } from './clocks.ts';
 import { conversionFinding } from './conversion.ts';
 import { checkCredentials } from './credentials.ts';
@@ -9,17 +8,20 @@ import { diskFindings, restoredFindings } from './disk.ts';
 import { encryptionFinding } from './encryption.ts';
 import { bankFindings, exposureFindings, settingFindings } from './exposure.ts';
 import { fileFindings } from './files.ts';
-import { type Finding, fail, ok, reasonOf, warn } from './finding.ts';
+import { type DoctorFinding, fail, ok, reasonOf, warn } from './finding.ts';
 import { forecastFindings } from './forecast.ts';
 import { openFilesFinding, openFilesMax } from './open-files.ts';
 import { portFindings } from './ports.ts';
+import { responsesOf } from './responses.ts';
 import { serverFindings, versionFindings } from './servers.ts';
 
 /**
  * Runs all checks of `evenkeel doctor` for one server's configuration, which is loaded as the
  * server would load it.
  */
-export async function examine(...source: Parameters<typeof loadConfig>): Promise<Finding[]> {
+export async function runDoctor(
+  ...source: Parameters<typeof loadConfig>
+): Promise<DoctorFinding[]> {
   let config: ServerConfig;
   try {
     config = loadConfig(...source);
@@ -40,12 +42,12 @@ export async function examine(...source: Parameters<typeof loadConfig>): Promise
     openFilesFinding(config, openFilesMax()),
   ];
   if (config.tls !== undefined && tls === null) {
-    const unasked = warn(
+    const skipped = warn(
       'servers',
       'the other servers and the ports were not checked',
       'fix the certificates first',
     );
-    return [...onMachine, ...exposureFindings(config, []), unasked];
+    return [...onMachine, ...exposureFindings(config, []), skipped];
   }
   const members = membersOf(config, null);
   const self = members.find(({ id }) => id === config.server)!;
@@ -54,9 +56,9 @@ export async function examine(...source: Parameters<typeof loadConfig>): Promise
   // on.
   const isDirect = self.address === here.address && self.peerAddress === here.peerAddress;
   const rows = [here, ...members.filter((row) => row !== self || !isDirect)];
-  const visits = await Promise.all(rows.map((row) => visit(row, config.server, tls)));
+  const visits = await Promise.all(rows.map((row) => inspectServer(row, config.server, tls)));
   const [own, ...others] = visits;
-  const forecast = answersOf(config, [own!])[0]?.topology.forecast;
+  const forecast = responsesOf(config, [own!])[0]?.topology.forecast;
   const unknown = 'how long disk and memory last is known only while this server runs this release';
   return [
     ...onMachine,

@@ -1,14 +1,14 @@
-import type { Visit } from '../../server/node/process/visit.ts';
+import type { Inspection } from '../../server/node/process/inspect-server.ts';
 import { isLoopback } from '../../server/system/config/checks.ts';
 import { type ServerConfig, warningsOf } from '../../server/system/config/config.ts';
-import { answersOf } from './answers.ts';
-import { type Check, type Finding, ok, orOk, warn } from './finding.ts';
+import { type DoctorCheck, type DoctorFinding, ok, orOk, warn } from './finding.ts';
+import { responsesOf } from './responses.ts';
 
 /**
  * The check and the advice for each of a server's startup warnings, keyed by the warning's text
  * before the first colon.
  */
-const WARNINGS: Readonly<Record<string, readonly [Check, hint: string]>> = {
+const WARNINGS: Readonly<Record<string, readonly [DoctorCheck, hint: string]>> = {
   'tls.plaintext': ['exposure', 'set it to off once all have TLS'],
   'no TLS yet': ['exposure', 'set tls (docs/operate/security.md)'],
   drill: ['exposure', 'remove drill and controlPort'],
@@ -18,9 +18,9 @@ const WARNINGS: Readonly<Record<string, readonly [Check, hint: string]>> = {
 };
 
 /** Maximum number of institutions that one finding lists by name. */
-const NAMED_MAX = 10;
+const LISTED_MAX = 10;
 
-function warnings(config: ServerConfig, wanted: Check): Finding[] {
+function warnings(config: ServerConfig, wanted: DoctorCheck): DoctorFinding[] {
   return warningsOf(config).flatMap((text) => {
     const [check, hint] = WARNINGS[text.split(':')[0]!] ?? [
       'configuration',
@@ -30,7 +30,7 @@ function warnings(config: ServerConfig, wanted: Check): Finding[] {
   });
 }
 
-export function settingFindings(config: ServerConfig): Finding[] {
+export function settingFindings(config: ServerConfig): DoctorFinding[] {
   const { server, zone, clusterId } = config;
   const text = `server ${server} in zone ${zone} of cluster ${clusterId}`;
   return [ok('configuration', text), ...warnings(config, 'configuration')];
@@ -40,26 +40,29 @@ export function settingFindings(config: ServerConfig): Finding[] {
  * Checks the server's network exposure: ports or rights that are too open, and listen addresses
  * that other machines can't reach.
  */
-export function exposureFindings(config: ServerConfig, visits: readonly Visit[]): Finding[] {
+export function exposureFindings(
+  config: ServerConfig,
+  visits: readonly Inspection[],
+): DoctorFinding[] {
   const { listen, peerListen, metricsListen, consoleListen, httpListen, tls, access } = config;
   const row = config.servers.find(({ id }) => id === config.server)!;
   const findings = warnings(config, 'exposure');
-  for (const [field, own, published] of [
+  for (const [field, bound, published] of [
     ['listen', listen, row.address],
     ['peerListen', peerListen, row.peerAddress],
   ] as const) {
-    if (!isLoopback(own) || isLoopback(published)) continue;
-    const text = `others dial ${published}, but ${field} is ${own}, which only this machine reaches`;
+    if (!isLoopback(bound) || isLoopback(published)) continue;
+    const text = `others dial ${published}, but ${field} is ${bound}, which only this machine reaches`;
     findings.push(
       warn('exposure', text, `remove ${field}, unless a proxy forwards the connections`),
     );
   }
   // A server that has not yet heard from the cluster registry doesn't know the access rights.
-  const knowing = answersOf(config, visits).filter(({ topology }) => topology.zones.length > 0);
+  const informed = responsesOf(config, visits).filter(({ topology }) => topology.zones.length > 0);
   const hasRights =
-    knowing.length === 0
+    informed.length === 0
       ? access.administrators.length > 0
-      : knowing.some(({ topology }) => topology.access?.inForce === true);
+      : informed.some(({ topology }) => topology.access?.inForce === true);
   if (tls !== undefined && !hasRights) {
     const text = 'every client with a certificate may read, book and administer';
     findings.push(warn('exposure', text, 'put rights in force (docs/operate/security.md)'));
@@ -78,15 +81,15 @@ export function exposureFindings(config: ServerConfig, visits: readonly Visit[])
  * Warns about institutions whose ledgers are not reserved for the bank, so that any writer can
  * change their loans, deposits and business days.
  */
-export function bankFindings(config: ServerConfig, visits: readonly Visit[]): Finding[] {
-  const views = answersOf(config, visits).map(({ topology }) => topology);
+export function bankFindings(config: ServerConfig, visits: readonly Inspection[]): DoctorFinding[] {
+  const views = responsesOf(config, visits).map(({ topology }) => topology);
   const open = new Set(views.flatMap(({ access }) => access?.unprotectedLedgers ?? []));
   if (open.size === 0) return [];
   const names = views[0]!.ledgers
     .filter(({ number }) => open.has(number))
     .map(({ currency }) => currency);
-  const more = names.length > NAMED_MAX ? ` and ${names.length - NAMED_MAX} more` : '';
-  const text = `any writer can book on the bank's own accounts in ${names.slice(0, NAMED_MAX).join(', ')}${more}`;
+  const more = names.length > LISTED_MAX ? ` and ${names.length - LISTED_MAX} more` : '';
+  const text = `any writer can book on the bank's own accounts in ${names.slice(0, LISTED_MAX).join(', ')}${more}`;
   const enable = views[0]!.access?.inForce ? '' : 'put rights in force, and ';
   const hint = `${enable}run 'evenkeel ledger reserve' for each (docs/operate/security.md#reserved-ledgers)`;
   return [warn('bank', text, hint)];

@@ -2,7 +2,7 @@ import { constants, existsSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { ServerConfig } from '../../server/system/config/config.ts';
 import { issuersOf } from '../../server/system/config/issuers.ts';
-import { type Finding, fail, orOk, warn } from './finding.ts';
+import { type DoctorFinding, fail, orOk, warn } from './finding.ts';
 
 const { S_IROTH, S_IWOTH, S_IXOTH } = constants;
 
@@ -10,12 +10,12 @@ const { S_IROTH, S_IWOTH, S_IXOTH } = constants;
  * Checks file permissions: that other users can't read secrets or change the files that the server
  * trusts. Group permissions are assumed to be intended.
  */
-export function fileFindings(config: ServerConfig, configFile: string): Finding[] {
+export function fileFindings(config: ServerConfig, configFile: string): DoctorFinding[] {
   const { tls, audit, access, dataDir } = config;
   const secrets = [tls?.keyFile, audit.secretFile];
   const trusted = [configFile, tls?.certFile, tls?.caFile, tls?.clientCaFile];
   for (const one of issuersOf(access)) trusted.push(one.tokenKeysFile, one.tokenKeysCaFile);
-  const findings: Finding[] = [];
+  const findings: DoctorFinding[] = [];
   for (const path of new Set([...secrets, ...trusted, dataDir])) {
     if (path === undefined) continue;
     const mode = modeOf(path);

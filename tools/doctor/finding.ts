@@ -1,5 +1,5 @@
 /** Names of the checks of `evenkeel doctor`. Scripts depend on them, so they must not change. */
-export type Check =
+export type DoctorCheck =
   | 'configuration'
   | 'certificates'
   | 'names'
@@ -20,8 +20,8 @@ export type Check =
   | 'clocks';
 
 /** The result of one check: one line of the report of `evenkeel doctor`. */
-export interface Finding {
-  readonly check: Check;
+export interface DoctorFinding {
+  readonly check: DoctorCheck;
   /**
    * Severity. `fail` means that the server would not start, would not work in the cluster, or would
    * expose its secrets.
@@ -39,20 +39,24 @@ export interface Finding {
   readonly seconds?: number;
 }
 
-export function ok(check: Check, message: string): Finding {
+export function ok(check: DoctorCheck, message: string): DoctorFinding {
   return { check, status: 'ok', message };
 }
 
-export function warn(check: Check, message: string, hint: string): Finding {
+export function warn(check: DoctorCheck, message: string, hint: string): DoctorFinding {
   return { check, status: 'warn', message, hint };
 }
 
-export function fail(check: Check, message: string, hint: string): Finding {
+export function fail(check: DoctorCheck, message: string, hint: string): DoctorFinding {
   return { check, status: 'fail', message, hint };
 }
 
 /** Returns `findings`, or a single `ok` with `message` if there are none. */
-export function orOk(findings: Finding[], check: Check, message: string): Finding[] {
+export function orOk(
+  findings: DoctorFinding[],
+  check: DoctorCheck,
+  message: string,
+): DoctorFinding[] {
   return findings.length > 0 ? findings : [ok(check, message)];
 }
 

@@ -1,5 +1,5 @@
-import type { Answer } from '../../server/node/process/visit.ts';
-import { type Check, type Finding, ok, warn } from './finding.ts';
+import type { ServerFacts } from '../../server/node/process/inspect-server.ts';
+import { type DoctorCheck, type DoctorFinding, ok, warn } from './finding.ts';
 
 const HOUR_MS = 3_600_000;
 /**
@@ -9,24 +9,31 @@ const HOUR_MS = 3_600_000;
 const DAYS_MIN = 30;
 const UNKNOWN = 'growth is not known yet: it takes a minute to measure';
 
-type Forecast = NonNullable<Answer['topology']['forecast']>;
+type Forecast = NonNullable<ServerFacts['topology']['forecast']>;
 type Days = 'diskDays' | 'memoryDays';
 /**
  * A server's capacity forecast in either form: unknown days are -1 in the protobuf message, and
  * null in the client.
  */
-type Told = Omit<Forecast, '$typeName' | Days> & Readonly<Record<Days, number | null>>;
+type AnyForecast = Omit<Forecast, '$typeName' | Days> & Readonly<Record<Days, number | null>>;
 
 /**
  * Reports how long a server's disk and memory will last, and how long it would take to fill a
  * replacement server.
  */
-export function forecastFindings(forecast: Told): [Finding, Finding, Finding] {
+export function forecastFindings(
+  forecast: AnyForecast,
+): [DoctorFinding, DoctorFinding, DoctorFinding] {
   const { measuredMs, accounts, accountsMax, replicaSeconds } = forecast;
   const diskDays = forecast.diskDays === -1 ? null : forecast.diskDays;
   const memoryDays = forecast.memoryDays === -1 ? null : forecast.memoryDays;
   const span = durationText(measuredMs / 1_000);
-  const lasting = (check: Check, what: string, days: number | null, hint: string): Finding => {
+  const lasting = (
+    check: DoctorCheck,
+    what: string,
+    days: number | null,
+    hint: string,
+  ): DoctorFinding => {
     let text = measuredMs === 0 ? UNKNOWN : `no growth in the last ${span}`;
     if (days !== null) text = `lasts ${daysText(days)} at the growth of the last ${span}`;
     if (days === 0)

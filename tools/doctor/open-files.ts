@@ -1,7 +1,7 @@
 import { CONNECTIONS_MAX } from '../../server/api/services/limits.ts';
 import type { ServerConfig } from '../../server/system/config/config.ts';
 import { ARRIVALS_MAX } from '../../server/system/net/limits.ts';
-import { type Finding, ok, warn } from './finding.ts';
+import { type DoctorFinding, ok, warn } from './finding.ts';
 
 /**
  * File descriptors for connections that have not completed TLS. Each of the 3 ports holds up to
@@ -30,7 +30,7 @@ export function openFilesMax(): number {
   return typeof limit === 'number' ? limit : Number.POSITIVE_INFINITY;
 }
 
-export function openFilesFinding({ units, tls }: ServerConfig, limit: number): Finding {
+export function openFilesFinding({ units, tls }: ServerConfig, limit: number): DoctorFinding {
   const arriving = tls === undefined ? 0 : ARRIVING_FILES;
   const needed = CONNECTIONS_MAX + arriving + units * UNIT_FILES + OTHER_FILES;
   const text = `a process started from here may open ${limit}, and a full server needs ${needed}`;

@@ -1,18 +1,25 @@
 import { once } from 'node:events';
 import { get, type IncomingMessage } from 'node:http';
 import { createServer } from 'node:net';
-import { ANSWER_MS_MAX, type Trouble, type Visit } from '../../server/node/process/visit.ts';
+import {
+  INSPECT_MS_MAX,
+  type Inspection,
+  type PortProblem,
+} from '../../server/node/process/inspect-server.ts';
 import type { ServerConfig } from '../../server/system/config/config.ts';
 import { hostAndPort } from '../../server/system/net/host-and-port.ts';
-import { type Finding, fail, ok, orOk, warn } from './finding.ts';
+import { type DoctorFinding, fail, ok, orOk, warn } from './finding.ts';
 
 /** Checks that the server's ports are either free or held by this very server. */
-export async function portFindings(config: ServerConfig, own: Visit): Promise<Finding[]> {
-  const strange = await strangeHosts(config);
-  if (strange.length > 0) return strange;
-  const { users, peers } = own;
+export async function portFindings(
+  config: ServerConfig,
+  local: Inspection,
+): Promise<DoctorFinding[]> {
+  const foreign = await foreignHosts(config);
+  if (foreign.length > 0) return foreign;
+  const { users, peers } = local;
   const probed =
-    config.metricsListen === undefined ? null : await askReadiness(config.metricsListen);
+    config.metricsListen === undefined ? null : await fetchReadiness(config.metricsListen);
   if ('topology' in users) {
     const { clusterId, serverId } = users.topology;
     if (clusterId !== config.clusterId || serverId !== config.server) {
@@ -26,12 +33,12 @@ export async function portFindings(config: ServerConfig, own: Visit): Promise<Fi
   if (users.kind === 'closed' && typeof probed === 'string' && probed.includes('opens its log')) {
     return [unready(probed)];
   }
-  const used = (field: string, trouble: Trouble | string | null) => {
-    if (typeof trouble === 'string' || trouble === null)
+  const used = (field: string, problem: PortProblem | string | null) => {
+    if (typeof problem === 'string' || problem === null)
       return [taken(`the port of ${field} is in use`)];
-    return trouble.kind === 'closed'
+    return problem.kind === 'closed'
       ? []
-      : [taken(`the port of ${field} is in use: ${trouble.why}`)];
+      : [taken(`the port of ${field} is in use: ${problem.why}`)];
   };
   const findings = [
     ...used('listen', users),
@@ -45,11 +52,11 @@ export async function portFindings(config: ServerConfig, own: Visit): Promise<Fi
 
 async function isTaken(address: string | undefined): Promise<boolean> {
   if (address === undefined) return false;
-  const answer = await askReadiness(address);
+  const answer = await fetchReadiness(address);
   return typeof answer === 'string' || answer.kind !== 'closed';
 }
 
-function taken(text: string): Finding {
+function taken(text: string): DoctorFinding {
   return fail(
     'ports',
     text,
@@ -57,7 +64,7 @@ function taken(text: string): Finding {
   );
 }
 
-function unready(text: string): Finding {
+function unready(text: string): DoctorFinding {
   return warn('ports', `this server runs, but is ${text}`, 'see docs/operate/monitor.md#probes');
 }
 
@@ -65,8 +72,8 @@ function unready(text: string): Finding {
  * Returns a failure for each listen address whose host is not on this machine. It tests by binding
  * port 0, because a starting server might need the configured port right now.
  */
-async function strangeHosts(config: ServerConfig): Promise<Finding[]> {
-  const findings: Finding[] = [];
+async function foreignHosts(config: ServerConfig): Promise<DoctorFinding[]> {
+  const findings: DoctorFinding[] = [];
   const fields = ['listen', 'peerListen', 'metricsListen', 'consoleListen', 'httpListen'] as const;
   for (const field of fields) {
     const address = config[field];
@@ -85,8 +92,8 @@ async function strangeHosts(config: ServerConfig): Promise<Finding[]> {
 }
 
 /** Returns the status line from `/readyz` at `address`, or the reason why there is none. */
-async function askReadiness(address: string): Promise<string | Trouble> {
-  const signal = AbortSignal.timeout(ANSWER_MS_MAX);
+async function fetchReadiness(address: string): Promise<string | PortProblem> {
+  const signal = AbortSignal.timeout(INSPECT_MS_MAX);
   const request = get({ ...hostAndPort(address), path: '/readyz', agent: false, signal });
   try {
     const [response] = (await once(request, 'response')) as [IncomingMessage];

@@ -1,11 +1,15 @@
 import type { AuditKeys } from '../../server/audit/signing/keys.ts';
 import { CLUSTER_VERSION_MIN } from '../../server/core/release.ts';
 import { spareUnitsAmong } from '../../server/core/topology.ts';
+import type {
+  Inspection,
+  PortProblem,
+  ServerFacts,
+} from '../../server/node/process/inspect-server.ts';
 import { VERSION } from '../../server/node/process/version.ts';
-import type { Answer, Trouble, Visit } from '../../server/node/process/visit.ts';
 import type { ServerConfig } from '../../server/system/config/config.ts';
-import { answersOf } from './answers.ts';
-import { type Finding, fail, ok, orOk, warn } from './finding.ts';
+import { type DoctorFinding, fail, ok, orOk, warn } from './finding.ts';
+import { responsesOf } from './responses.ts';
 
 /**
  * Checks that the configured servers are reachable from this machine, and agree with this
@@ -14,27 +18,33 @@ import { type Finding, fail, ok, orOk, warn } from './finding.ts';
 export function serverFindings(
   config: ServerConfig,
   keys: AuditKeys | null,
-  own: Visit,
-  others: readonly Visit[],
-): Finding[] {
-  const answers = answersOf(config, [own, ...others]);
-  const ownKeys = keys?.verifierKeys(config.clusterId, config.units) ?? null;
+  local: Inspection,
+  others: readonly Inspection[],
+): DoctorFinding[] {
+  const responses = responsesOf(config, [local, ...others]);
+  const localKeys = keys?.verifierKeys(config.clusterId, config.units) ?? null;
   // The configuration always lists the founding servers, some of which may have been removed since.
-  const hasLeft = ({ row }: Visit) =>
+  const hasLeft = ({ row }: Inspection) =>
     row.id !== config.server &&
-    answers.length > 0 &&
-    answers.every(({ topology }) => topology.servers.every(({ id }) => id !== row.id));
+    responses.length > 0 &&
+    responses.every(({ topology }) => topology.servers.every(({ id }) => id !== row.id));
   const reached = others.flatMap((one) =>
     hasLeft(one)
       ? [ok('servers', `server ${one.row.id} is no longer a member`)]
-      : visitFindings(config, one),
+      : probeFindings(config, one),
   );
-  return [...reached, ...answers.flatMap((answer) => answerFindings(config, ownKeys, answer))];
+  return [
+    ...reached,
+    ...responses.flatMap((response) => responseFindings(config, localKeys, response)),
+  ];
 }
 
-function visitFindings({ clusterId, join }: ServerConfig, { row, users, peers }: Visit): Finding[] {
+function probeFindings(
+  { clusterId, join }: ServerConfig,
+  { row, users, peers }: Inspection,
+): DoctorFinding[] {
   const name = `server ${row.id}`;
-  if (!('topology' in users)) return [troubleFinding(name, users, join)];
+  if (!('topology' in users)) return [unreachableFinding(name, users, join)];
   const { topology } = users;
   if (topology.clusterId !== clusterId || topology.serverId !== row.id) {
     const text = `${name}: server ${topology.serverId} of cluster ${topology.clusterId} answers at ${row.address}`;
@@ -46,7 +56,11 @@ function visitFindings({ clusterId, join }: ServerConfig, { row, users, peers }:
   return [fail('servers', `${name} runs, but not for other servers: ${peers.why}`, hint)];
 }
 
-function troubleFinding(name: string, { kind, why }: Trouble, joins: boolean): Finding {
+function unreachableFinding(
+  name: string,
+  { kind, why }: PortProblem,
+  joins: boolean,
+): DoctorFinding {
   const text = `${name}: ${why}`;
   switch (kind) {
     case 'closed':
@@ -72,11 +86,11 @@ function troubleFinding(name: string, { kind, why }: Trouble, joins: boolean): F
   }
 }
 
-function answerFindings(
+function responseFindings(
   config: ServerConfig,
-  ownKeys: readonly string[] | null,
-  { topology, logKeys }: Answer,
-): Finding[] {
+  localKeys: readonly string[] | null,
+  { topology, logKeys }: ServerFacts,
+): DoctorFinding[] {
   const name = `server ${topology.serverId}`;
   const findings = topology.refusedPeers
     .filter(({ serverId }) => serverId === config.server)
@@ -107,9 +121,9 @@ function answerFindings(
   if (topology.units.length !== config.units) {
     const text = `${name} has ${topology.units.length} units, and this configuration ${config.units}`;
     findings.push(fail('servers', text, 'give all servers the units that the cluster began with'));
-  } else if (ownKeys !== null && logKeys !== null && logKeys.join() !== ownKeys.join()) {
+  } else if (localKeys !== null && logKeys !== null && logKeys.join() !== localKeys.join()) {
     // During a key rotation, one secret file has a line more than the other.
-    const isSameSecret = logKeys[0] === ownKeys[0];
+    const isSameSecret = logKeys[0] === localKeys[0];
     const text = `${name} has other lines in its audit secret`;
     findings.push((isSameSecret ? warn : fail)('servers', text, 'give all servers the same file'));
   }
@@ -120,9 +134,12 @@ function answerFindings(
  * Compares the installed release with the releases of the running servers, including this
  * machine's.
  */
-export function versionFindings(config: ServerConfig, visits: readonly Visit[]): Finding[] {
-  const answers = answersOf(config, visits);
-  const findings = answers.flatMap(({ topology: { serverId, program, ruleVersion } }) => {
+export function versionFindings(
+  config: ServerConfig,
+  visits: readonly Inspection[],
+): DoctorFinding[] {
+  const responses = responsesOf(config, visits);
+  const findings = responses.flatMap(({ topology: { serverId, program, ruleVersion } }) => {
     if (ruleVersion < CLUSTER_VERSION_MIN) {
       const text = `server ${serverId} supports cluster version ${ruleVersion}, and ${VERSION} runs only beside ${CLUSTER_VERSION_MIN} or later`;
       const hint = 'upgrade one release at a time, or stop all servers before you start this one';
@@ -132,6 +149,6 @@ export function versionFindings(config: ServerConfig, visits: readonly Visit[]):
     const text = `server ${serverId} runs ${program?.version ?? 'the first release'}, and ${VERSION} is installed here`;
     return [warn('versions', text, 'finish the upgrade, one server at a time')];
   });
-  const same = answers.length === 0 ? '' : '; all servers that answer run the same Evenkeel';
+  const same = responses.length === 0 ? '' : '; all servers that answer run the same Evenkeel';
   return orOk(findings, 'versions', `Evenkeel ${VERSION} on Node ${process.versions.node}${same}`);
 }

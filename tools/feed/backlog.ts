@@ -1,9 +1,9 @@
 import type { EventBatch } from '../../client/index.ts';
 import { CAUGHT_UP_HOLDS_MS } from './limits.ts';
-import type { FedEvent, Position, Run, Target } from './target.ts';
-import { Bell } from './waiting.ts';
+import type { EventRun, FedEvent, FeedTarget, TargetPosition } from './target.ts';
+import { Condition } from './waiting.ts';
 
-export interface UnitStatus {
+export interface FeedUnitStatus {
   readonly unit: number;
   /** Number of the unit's events that this feed process has stored in the target. */
   readonly events: number;
@@ -21,7 +21,7 @@ interface UnitBacklog {
    * A position after all buffered events, which is stored with them. The stream reports one when it
    * has skipped rows.
    */
-  passed?: Position | undefined;
+  passed?: TargetPosition | undefined;
   /**
    * Booking time of the first event of the write in progress. Null if none of the unit's events is
    * being written.
@@ -38,7 +38,7 @@ interface UnitBacklog {
   events: number;
 }
 
-type Gathering = Pick<Target, 'batchEvents' | 'gatherMs'>;
+type Batching = Pick<FeedTarget, 'batchEvents' | 'gatherMs'>;
 
 /**
  * Buffers the events that a feed has read but not yet stored. It batches them for the target,
@@ -46,12 +46,12 @@ type Gathering = Pick<Target, 'batchEvents' | 'gatherMs'>;
  */
 export class Backlog {
   readonly #units: ReadonlyMap<number, UnitBacklog>;
-  readonly #room = new Bell();
-  readonly #news = new Bell();
-  #gathering: Gathering = { batchEvents: 0, gatherMs: 0 };
+  readonly #spaceFreed = new Condition();
+  readonly #changed = new Condition();
+  #batching: Batching = { batchEvents: 0, gatherMs: 0 };
   #count = 0;
   #writingCount = 0;
-  #oldestCameMs = 0;
+  #firstAddedMs = 0;
 
   /** The lag initially counts from now, because nothing is known about earlier times. */
   constructor(units: readonly number[]) {
@@ -63,8 +63,8 @@ export class Backlog {
    * Drops all buffered events, which will be read again from the positions of the newly opened
    * target, and adopts its batch limits.
    */
-  restart({ batchEvents, gatherMs }: Gathering): void {
-    this.#gathering = { batchEvents, gatherMs };
+  restart({ batchEvents, gatherMs }: Batching): void {
+    this.#batching = { batchEvents, gatherMs };
     this.#count = 0;
     this.#writingCount = 0;
     for (const of of this.#units.values()) {
@@ -81,12 +81,13 @@ export class Backlog {
    * Backpressure: waits while the buffer is full. A unit with no buffered events never waits, so
    * that its lag stays known whatever other units do.
    */
-  async room(unit: number, signal: AbortSignal): Promise<void> {
+  async waitForSpace(unit: number, signal: AbortSignal): Promise<void> {
     const of = this.#units.get(unit)!;
-    while (!signal.aborted && of.waiting.length > 0 && this.#isFull) await this.#room.wait(signal);
+    while (!signal.aborted && of.waiting.length > 0 && this.#isFull)
+      await this.#spaceFreed.wait(signal);
   }
 
-  add(unit: number, { events, isCaughtUp }: EventBatch<FedEvent>, passed?: Position): void {
+  add(unit: number, { events, isCaughtUp }: EventBatch<FedEvent>, passed?: TargetPosition): void {
     const of = this.#units.get(unit)!;
     const last = events.at(-1);
     of.state = isCaughtUp ? 'caught_up' : 'reading';
@@ -94,19 +95,19 @@ export class Backlog {
     if (isCaughtUp) of.readToMs = Date.now();
     else if (last !== undefined) of.readToMs = msOf(last);
     if (last !== undefined || passed !== undefined) of.passed = passed;
-    if (passed !== undefined) this.#news.ring();
+    if (passed !== undefined) this.#changed.notifyAll();
     if (last === undefined) return;
     const isFirst = this.#count === 0;
-    if (isFirst) this.#oldestCameMs = performance.now();
+    if (isFirst) this.#firstAddedMs = performance.now();
     of.waiting.push(...events);
     this.#count += events.length;
-    if (isFirst || this.#isFull) this.#news.ring();
+    if (isFirst || this.#isFull) this.#changed.notifyAll();
   }
 
   /** Marks the unit as finished: no more of its events will be added. */
   end(unit: number): void {
     this.#units.get(unit)!.state = 'ended';
-    this.#news.ring();
+    this.#changed.notifyAll();
   }
 
   /**
@@ -114,15 +115,15 @@ export class Backlog {
    * then removes and returns everything buffered. It also returns when `signal` is aborted or all
    * units have ended, and only then can the result be empty.
    */
-  async take(signal: AbortSignal): Promise<Run[]> {
+  async take(signal: AbortSignal): Promise<EventRun[]> {
     const units = [...this.#units.values()];
     while (!signal.aborted && !this.#isFull && units.some(({ state }) => state !== 'ended')) {
       if (this.#count === 0 && units.some(({ passed }) => passed !== undefined)) break;
-      const dueMs = this.#count === 0 ? Infinity : this.#oldestCameMs + this.#gathering.gatherMs;
+      const dueMs = this.#count === 0 ? Infinity : this.#firstAddedMs + this.#batching.gatherMs;
       if (dueMs <= performance.now()) break;
-      await this.#news.wait(signal, dueMs - performance.now());
+      await this.#changed.wait(signal, dueMs - performance.now());
     }
-    const runs: Run[] = [];
+    const runs: EventRun[] = [];
     for (const of of units) {
       if (of.waiting.length === 0 && of.passed === undefined) continue;
       runs.push({ unit: of.unit, events: of.waiting, passed: of.passed });
@@ -132,12 +133,12 @@ export class Backlog {
     }
     this.#writingCount = this.#count;
     this.#count = 0;
-    this.#room.ring();
+    this.#spaceFreed.notifyAll();
     return runs;
   }
 
   /** Records that the target has stored the events that `take` returned. */
-  stored(runs: readonly Run[]): void {
+  stored(runs: readonly EventRun[]): void {
     this.#writingCount = 0;
     for (const { unit, events } of runs) {
       const of = this.#units.get(unit)!;
@@ -161,19 +162,19 @@ export class Backlog {
     return Math.min(...units.map((of) => oldestMs(of) ?? of.readToMs));
   }
 
-  get status(): UnitStatus[] {
+  get status(): FeedUnitStatus[] {
     const nowMs = Date.now();
     return [...this.#units.values()].map((of) => {
-      const isLevel =
+      const isCurrent =
         of.state === 'ended' ||
         (of.state === 'caught_up' && nowMs - of.readToMs <= CAUGHT_UP_HOLDS_MS);
-      const storedToMs = oldestMs(of) ?? (isLevel ? nowMs : of.readToMs);
+      const storedToMs = oldestMs(of) ?? (isCurrent ? nowMs : of.readToMs);
       return { unit: of.unit, events: of.events, lagMs: Math.max(0, nowMs - storedToMs) };
     });
   }
 
   get #isFull(): boolean {
-    return this.#count >= this.#gathering.batchEvents;
+    return this.#count >= this.#batching.batchEvents;
   }
 }
 

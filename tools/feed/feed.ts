@@ -1,13 +1,19 @@
-import { Backlog, type UnitStatus } from './backlog.ts';
+import { Backlog, type FeedUnitStatus } from './backlog.ts';
 import { FeedError } from './error.ts';
-import { type Cluster, keptPositions, type Lineage, lineageOf, Succeeded } from './history.ts';
+import { EventReader } from './event-reader.ts';
 import { STOP_MS_MAX, TARGET_MS_MAX } from './limits.ts';
-import { Reading } from './reading.ts';
-import type { OpenTarget, Source, Target } from './target.ts';
+import {
+  ClusterReplaced,
+  type FeedClient,
+  type Lineage,
+  lineageOf,
+  resumePositions,
+} from './lineage.ts';
+import type { FeedSource, FeedTarget, OpenTarget } from './target.ts';
 import { childOf, pause, retryMs } from './waiting.ts';
 
 export interface FeedOptions {
-  readonly cluster: Cluster;
+  readonly cluster: FeedClient;
   readonly open: OpenTarget;
   readonly feedName: string;
   /** Timestamp in ns after which a new target's events begin. An existing target ignores it. */
@@ -23,15 +29,18 @@ export interface FeedOptions {
    * without stopping the feed.
    */
   readonly acceptsLostOf?: readonly string[];
-  readonly onEvent: (event: FeedEvent) => void;
+  readonly onEvent: (event: FeedNotice) => void;
 }
 
 /**
  * A notification from a running feed: the target was opened, a successor cluster took over, or a
  * retryable failure occurred.
  */
-export type FeedEvent =
-  | { readonly kind: 'opened'; readonly target: Pick<Target, 'positions' | 'after' | 'warnings'> }
+export type FeedNotice =
+  | {
+      readonly kind: 'opened';
+      readonly target: Pick<FeedTarget, 'positions' | 'after' | 'warnings'>;
+    }
   | { readonly kind: 'succeeded'; readonly clusterId: string }
   | { readonly kind: 'target_failed' | 'cluster_failed'; readonly error: unknown };
 
@@ -42,7 +51,7 @@ export interface FeedStatus {
   readonly targetFailures: number;
   /** Number of events read but not yet stored. */
   readonly waitingEvents: number;
-  readonly units: readonly UnitStatus[];
+  readonly units: readonly FeedUnitStatus[];
 }
 
 /**
@@ -54,7 +63,7 @@ export class Feed {
   #lineage: Lineage;
   readonly #units: readonly number[];
   readonly #backlog: Backlog;
-  #reading: Reading | null = null;
+  #reader: EventReader | null = null;
   #isTargetUp = false;
   #failures = 0;
   #failuresInARow = 0;
@@ -81,7 +90,7 @@ export class Feed {
     this.#backlog = new Backlog(units);
   }
 
-  get #source(): Source {
+  get #source(): FeedSource {
     const { clusterId, formers } = this.#lineage;
     const { feedName, after, notes = false } = this.#options;
     return {
@@ -117,7 +126,7 @@ export class Feed {
       try {
         return await this.#runInCluster(signal);
       } catch (error) {
-        if (!(error instanceof Succeeded)) throw error;
+        if (!(error instanceof ClusterReplaced)) throw error;
         this.#lineage = error.lineage;
         this.#options.onEvent({ kind: 'succeeded', clusterId: error.lineage.clusterId });
       }
@@ -137,7 +146,7 @@ export class Feed {
         hasCaughtUp = await this.#useTarget(ending.signal, fail);
       } catch (error) {
         if (this.#isFinal(error)) fail(error);
-        else if (!ending.signal.aborted) await this.#noteFailure(error, ending.signal);
+        else if (!ending.signal.aborted) await this.#recordFailure(error, ending.signal);
       }
     }
     ending.abort();
@@ -150,27 +159,27 @@ export class Feed {
     try {
       this.#isTargetUp = true;
       this.#options.onEvent({ kind: 'opened', target });
-      this.#readFor(target, signal).ended.catch(fail);
+      this.#restartReader(target, signal).ended.catch(fail);
       for (;;) {
         const runs = await this.#backlog.take(signal);
         if (runs.length === 0) return !signal.aborted;
-        await inTime('a write', target.write(runs), signal);
+        await withTimeout('a write', target.write(runs), signal);
         this.#backlog.stored(runs);
         this.#failuresInARow = 0;
       }
     } finally {
       this.#isTargetUp = false;
       // A failure to close loses nothing: each event is either stored or will be read again.
-      await inTime('closing', target.close(), signal).catch(() => {});
+      await withTimeout('closing', target.close(), signal).catch(() => {});
     }
   }
 
-  async #open(signal: AbortSignal): Promise<Target> {
+  async #open(signal: AbortSignal): Promise<FeedTarget> {
     const opening = this.#options.open(this.#source);
     try {
-      return await inTime('opening', opening, signal);
+      return await withTimeout('opening', opening, signal);
     } catch (error) {
-      if (error instanceof TooLate) {
+      if (error instanceof TargetTimeout) {
         this.#abandonedOpens += 1;
         const forget = () => {
           this.#abandonedOpens = Math.max(0, this.#abandonedOpens - 1);
@@ -185,17 +194,17 @@ export class Feed {
    * Replaces the reader by one that starts at the newly opened target's positions. The old reader
    * kept running while the target was down, so that the lag stayed known.
    */
-  #readFor(target: Target, signal: AbortSignal): Reading {
+  #restartReader(target: FeedTarget, signal: AbortSignal): EventReader {
     const { cluster, endsCaughtUp, notes = false, onEvent } = this.#options;
     const [{ clusterId }, units, backlog] = [this.#source, this.#units, this.#backlog];
-    const onTrouble = (error: unknown) => onEvent({ kind: 'cluster_failed', error });
+    const onError = (error: unknown) => onEvent({ kind: 'cluster_failed', error });
     const { acceptsLostOf = [] } = this.#options;
-    const positions = keptPositions(target.positions, this.#lineage, acceptsLostOf);
-    this.#reading?.stop();
+    const positions = resumePositions(target.positions, this.#lineage, acceptsLostOf);
+    this.#reader?.stop();
     backlog.restart(target);
-    const options = { cluster, clusterId, units, backlog, endsCaughtUp, notes, onTrouble };
-    this.#reading = new Reading(options, { positions, after: target.after }, signal);
-    return this.#reading;
+    const options = { cluster, clusterId, units, backlog, endsCaughtUp, notes, onError };
+    this.#reader = new EventReader(options, { positions, after: target.after }, signal);
+    return this.#reader;
   }
 
   #isFinal(error: unknown): boolean {
@@ -205,7 +214,7 @@ export class Feed {
     return false;
   }
 
-  #noteFailure(error: unknown, signal: AbortSignal): Promise<void> {
+  #recordFailure(error: unknown, signal: AbortSignal): Promise<void> {
     this.#failures += 1;
     this.#failuresInARow += 1;
     this.#options.onEvent({ kind: 'target_failed', error });
@@ -213,19 +222,19 @@ export class Feed {
   }
 }
 
-class TooLate extends Error {}
+class TargetTimeout extends Error {}
 
 /**
  * Awaits an operation on the target, and throws `TargetTimeout` after `TARGET_MS_MAX`, or
  * `STOP_MS_MAX` after `signal` is aborted.
  */
-async function inTime<T>(what: string, work: Promise<T>, signal: AbortSignal): Promise<T> {
+async function withTimeout<T>(what: string, work: Promise<T>, signal: AbortSignal): Promise<T> {
   const done = new AbortController();
   const waiting = childOf(signal);
   const late = async () => {
     await pause(TARGET_MS_MAX, waiting.signal);
     if (signal.aborted) await pause(STOP_MS_MAX, done.signal);
-    throw new TooLate(`${what} has taken more than ${TARGET_MS_MAX / 1_000} s`);
+    throw new TargetTimeout(`${what} has taken more than ${TARGET_MS_MAX / 1_000} s`);
   };
   try {
     return await Promise.race([work, late()]);

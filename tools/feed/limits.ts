@@ -8,17 +8,17 @@ export const STREAMS_MAX = 16;
  * sent up to 4 MiB ahead when a slice ends, which is wasted, so slices must be much longer than
  * that.
  */
-export const TURN_EVENTS_MAX = 100_000;
+export const SLICE_EVENTS_MAX = 100_000;
 /**
  * Timeout for the first batch of a unit's time slice on a shared stream, after which the unit
  * counts as unavailable. It allows the client to try all servers.
  */
-export const SILENT_TURN_MS = 15_000;
+export const FIRST_BATCH_MS = 15_000;
 /**
  * A unit gives up its time slice on a shared stream after this long without a further batch, or
  * without buffer space.
  */
-export const STILL_TURN_MS = 5_000;
+export const SLICE_IDLE_MS = 5_000;
 /**
  * Pause before a caught-up unit is read again, multiplied by the number of units. It applies when
  * units share streams.

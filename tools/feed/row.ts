@@ -12,7 +12,7 @@ import type { FedEvent } from './target.ts';
  * `debited` and `credited` may be summed over all rows: by ledger and account code, they give the
  * posted balances of the trial balance.
  */
-export interface Row {
+export interface EventRow {
   readonly unit: number;
   /**
    * A number that increases with each event of the unit, with gaps. Together with `unit` it is the
@@ -79,14 +79,14 @@ export interface Row {
  */
 export type ColumnType = 'u16' | 'u32' | 'i64' | 'u64' | 'id' | 'amount' | 'text';
 
-export interface Column {
-  readonly name: keyof Row;
+export interface EventColumn {
+  readonly name: keyof EventRow;
   readonly type: ColumnType;
   readonly isNullable: boolean;
 }
 
 const TYPES: {
-  readonly [Name in keyof Row]: null extends Row[Name] ? `${ColumnType}?` : ColumnType;
+  readonly [Name in keyof EventRow]: null extends EventRow[Name] ? `${ColumnType}?` : ColumnType;
 } = {
   unit: 'u16',
   sequence: 'i64',
@@ -123,14 +123,14 @@ const TYPES: {
 };
 
 /** The columns of a feed row, in the order in which tables and files store them. */
-export const COLUMNS: readonly Column[] = Object.entries(TYPES).map(([name, type]) => ({
-  name: name as keyof Row,
+export const COLUMNS: readonly EventColumn[] = Object.entries(TYPES).map(([name, type]) => ({
+  name: name as keyof EventRow,
   type: type.replace('?', '') as ColumnType,
   isNullable: type.endsWith('?'),
 }));
 
 /** Flattens one of a unit's events into the row that all feed targets store. */
-export function rowOf(unit: number, event: FedEvent): Row {
+export function rowOf(unit: number, event: FedEvent): EventRow {
   const { kind } = event;
   const moved = event.kind === 'account_created' || event.kind === 'note_erased' ? null : event;
   const transfer = moved?.kind === 'expired' ? moved.pendingTransfer : (moved?.transfer ?? null);
@@ -192,7 +192,7 @@ function erased({ transferId: id, ledger }: NoteErasedEvent): Subject {
  * Serializes a feed row as JSON. Bigints become decimal strings, because most JSON parsers round
  * large numbers.
  */
-export function rowJson(row: Row, note: NoteColumns | null = null): string {
+export function rowJson(row: EventRow, note: NoteColumns | null = null): string {
   let json = '';
   for (const { name } of COLUMNS) {
     const value = row[name];

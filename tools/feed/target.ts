@@ -5,7 +5,7 @@ import { FeedError } from './error.ts';
 export type FedEvent = LedgerEvent | NoteErasedEvent;
 
 /** How far a feed has delivered one unit's events. */
-export interface Position {
+export interface TargetPosition {
   /**
    * The cursor with which `watch({ unit, cursor })` resumes after the last event that the target
    * has.
@@ -18,27 +18,27 @@ export interface Position {
   readonly timestamp: bigint;
 }
 
-export function positionAfter({ kind, cursor, timestamp }: FedEvent): Position {
+export function positionAfter({ kind, cursor, timestamp }: FedEvent): TargetPosition {
   return { cursor, timestamp: kind === 'note_erased' ? 0n : timestamp };
 }
 
 /** Consecutive events of one unit, which directly follow those already written to the target. */
-export interface Run {
+export interface EventRun {
   readonly unit: number;
   readonly events: readonly FedEvent[];
   /**
    * The position to store, if the stream has skipped rows after the last event. Always set if
    * `events` is empty.
    */
-  readonly passed?: Position | undefined;
+  readonly passed?: TargetPosition | undefined;
 }
 
-export function endOf({ events, passed }: Run): Position {
+export function endOf({ events, passed }: EventRun): TargetPosition {
   return passed ?? positionAfter(events.at(-1)!);
 }
 
 /** Identifies the cluster and the feed that write to a target. */
-export interface Source {
+export interface FeedSource {
   readonly clusterId: string;
   /**
    * Ids of the clusters that this one replaced through disaster promotions. It takes over their
@@ -61,7 +61,7 @@ export interface Source {
  * because it would miss their erasures.
  */
 export function checkNotes(
-  { notes }: Pick<Source, 'notes'>,
+  { notes }: Pick<FeedSource, 'notes'>,
   hasNotes: boolean,
   target: string,
 ): void {
@@ -74,7 +74,7 @@ export function checkNotes(
  * Whether `source` may continue in a target written by the cluster `storedId`: it is that cluster,
  * or a promoted successor of it.
  */
-export function continues({ clusterId, formerIds = [] }: Source, storedId: string): boolean {
+export function mayContinue({ clusterId, formerIds = [] }: FeedSource, storedId: string): boolean {
   return storedId === clusterId || formerIds.includes(storedId);
 }
 
@@ -85,11 +85,11 @@ export function continues({ clusterId, formerIds = [] }: Source, storedId: strin
  * A `FeedError` is final. After any other error the feed closes the target, waits, reopens it, and
  * resumes from its stored positions.
  */
-export interface Target {
+export interface FeedTarget {
   /**
    * Each unit's stored position at the time the target was opened, by unit. Empty for a new target.
    */
-  readonly positions: ReadonlyMap<number, Position>;
+  readonly positions: ReadonlyMap<number, TargetPosition>;
   /**
    * The start timestamp with which the target was first opened, stored before that open resolves. A
    * unit without a position begins there at every start. Otherwise a second `--from now` would skip
@@ -106,7 +106,7 @@ export interface Target {
    * Atomically stores the events, at most one run per unit, and each run's end position. Calls
    * never overlap.
    */
-  write(runs: readonly Run[]): Promise<void>;
+  write(runs: readonly EventRun[]): Promise<void>;
   close(): Promise<void>;
 }
 
@@ -114,4 +114,4 @@ export interface Target {
  * Opens a feed's target, and fences off any earlier feed process of the same name. Before writing
  * anything, it refuses a target of another form, cluster or release.
  */
-export type OpenTarget = (source: Source) => Promise<Target>;
+export type OpenTarget = (source: FeedSource) => Promise<FeedTarget>;

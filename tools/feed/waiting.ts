@@ -3,7 +3,7 @@ import { RETRY_MS_MAX, RETRY_MS_MIN } from './limits.ts';
 
 /** Resolves after `ms`, or as soon as `signal` is aborted. */
 export function pause(ms: number, signal: AbortSignal): Promise<void> {
-  return new Bell().wait(signal, ms);
+  return new Condition().wait(signal, ms);
 }
 
 export function retryMs(failures: number): number {
@@ -11,7 +11,7 @@ export function retryMs(failures: number): number {
 }
 
 /** A condition variable: `notifyAll` wakes all waiters, which then recheck their conditions. */
-export class Bell {
+export class Condition {
   readonly #waiting = new Set<() => void>();
 
   /** Resolves at the next `notifyAll`, after `ms`, or when `signal` is aborted. */
@@ -30,7 +30,7 @@ export class Bell {
     });
   }
 
-  ring(): void {
+  notifyAll(): void {
     for (const wake of this.#waiting) wake();
   }
 }

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { DAY_MS } from '../../server/system/tls/limits.ts';
-import { certificateNotes, expiredTexts } from './certificates.ts';
+import { expiryProblems, tlsWarnings } from './certificates.ts';
 
 it('warns of a certificate from 30 days before its expiry, and of files that are refused', () => {
   const good = { plaintext: 'off', serialNumber: '01', expiresAtMs: 31 * DAY_MS, filesProblem: '' };
@@ -11,11 +11,11 @@ it('warns of a certificate from 30 days before its expiry, and of files that are
     { serverId: 4, tls: { ...good, filesProblem: 'why' } },
     { serverId: 5, tls: { ...good, expiresAtMs: 0 } },
   ];
-  expect(certificateNotes(servers, 1)).toEqual([
+  expect(tlsWarnings(servers, 1)).toEqual([
     'server 3: its certificate expires at 1970-01-31T00:00:00Z: install a new one',
     'server 4: it keeps the certificate that it has: why',
   ]);
-  expect(expiredTexts(servers, 1)).toEqual([expect.stringMatching(/^server 5: .* expired/)]);
+  expect(expiryProblems(servers, 1)).toEqual([expect.stringMatching(/^server 5: .* expired/)]);
 });
 
 it('warns of a short-lived certificate only in its last quarter, and of its CA separately', () => {
@@ -23,7 +23,7 @@ it('warns of a short-lived certificate only in its last quarter, and of its CA s
   const notes = (nowMs: number, caDays: number) => {
     const chain = [own, { fromMs: -999 * DAY_MS, untilMs: caDays * DAY_MS }];
     const tls = { plaintext: 'off', serialNumber: '01', filesProblem: '', chain };
-    return certificateNotes([{ serverId: 1, tls: { ...tls, expiresAtMs: own.untilMs } }], nowMs);
+    return tlsWarnings([{ serverId: 1, tls: { ...tls, expiresAtMs: own.untilMs } }], nowMs);
   };
   expect(notes(0.7 * own.untilMs, 99)).toEqual([]);
   expect(notes(0.8 * own.untilMs, 99).join()).toContain('its certificate expires at 1970-01-01T12');

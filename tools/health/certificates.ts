@@ -5,7 +5,7 @@ import { endingSoon } from '../../server/system/tls/expiry.ts';
 type Server = Pick<Topology, 'serverId' | 'tls'>;
 
 /** Returns a message for each server whose TLS certificate has expired. */
-export function expiredTexts(servers: readonly Server[], nowMs = Date.now()): string[] {
+export function expiryProblems(servers: readonly Server[], nowMs = Date.now()): string[] {
   return servers.flatMap(({ serverId, tls }) => {
     if (tls === undefined || tls.expiresAtMs >= nowMs) return [];
     return `server ${serverId}: its certificate expired at ${timeText(tls.expiresAtMs)}, so new connections fail: install a new certificate`;
@@ -16,7 +16,7 @@ export function expiredTexts(servers: readonly Server[], nowMs = Date.now()): st
  * Returns warnings about TLS that don't break anything yet: a certificate about to expire, unusable
  * certificate files, or plaintext accepted from everybody.
  */
-export function certificateNotes(servers: readonly Server[], nowMs = Date.now()): string[] {
+export function tlsWarnings(servers: readonly Server[], nowMs = Date.now()): string[] {
   return servers.flatMap(({ serverId, tls }) => {
     if (tls === undefined) return [];
     const { expiresAtMs, filesProblem, plaintext } = tls;

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import type { Topology } from '../../client/index.ts';
-import type { Answer } from './answers.ts';
-import { isHealthy, lookPastHandovers } from './health.ts';
+import { isHealthy, pollPastHandovers } from './health.ts';
+import type { TopologyResult } from './topology-result.ts';
 
 /** Makes the answers of servers that know these leaders of their one unit. */
-function knowing(...leaders: number[]): Answer[] {
+function knowing(...leaders: number[]): TopologyResult[] {
   const unit = { id: 1, hasCopy: true, role: 'follower', differsIndex: 0 };
   return leaders.map((leaderServerId, i) => ({
     address: '',
@@ -18,9 +18,9 @@ function knowing(...leaders: number[]): Answer[] {
 }
 
 /** The last of `looks` is given for ever. */
-async function statusAfter(...looks: Answer[][]) {
+async function statusAfter(...looks: TopologyResult[][]) {
   let count = 0;
-  const answers = await lookPastHandovers(async () => looks[count++] ?? looks.at(-1)!, 0);
+  const answers = await pollPastHandovers(async () => looks[count++] ?? looks.at(-1)!, 0);
   return { healthy: isHealthy(answers), looks: count };
 }
 

@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Topology, TopologyUnit } from '../../client/index.ts';
-import { type Answer, topologiesOf } from './answers.ts';
-import { expiredTexts } from './certificates.ts';
+import { expiryProblems } from './certificates.ts';
 import { standstillTexts } from './standstill.ts';
+import { type TopologyResult, topologiesOf } from './topology-result.ts';
 
-const LOOKS_MAX = 4;
-const LOOK_PAUSE_MS = 300;
+const POLLS_MAX = 4;
+const POLL_PAUSE_MS = 300;
 
 /**
  * Polls the servers' topologies, and retries (4 polls at most) while all respond but one knows no
@@ -13,32 +13,32 @@ const LOOK_PAUSE_MS = 300;
  * reported as a fault. An unresponsive server ends the polling, because it is a fault anyway and
  * makes each poll slow.
  */
-export async function lookPastHandovers(
-  look: () => Promise<Answer[]>,
-  pauseMs = LOOK_PAUSE_MS,
-): Promise<Answer[]> {
-  for (let looks = 1; ; looks += 1) {
-    const answers = await look();
-    const views = topologiesOf(answers);
-    if (looks === LOOKS_MAX || views.length < answers.length || !views.some(lacksLeader))
-      return answers;
+export async function pollPastHandovers(
+  poll: () => Promise<TopologyResult[]>,
+  pauseMs = POLL_PAUSE_MS,
+): Promise<TopologyResult[]> {
+  for (let polls = 1; ; polls += 1) {
+    const results = await poll();
+    const views = topologiesOf(results);
+    if (polls === POLLS_MAX || views.length < results.length || !views.some(lacksLeader))
+      return results;
     await sleep(pauseMs);
   }
 }
 
-export function isHealthy(answers: readonly Answer[]): boolean {
-  if (standstillTexts(topologiesOf(answers)).length > 0) return false;
-  if (expiredTexts(topologiesOf(answers)).length > 0) return false;
-  return answers.every(
-    (answer) =>
-      'topology' in answer &&
-      answer.topology.refusedPeers.length === 0 &&
-      answer.topology.auditTroubles.every(({ error }) => error === '') &&
-      answer.topology.units.length > 0 &&
-      answer.topology.units.every(
+export function isHealthy(results: readonly TopologyResult[]): boolean {
+  if (standstillTexts(topologiesOf(results)).length > 0) return false;
+  if (expiryProblems(topologiesOf(results)).length > 0) return false;
+  return results.every(
+    (result) =>
+      'topology' in result &&
+      result.topology.refusedPeers.length === 0 &&
+      result.topology.auditTroubles.every(({ error }) => error === '') &&
+      result.topology.units.length > 0 &&
+      result.topology.units.every(
         ({ differsIndex, corruption }) => differsIndex === 0 && !corruption,
       ) &&
-      !lacksLeader(answer.topology),
+      !lacksLeader(result.topology),
   );
 }
 
@@ -46,7 +46,7 @@ export function isHealthy(answers: readonly Answer[]): boolean {
  * Returns the replicas that a server should keep, and that should thus know a leader. Those being
  * opened or about to be deleted are left out.
  */
-export function lastingCopies({ serverId, units, keepers }: Topology): TopologyUnit[] {
+export function stableReplicas({ serverId, units, keepers }: Topology): TopologyUnit[] {
   return units.filter(({ hasCopy, placement, role }) => {
     if (placement === undefined) return hasCopy;
     return role !== 'none' && [...placement.servers, ...keepers].includes(serverId);
@@ -57,12 +57,13 @@ export function lastingCopies({ serverId, units, keepers }: Topology): TopologyU
  * Whether a server that holds no unit is cut off from the cluster. The only sign is that it knows
  * no leader of the cluster registry.
  */
-export function isAdrift(topology: Topology): boolean {
-  return topology.registryLeaderServerId === 0 && lastingCopies(topology).length === 0;
+export function isIsolated(topology: Topology): boolean {
+  return topology.registryLeaderServerId === 0 && stableReplicas(topology).length === 0;
 }
 
 function lacksLeader(topology: Topology): boolean {
   return (
-    isAdrift(topology) || lastingCopies(topology).some(({ leaderServerId }) => leaderServerId === 0)
+    isIsolated(topology) ||
+    stableReplicas(topology).some(({ leaderServerId }) => leaderServerId === 0)
   );
 }

@@ -2,12 +2,12 @@ import { copyFileSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { hostAndPort } from '../../client/connection/address.ts';
 import type { ConfigInput } from '../../server/system/config/schema.ts';
-import { writeWhole, writeWholeText } from '../../server/system/files/whole-file.ts';
+import { writeAtomic, writeAtomicText } from '../../server/system/files/atomic-file.ts';
 import { issueCa, issueClient, issueServer } from '../../server/system/tls/issue.ts';
 import { certNameOf, tlsFilesIn } from '../../server/system/tls/names.ts';
 import { writePair } from '../../server/system/tls/pem.ts';
 import { isIssued, type LayoutFlags, SECRET_FILE, SERVER_PAIR } from './configs.ts';
-import { UNIT_FILE, unitFor } from './systemd-unit.ts';
+import { systemdUnitFor, UNIT_FILE } from './systemd-unit.ts';
 import { tokenFilesOf } from './tokens.ts';
 
 export const CONFIG_FILE = 'config.json';
@@ -47,7 +47,7 @@ export function writeClusterFiles(
   secret: string,
 ): void {
   const servers = serversIn(root, configs);
-  const unit = unitFor(flags.configDir, flags.dataDir);
+  const unit = systemdUnitFor(flags.configDir, flags.dataDir);
   const administrators = flags.administrator.filter(isIssued);
   const tokenFiles = tokenFilesOf(flags);
   mkdirSync(root, { recursive: true });
@@ -63,15 +63,15 @@ export function writeClusterFiles(
     for (const [i, { id, folder, address }] of servers.entries()) {
       mkdirSync(folder);
       made.push(folder);
-      writeWhole(folder, CONFIG_FILE, configs[i]);
-      writeWholeText(folder, SECRET_FILE, secret, 0o600);
-      if (unit !== null) writeWholeText(folder, UNIT_FILE, unit);
-      for (const [name, text] of tokenFiles) writeWholeText(folder, name, text);
+      writeAtomic(folder, CONFIG_FILE, configs[i]);
+      writeAtomicText(folder, SECRET_FILE, secret, 0o600);
+      if (unit !== null) writeAtomicText(folder, UNIT_FILE, unit);
+      for (const [name, text] of tokenFiles) writeAtomicText(folder, name, text);
       const files = tlsFilesIn(folder, SERVER_PAIR);
       writePair(issueServer(ca, namesOf({ id, address }, flags.host)), files);
       copyFileSync(caFiles.certFile, files.caFile);
     }
-    writeWhole(root, CLIENT_FILE, {
+    writeAtomic(root, CLIENT_FILE, {
       servers: servers.map(({ address }) => address),
       tls: tlsFilesIn(CERTS_FOLDER, administrators[0]!),
     });

@@ -12,7 +12,7 @@ export const SECRET_FILE = 'audit-secret.txt';
 /** Base name of each server's own certificate and key files. */
 export const SERVER_PAIR = 'server';
 
-const PLACE = /^(?:([^/=]+)\/)?([^/=]+)=(\[[^\]]+\]|[\w.-]+)(?::(\d+))?$/;
+const SERVER_SPEC = /^(?:([^/=]+)\/)?([^/=]+)=(\[[^\]]+\]|[\w.-]+)(?::(\d+))?$/;
 export const HTTP_PORT_OFFSET = 20;
 export const CONSOLE_PORT_OFFSET = 25;
 const METRICS_PORT_OFFSET = 30;
@@ -42,7 +42,7 @@ export interface LayoutFlags extends ServiceFlags, UnitFlags {
 }
 
 /** A server's location and addresses, parsed from `[CITY/]ZONE=HOST[:PORT]`. */
-interface Place {
+interface ServerSpec {
   readonly city: string | undefined;
   readonly zone: string;
   readonly address: string;
@@ -57,17 +57,17 @@ interface Place {
  * Throws `MisuseError`.
  */
 export function configsOf(clusterId: string, flags: LayoutFlags): ConfigInput[] {
-  const places = checkPlaces(flags.server, flags);
+  const specs = parseServerSpecs(flags.server, flags);
   if (!flags.administrator.some(isIssued))
     throw new MisuseError('--administrator: name one with a certificate too, for client.json');
-  if (flags.copies === '5' && places.length < 5)
-    throw new MisuseError(`--copies 5 needs five servers, and there are ${places.length}`);
+  if (flags.copies === '5' && specs.length < 5)
+    throw new MisuseError(`--copies 5 needs five servers, and there are ${specs.length}`);
   const shared = {
     dataDir: flags.dataDir,
     ...parseUnits(flags),
     ...(flags.copies && { copies: Number(flags.copies) as 3 | 5 }),
-    zones: zonesOf(places),
-    servers: places.map(({ zone, address, peerAddress }, i) => ({
+    zones: zonesOf(specs),
+    servers: specs.map(({ zone, address, peerAddress }, i) => ({
       id: i + 1,
       zone,
       address,
@@ -81,7 +81,7 @@ export function configsOf(clusterId: string, flags: LayoutFlags): ConfigInput[] 
       ...tokenSettingsOf(flags, flags.configDir),
     },
   };
-  const configs = places.map(({ metricsListen, consoleListen, httpListen }, i) => ({
+  const configs = specs.map(({ metricsListen, consoleListen, httpListen }, i) => ({
     clusterId,
     server: i + 1,
     metricsListen,
@@ -103,8 +103,8 @@ export function isIssued(administrator: string): boolean {
   return !administrator.includes(':');
 }
 
-export function parsePlace(text: string, flag = '--server'): Place {
-  const [, city, zone, host, portText = '7401'] = PLACE.exec(text) ?? [];
+export function parseServerSpec(text: string, flag = '--server'): ServerSpec {
+  const [, city, zone, host, portText = '7401'] = SERVER_SPEC.exec(text) ?? [];
   if (zone === undefined || !isAddress(`${host}:1`)) {
     throw new MisuseError(
       `${flag} takes [CITY/]ZONE=HOST[:PORT], such as hz1=10.0.0.1, got '${text}'`,
@@ -129,28 +129,28 @@ export function parsePlace(text: string, flag = '--server'): Place {
  * Parses `--server` values, and throws if two servers would listen at the same address. The values
  * need not form a complete cluster.
  */
-export function checkPlaces(texts: readonly string[], flags: ServiceFlags = {}): Place[] {
-  const places = texts.map((text) => parsePlace(text));
-  const all = places.flatMap((place) => [
-    place.address,
-    place.peerAddress,
-    place.metricsListen,
-    ...(flags.console ? [place.consoleListen] : []),
-    ...(flags.http ? [place.httpListen] : []),
+export function parseServerSpecs(texts: readonly string[], flags: ServiceFlags = {}): ServerSpec[] {
+  const specs = texts.map((text) => parseServerSpec(text));
+  const all = specs.flatMap((spec) => [
+    spec.address,
+    spec.peerAddress,
+    spec.metricsListen,
+    ...(flags.console ? [spec.consoleListen] : []),
+    ...(flags.http ? [spec.httpListen] : []),
   ]);
   const twice = all.find((address, i) => all.indexOf(address) !== i);
   if (twice !== undefined) throw new MisuseError(`--server: two servers would listen at ${twice}`);
-  return places;
+  return specs;
 }
 
 /**
  * Derives the zones from the servers. Only zones in the first server's city may lead, so that a
  * commit need not wait for a remote zone.
  */
-function zonesOf(places: readonly Place[]): NonNullable<ConfigInput['zones']> {
-  const leading = places[0]!.city;
-  const cities = new Map(places.map(({ zone, city }) => [zone, city]));
-  for (const { zone, city } of places) {
+function zonesOf(specs: readonly ServerSpec[]): NonNullable<ConfigInput['zones']> {
+  const leading = specs[0]!.city;
+  const cities = new Map(specs.map(({ zone, city }) => [zone, city]));
+  for (const { zone, city } of specs) {
     if ((city === undefined) !== (leading === undefined)) {
       throw new MisuseError('--server: name the city of every server, or of none');
     }

@@ -7,7 +7,7 @@ import { REPLICAS_BY_DEFAULT } from '../../server/core/topology.ts';
 import { checkConfig } from '../../server/system/config/config.ts';
 import type { ConfigInput } from '../../server/system/config/schema.ts';
 import { certNameOf as certNameOfRow } from '../../server/system/config/servers.ts';
-import { writeWhole, writeWholeText } from '../../server/system/files/whole-file.ts';
+import { writeAtomic, writeAtomicText } from '../../server/system/files/atomic-file.ts';
 import { readJsonFile } from '../../server/system/text/text-file.ts';
 import { issueServer } from '../../server/system/tls/issue.ts';
 import { certNameOf, tlsFilesIn } from '../../server/system/tls/names.ts';
@@ -15,9 +15,9 @@ import { readCertificates, readPair, writePair } from '../../server/system/tls/p
 import { MisuseError } from '../terminal/exit.ts';
 import { parseWhole } from '../terminal/parse.ts';
 import { CLIENT_FILE, CONFIG_FILE, namesOf } from './cluster-files.ts';
-import { parsePlace, SECRET_FILE, SERVER_PAIR, type ServiceFlags } from './configs.ts';
-import type { Model } from './model.ts';
+import { parseServerSpec, SECRET_FILE, SERVER_PAIR, type ServiceFlags } from './configs.ts';
 import { CONFIG_DIR, UNIT_FILE } from './systemd-unit.ts';
+import type { ServerTemplate } from './template.ts';
 import { TOKEN_FILES, tokenFilesOf, tokenSettingsOf } from './tokens.ts';
 
 export interface JoinFlags extends ServiceFlags {
@@ -25,7 +25,7 @@ export interface JoinFlags extends ServiceFlags {
   readonly id?: string;
 }
 
-export interface Joiner {
+export interface JoiningServer {
   readonly row: ConfigInput['servers'][number];
   readonly folder: string;
   /** Zones that must be added to the cluster before the server is. */
@@ -41,7 +41,11 @@ export interface Joiner {
  * Adds the files of a joining server to a folder that `evenkeel init` wrote. On failure, removes
  * the server's folder again.
  */
-export async function writeJoiner(root: string, model: Model, flags: JoinFlags): Promise<Joiner> {
+export async function writeJoiner(
+  root: string,
+  model: ServerTemplate,
+  flags: JoinFlags,
+): Promise<JoiningServer> {
   const modelled = joinerConfig(model, flags);
   const row = modelled.servers.at(-1)!;
   const folder = join(root, `${row.zone}-${row.id}`);
@@ -56,13 +60,13 @@ export async function writeJoiner(root: string, model: Model, flags: JoinFlags):
       existsSync(join(model.folder, one)),
     ))
       copyFileSync(join(model.folder, file), join(folder, file));
-    for (const [name, text] of tokenFiles) writeWholeText(folder, name, text);
+    for (const [name, text] of tokenFiles) writeAtomicText(folder, name, text);
     if (ca !== undefined) {
       const files = tlsFilesIn(folder, SERVER_PAIR);
       writePair(issueServer(ca, namesOf(row, flags.host ?? (await sharedNamesOf(model)))), files);
       copyFileSync(trustOf(model, caFiles.certFile), files.caFile);
     }
-    writeWhole(folder, CONFIG_FILE, config);
+    writeAtomic(folder, CONFIG_FILE, config);
     if (model.isSuccessor) nameServers(root, config);
   } catch (error) {
     rmSync(folder, { recursive: true, force: true });
@@ -77,7 +81,7 @@ export async function writeJoiner(root: string, model: Model, flags: JoinFlags):
  * Returns the shared host names (`--host`) in the template server's certificate: all its names
  * except that server's own two.
  */
-async function sharedNamesOf({ folder, config }: Model): Promise<string[]> {
+async function sharedNamesOf({ folder, config }: ServerTemplate): Promise<string[]> {
   const { certFile } = tlsFilesIn(folder, SERVER_PAIR);
   if (!existsSync(certFile)) return [];
   const [{ subjectAltName = '' }] = await readCertificates(certFile);
@@ -105,7 +109,7 @@ function isSameHost(a: string, b: string): boolean {
  * Returns the file name of the template server's audit secret. A disaster promotion writes a new
  * secret, and this throws if that file is missing.
  */
-function secretOf({ folder, config }: Model): string {
+function secretOf({ folder, config }: ServerTemplate): string {
   const name = basename(config.audit?.secretFile ?? SECRET_FILE);
   if (!name.startsWith('audit-secret-')) return SECRET_FILE;
   if (existsSync(join(folder, name))) return name;
@@ -116,7 +120,7 @@ function secretOf({ folder, config }: Model): string {
  * Returns the CA file that a joining server should trust: the template server's if it includes the
  * current CA, because during a CA rotation it also has the old one.
  */
-function trustOf({ folder }: Model, caFile: string): string {
+function trustOf({ folder }: ServerTemplate, caFile: string): string {
   const trusted = tlsFilesIn(folder, SERVER_PAIR).caFile;
   const hasCa =
     existsSync(trusted) && readFileSync(trusted, 'utf8').includes(readFileSync(caFile, 'utf8'));
@@ -146,21 +150,21 @@ function runningIn(folder: string, config: ConfigInput, secret: string): ConfigI
 function nameServers(root: string, { servers }: ConfigInput): void {
   if (!existsSync(join(root, CLIENT_FILE))) return;
   const client = readJsonFile(join(root, CLIENT_FILE)) as object;
-  writeWhole(root, CLIENT_FILE, { ...client, servers: servers.map(({ address }) => address) });
+  writeAtomic(root, CLIENT_FILE, { ...client, servers: servers.map(({ address }) => address) });
 }
 
-function joinerConfig({ config: model, lastId }: Model, flags: JoinFlags): ConfigInput {
-  const place = parsePlace(flags.join, '--join');
-  const { city, zone, address, peerAddress, metricsListen } = place;
+function joinerConfig({ config: model, lastId }: ServerTemplate, flags: JoinFlags): ConfigInput {
+  const spec = parseServerSpec(flags.join, '--join');
+  const { city, zone, address, peerAddress, metricsListen } = spec;
   const id = flags.id === undefined ? lastId + 1 : parseWhole('--id', flags.id, SERVER_ID_MAX, 1);
   if (id <= lastId)
     throw new MisuseError(`--id: ids are never used again, so take one above ${lastId}`);
   const zones = model.zones!;
-  const known = zones.find(({ name }) => name === zone);
-  if (known === undefined && city === undefined)
+  const existing = zones.find(({ name }) => name === zone);
+  if (existing === undefined && city === undefined)
     throw new MisuseError(`--join: zone ${zone} is new, so name its city, as in CITY/${zone}=HOST`);
-  if (known !== undefined && city !== undefined && city !== known.city)
-    throw new MisuseError(`--join: zone ${zone} is in ${known.city}, not in ${city}`);
+  if (existing !== undefined && city !== undefined && city !== existing.city)
+    throw new MisuseError(`--join: zone ${zone} is in ${existing.city}, not in ${city}`);
   const leaderWeight = zones.find((one) => one.city === city)?.leaderWeight ?? 0;
   const certName = model.tls && { certName: certNameOf(id) };
   const config = {
@@ -168,10 +172,10 @@ function joinerConfig({ config: model, lastId }: Model, flags: JoinFlags): Confi
     server: id,
     join: true,
     metricsListen,
-    ...listenOf('consoleListen', model, flags.console && place.consoleListen, address),
-    ...listenOf('httpListen', model, flags.http && place.httpListen, address),
+    ...listenOf('consoleListen', model, flags.console && spec.consoleListen, address),
+    ...listenOf('httpListen', model, flags.http && spec.httpListen, address),
     access: accessOf(model, flags),
-    zones: known === undefined ? [...zones, { name: zone, city: city!, leaderWeight }] : zones,
+    zones: existing === undefined ? [...zones, { name: zone, city: city!, leaderWeight }] : zones,
     servers: [...model.servers, { id, zone, address, peerAddress, ...certName }],
   };
   try {
@@ -189,10 +193,10 @@ function joinerConfig({ config: model, lastId }: Model, flags: JoinFlags): Confi
 function listenOf(
   field: 'consoleListen' | 'httpListen',
   { [field]: former, server, servers }: ConfigInput,
-  asked: string | undefined,
+  requested: string | undefined,
   address: string,
 ): Pick<ConfigInput, typeof field> {
-  if (asked !== undefined) return { [field]: asked };
+  if (requested !== undefined) return { [field]: requested };
   if (former === undefined) return {};
   const formerAddress = servers.find(({ id }) => id === server)!.address;
   return { [field]: movedConsole(former, formerAddress, address) };

@@ -1,4 +1,4 @@
-interface Places {
+interface Layout {
   readonly zones: readonly { name: string; city: string; leaderWeight: number }[];
   readonly servers: readonly { readonly zone: string }[];
 }
@@ -7,7 +7,7 @@ interface Places {
  * Describes in a sentence or two which failures a new cluster survives under its initial commit
  * rule, `survive zone`.
  */
-export function survivalText({ zones, servers }: Places): string {
+export function survivalText({ zones, servers }: Layout): string {
   const cityOf = (zone: string) => zones.find(({ name }) => name === zone)!.city;
   const leavesMajority = (places: readonly string[]) =>
     places.every((place) => 2 * places.filter((other) => other === place).length < places.length);

@@ -16,7 +16,7 @@ const HOME = /^\/(home|root)(\/|$)/;
  * Returns the text of the systemd unit for these folders, or null if a unit file can't safely name
  * one of them.
  */
-export function unitFor(configDir: string, dataDir: string): string | null {
+export function systemdUnitFor(configDir: string, dataDir: string): string | null {
   const folders = [configDir, dataDir];
   if (!folders.every((folder) => PLAIN_PATH.test(folder) && !folder.includes('/..'))) return null;
   const isInHome = folders.some((folder) => HOME.test(folder));

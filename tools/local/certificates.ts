@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { endOf, type Pair, timeProblem } from '../../server/system/tls/certificate.ts';
+import { type CertPair, expiryOf, timeProblem } from '../../server/system/tls/certificate.ts';
 import {
   issueCa,
   issueClient,
@@ -30,7 +30,7 @@ export async function writeCertificates(
   clients: readonly string[],
 ): Promise<void> {
   const ca = await caIn(folder);
-  const validity = { ...validFor(LEAF_DAYS), untilMs: endOf(ca.chain) };
+  const validity = { ...validFor(LEAF_DAYS), untilMs: expiryOf(ca.chain) };
   for (const name of servers) {
     writePair(
       issueServer(ca, [name, 'localhost', '127.0.0.1'], validity),
@@ -44,7 +44,7 @@ export async function writeCertificates(
  * Returns the folder's CA, or creates a new one unless it is valid for another year. It is reused
  * because programs may have certificates from it.
  */
-async function caIn(folder: string): Promise<Pair> {
+async function caIn(folder: string): Promise<CertPair> {
   const files = tlsFilesIn(folder, 'ca');
   const found = await readPair(files.certFile, files.keyFile).catch(() => null);
   const times = [Date.now(), validFor(LEAF_DAYS).untilMs];

@@ -2,11 +2,11 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { z } from 'zod';
-import type { LogsPlace } from '../../server/audit/export/open-logs.ts';
+import type { LogsLocation } from '../../server/audit/export/open-logs.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import type { UnitCounts } from '../../server/core/topology.ts';
 import type { ConfigInput } from '../../server/system/config/schema.ts';
-import { writeWhole, writeWholeText } from '../../server/system/files/whole-file.ts';
+import { writeAtomic, writeAtomicText } from '../../server/system/files/atomic-file.ts';
 import { readJsonFile } from '../../server/system/text/text-file.ts';
 
 export const CLUSTER_FILE = 'cluster.json';
@@ -51,20 +51,20 @@ export function clusterIn(
     };
   }
   if (found.units !== units) {
-    throw foreign(
+    throw foreignFolder(
       `${root} was made with ${found.units} units, not ${units}`,
       `give --units ${found.units}`,
     );
   }
   if ((found.spareUnits ?? 0) !== spareUnits) {
-    throw foreign(
+    throw foreignFolder(
       `${root} was made with ${found.spareUnits ?? 0} spare units, not ${spareUnits}`,
       `give --units ${found.units} --spare-units ${found.spareUnits ?? 0}`,
     );
   }
   if (found.zones.join() !== zones.join()) {
     const [was, wanted] = [found.zones.join(', '), zones.join(', ')];
-    throw foreign(`${root} was made with zones ${was}, not ${wanted}`);
+    throw foreignFolder(`${root} was made with zones ${was}, not ${wanted}`);
   }
   return found;
 }
@@ -79,9 +79,9 @@ export function writeCluster(
   secret = `${randomBytes(32).toString('hex')}\n`,
 ): void {
   mkdirSync(root, { recursive: true });
-  if (!existsSync(join(root, CLUSTER_FILE))) writeWhole(root, CLUSTER_FILE, cluster);
+  if (!existsSync(join(root, CLUSTER_FILE))) writeAtomic(root, CLUSTER_FILE, cluster);
   if (existsSync(secretFileOf(root))) return;
-  writeWholeText(root, SECRET_FILE, secret, 0o600);
+  writeAtomicText(root, SECRET_FILE, secret, 0o600);
 }
 
 export function secretFileOf(root: string): string {
@@ -100,18 +100,18 @@ export function configFileOf(serverFolder: string): string {
 
 export function writeConfig(serverFolder: string, config: ConfigInput): void {
   mkdirSync(serverFolder, { recursive: true });
-  writeWhole(serverFolder, CONFIG_FILE, config);
+  writeAtomic(serverFolder, CONFIG_FILE, config);
 }
 
 /**
  * Returns where each server of a local cluster keeps its audit logs. Throws `data_folder_foreign`
  * if the folder holds no cluster.
  */
-export function placesOf(dataDir: string): LogsPlace[] {
+export function auditLocations(dataDir: string): LogsLocation[] {
   const root = resolve(dataDir);
   const cluster = readCluster(root);
   if (cluster === null) {
-    throw foreign(`${root} has no ${CLUSTER_FILE}, so no cluster has kept its data there`);
+    throw foreignFolder(`${root} has no ${CLUSTER_FILE}, so no cluster has kept its data there`);
   }
   const { clusterId, units, spareUnits, zones } = cluster;
   return zones.map((zone, i) => ({
@@ -131,20 +131,20 @@ function readCluster(root: string): ClusterFile | null {
   try {
     value = readJsonFile(file);
   } catch (cause) {
-    throw foreign(`${file} can't be read: ${(cause as Error).message}`);
+    throw foreignFolder(`${file} can't be read: ${(cause as Error).message}`);
   }
   const version = (value as { version?: unknown } | null)?.version;
   if (version !== CLUSTER_VERSION) {
-    throw foreign(
+    throw foreignFolder(
       `${root} has version ${String(version)}, and this program makes ${CLUSTER_VERSION}`,
     );
   }
   const parsed = clusterSchema.safeParse(value);
-  if (!parsed.success) throw foreign(`${file}: ${z.prettifyError(parsed.error)}`);
+  if (!parsed.success) throw foreignFolder(`${file}: ${z.prettifyError(parsed.error)}`);
   return parsed.data;
 }
 
-function foreign(what: string, todo = 'use another folder'): EvenkeelError {
+function foreignFolder(what: string, todo = 'use another folder'): EvenkeelError {
   const message = `data_folder_foreign: ${what}; nothing was changed: ${todo}`;
   return new EvenkeelError('data_folder_foreign', message);
 }

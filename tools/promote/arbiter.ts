@@ -1,9 +1,9 @@
 import { bucketOf } from '../../server/arbiter/objects.ts';
 import {
   claimPromotion,
-  type Judged,
+  type PromotionVerdict,
   readVerdict,
-  type Verdict,
+  type VerdictCallback,
 } from '../../server/core/arbiter/claim.ts';
 import type { Bucket } from '../../server/core/arbiter/records.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
@@ -13,7 +13,7 @@ import type { Survivor } from '../../server/core/promotion/survivor.ts';
  * How an operator overrides the arbiter (the tie-breaker between cities) in a disaster promotion:
  * by accepting that writes may be lost, or by not asking it at all.
  */
-export type Override = 'accept_loss' | 'ignore_arbiter';
+export type ArbiterOverride = 'accept_loss' | 'ignore_arbiter';
 
 /**
  * Asks the arbiter (the bucket that decides which city may continue) whether this stopped server
@@ -23,10 +23,10 @@ export type Override = 'accept_loss' | 'ignore_arbiter';
 export async function askArbiter(
   clusterId: string,
   survivor: Survivor,
-  override: Override | undefined,
-): Promise<Verdict | null> {
+  override: ArbiterOverride | undefined,
+): Promise<PromotionVerdict | null> {
   if (survivor.topology.layout?.arbiter === undefined || override === 'ignore_arbiter') return null;
-  const verdict = await judged(survivor, (bucket, done) =>
+  const verdict = await withArbiter(survivor, (bucket, done) =>
     readVerdict(bucket, clusterId, survivor, done),
   );
   const mayLose = override === 'accept_loss' && verdict.newest?.says !== 'promoted';
@@ -43,16 +43,16 @@ export async function claimArbiter(
   survivor: Survivor,
   acceptsLoss: boolean,
 ): Promise<void> {
-  const verdict = await judged(survivor, (bucket, done) =>
+  const verdict = await withArbiter(survivor, (bucket, done) =>
     claimPromotion(bucket, clusterId, survivor, acceptsLoss, done),
   );
   if (!verdict.isClaimed) throw refusalOf(survivor, verdict);
 }
 
-async function judged(
+async function withArbiter(
   { topology }: Survivor,
-  ask: (bucket: Bucket, done: Judged) => void,
-): Promise<Verdict> {
+  ask: (bucket: Bucket, done: VerdictCallback) => void,
+): Promise<PromotionVerdict> {
   const { S3Objects } = await import('../../server/arbiter/s3-objects.ts');
   const objects = new S3Objects();
   try {
@@ -68,7 +68,7 @@ async function judged(
   }
 }
 
-function refusalOf({ self, topology }: Survivor, { newest }: Verdict): EvenkeelError {
+function refusalOf({ self, topology }: Survivor, { newest }: PromotionVerdict): EvenkeelError {
   const { url, city } = topology.layout!.arbiter!;
   if (newest?.says === 'promoted') {
     const text = `superseded: record ${newest.number} in ${url} promotes server ${newest.far}, and a second promotion would make two banks; use 'evenkeel salvage' on this folder`;

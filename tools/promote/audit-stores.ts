@@ -12,7 +12,7 @@ import {
 } from '../../server/audit/log/store.ts';
 import { TileStore } from '../../server/audit/log/tile-store.ts';
 import { type AuditKeys, originOf } from '../../server/audit/signing/keys.ts';
-import { takeInWal } from '../../server/books/file/leftover-wal.ts';
+import { recoverWal } from '../../server/books/file/leftover-wal.ts';
 import { openUntouched } from '../../server/books/file/untouched.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 
@@ -32,7 +32,7 @@ export function assertSecret(
 ): void {
   for (let log = EPOCHS_LOG; log <= units; log += 1) {
     const file = storeFile(dataDir, log);
-    const key = unlessDamaged(file, openUntouched, keyIn);
+    const key = unlessCorrupt(file, openUntouched, keyIn);
     if (!isOfOtherSecret(key, firstKeyOf(keys, clusterId, log))) continue;
     const text = `other_secret: ${file} was made with another secret; put the former first line of audit.secretFile back`;
     throw new EvenkeelError('other_secret', text);
@@ -46,14 +46,14 @@ export function assertSecret(
 export function checkpointUpTo(dataDir: string, epoch: number): string | null {
   const sql = 'SELECT note FROM checkpoint WHERE size <= ? ORDER BY size DESC LIMIT 1';
   const read = (database: Database) => database.prepare(sql).pluck().get(epoch) as string;
-  return unlessDamaged(storeFile(dataDir, EPOCHS_LOG), openUntouched, read) ?? null;
+  return unlessCorrupt(storeFile(dataDir, EPOCHS_LOG), openUntouched, read) ?? null;
 }
 
 /**
  * What is needed to hand one audit log's store over to the successor cluster in a disaster
  * promotion.
  */
-export interface Handover {
+export interface StoreHandover {
   readonly formerClusterId: string;
   /** The successor cluster's first public key for this audit log. */
   readonly firstKey: string;
@@ -69,13 +69,13 @@ export interface Handover {
  * a separate table. Idempotent. A store that is corrupt, or has more than the promotion keeps, is
  * removed, and the server rebuilds it from the books.
  */
-export function handOverStore(dataDir: string, log: number, handover: Handover): void {
+export function handOverStore(dataDir: string, log: number, handover: StoreHandover): void {
   const file = storeFile(dataDir, log);
   const open = (): Database => {
-    takeInWal(file);
+    recoverWal(file);
     return new Sqlite(file);
   };
-  const isKept = unlessDamaged(file, open, (database) => {
+  const isKept = unlessCorrupt(file, open, (database) => {
     database.pragma('synchronous = FULL');
     database.pragma('fullfsync = ON');
     return database.transaction(() => rekey(database, log, handover)).immediate();
@@ -83,7 +83,7 @@ export function handOverStore(dataDir: string, log: number, handover: Handover):
   if (isKept !== true) removeStore(file);
 }
 
-function rekey(database: Database, log: number, handover: Handover): boolean {
+function rekey(database: Database, log: number, handover: StoreHandover): boolean {
   const { formerClusterId, firstKey, kept } = handover;
   if (keyIn(database) === firstKey) return true;
   const value = (sql: string): unknown => database.prepare(sql).pluck().get();
@@ -108,7 +108,7 @@ function keyIn(database: Database): unknown {
  * Opens an audit store and returns the result of `use`. Returns null if the store is missing,
  * corrupt, or without its tables.
  */
-function unlessDamaged<T>(
+function unlessCorrupt<T>(
   file: string,
   open: (file: string) => Database,
   use: (database: Database) => T,

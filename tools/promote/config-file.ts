@@ -18,14 +18,14 @@ import type { ServerConfig } from '../../server/system/config/config.ts';
 import type { ConfigInput } from '../../server/system/config/schema.ts';
 import { syncPath } from '../../server/system/files/sync-path.ts';
 import { readJsonFile } from '../../server/system/text/text-file.ts';
-import type { Plan } from './plan.ts';
-import type { Report } from './report.ts';
+import type { PromotionPlan } from './plan.ts';
+import type { PromotionReport } from './report.ts';
 
 /**
  * Environment variables that override the configuration file, and so would undo a promotion's
  * changes to it.
  */
-const REWRITTEN = ['EVENKEEL_CLUSTER_ID', 'EVENKEEL_ZONES', 'EVENKEEL_AUDIT_SECRET_FILE'];
+const OVERRIDING_VARS = ['EVENKEEL_CLUSTER_ID', 'EVENKEEL_ZONES', 'EVENKEEL_AUDIT_SECRET_FILE'];
 
 /**
  * Throws `config_read_only` if a promotion could not rewrite the server's configuration: an
@@ -39,7 +39,7 @@ export function assertRewritable(file: string, { audit }: ServerConfig, keepConf
   };
   // A plain list of addresses in that variable is meant for clients, and overrides nothing.
   const hasServers = process.env.EVENKEEL_SERVERS?.trim().match(/^\[\s*\{/) != null;
-  const set = hasServers ? 'EVENKEEL_SERVERS' : REWRITTEN.find((name) => name in process.env);
+  const set = hasServers ? 'EVENKEEL_SERVERS' : OVERRIDING_VARS.find((name) => name in process.env);
   if (set !== undefined) refuse(`${set} overrides it; move that setting into the file`);
   if (keepConfig) return;
   const folder = dirname(realpathSync(file));
@@ -51,18 +51,18 @@ export function assertRewritable(file: string, { audit }: ServerConfig, keepConf
     refuse(`you can't write in ${folder}; ${todo}`, cause);
   }
   const models = [file, audit.secretFile].flatMap((one) => (one && statOf(one)) || []);
-  if (!models.every(mayGiveTo)) refuse("it or the secret is another user's; run this as root");
+  if (!models.every(canChownTo)) refuse("it or the secret is another user's; run this as root");
 }
 
 /**
  * Returns the path of the successor cluster's audit secret, beside the configuration. It is a new
  * file, because other servers on this machine may share the old one.
  */
-export function secretFileOf(configFile: string, report: Report): string {
+export function secretFileOf(configFile: string, report: PromotionReport): string {
   return join(dirname(realpathSync(configFile)), secretNameOf(report));
 }
 
-export function secretNameOf({ clusterId }: Report): string {
+export function secretNameOf({ clusterId }: PromotionReport): string {
   return `audit-secret-${clusterId.slice(0, 8)}.txt`;
 }
 
@@ -70,7 +70,11 @@ export function secretNameOf({ clusterId }: Report): string {
  * Writes the successor cluster's audit secret, if any, with the owner, group and permissions of the
  * old one, but none for other users.
  */
-export function writeSecret(file: string, config: ServerConfig, { report, secret }: Plan): void {
+export function writeSecret(
+  file: string,
+  config: ServerConfig,
+  { report, secret }: PromotionPlan,
+): void {
   if (secret === null) return;
   const model = statOf(config.audit.secretFile ?? file) ?? statSync(file);
   replace(secretFileOf(file, report), secret, model, model.mode & 0o660);
@@ -82,23 +86,23 @@ export function writeSecret(file: string, config: ServerConfig, { report, secret
  */
 export function successorConfig(
   file: string,
-  { report, secret }: Plan,
+  { report, secret }: PromotionPlan,
   keepConfig: boolean,
 ): string {
   const { clusterId, server, zone, city } = report;
-  const { join: _, ...former } = readJsonFile(file) as ConfigInput;
+  const { join: _, ...old } = readJsonFile(file) as ConfigInput;
   // Keep the folder's path as it was written, so that a joining server's files can be modelled on
   // these.
-  const [before, path] = [dirname(former.audit?.secretFile ?? '/'), secretFileOf(file, report)];
+  const [before, path] = [dirname(old.audit?.secretFile ?? '/'), secretFileOf(file, report)];
   const isBeside = existsSync(before) && realpathSync(before) === dirname(path);
   // With `keepConfig` the operator puts the new secret beside the old one.
   const secretFile = isBeside || keepConfig ? join(before, basename(path)) : path;
   const config: ConfigInput = {
-    ...former,
+    ...old,
     clusterId,
     zones: [{ name: zone, city, leaderWeight: 1 }],
-    servers: former.servers.filter(({ id }) => id === server),
-    ...(secret !== null && { audit: { ...former.audit, secretFile } }),
+    servers: old.servers.filter(({ id }) => id === server),
+    ...(secret !== null && { audit: { ...old.audit, secretFile } }),
   };
   return `${JSON.stringify(config, null, 2)}\n`;
 }
@@ -126,7 +130,7 @@ function statOf(path: string): Stats | undefined {
   return statSync(path, { throwIfNoEntry: false });
 }
 
-function mayGiveTo({ uid, gid }: Stats): boolean {
+function canChownTo({ uid, gid }: Stats): boolean {
   const self = process.geteuid!();
   return self === 0 || (uid === self && process.getgroups!().includes(gid));
 }

@@ -39,9 +39,9 @@ export function* cutOffLines(
       from += entries.length;
       for (const { kind, index, payload } of entries) {
         if (kind !== EntryKind.command) continue;
-        const place = { unit, index, isCommitted: index <= stored.hardState().commit };
+        const position = { unit, index, isCommitted: index <= stored.hardState().commit };
         yield requestsIn(unpacker.wordsOf(payload)).map(
-          (request) => `${JSON.stringify({ ...place, ...request })}\n`,
+          (request) => `${JSON.stringify({ ...position, ...request })}\n`,
         );
       }
     }
@@ -53,13 +53,13 @@ function requestsIn(words: Uint32Array): object[] {
     const { kind, flags, count, bodyAt } = subBatch;
     if (kind === SubBatchKind.eraseNotes) {
       return Array.from({ length: count }, (_, i) => bodyAt + i * ERASURE_WORDS)
-        .filter((at) => words[at + ERASURE_REASON_WORD] === ErasureReason.asked)
+        .filter((at) => words[at + ERASURE_REASON_WORD] === ErasureReason.requested)
         .map((at) => ({ erasure: { transferId: u128At(words, at + NoteWord.id) } }));
     }
-    const places = Array.from({ length: count }, (_, i) => bodyAt + i * RECORD_WORDS);
-    if (kind === SubBatchKind.createTransfers) return transfersAt(words, places, subBatch);
-    const isAsked = kind === SubBatchKind.createAccounts && (flags & SubBatchFlag.parts) === 0;
-    return isAsked ? places.map((at) => ({ account: commonAt(words, at) })) : [];
+    const offsets = Array.from({ length: count }, (_, i) => bodyAt + i * RECORD_WORDS);
+    if (kind === SubBatchKind.createTransfers) return transfersAt(words, offsets, subBatch);
+    const isRequested = kind === SubBatchKind.createAccounts && (flags & SubBatchFlag.parts) === 0;
+    return isRequested ? offsets.map((at) => ({ account: commonAt(words, at) })) : [];
   });
 }
 
@@ -67,9 +67,9 @@ function requestsIn(words: Uint32Array): object[] {
  * Decodes logged transfers in the form that the client takes: with their notes, and without the
  * flag `noted`, which only a server may set.
  */
-function transfersAt(words: Uint32Array, places: readonly number[], subBatch: SubBatch): object[] {
+function transfersAt(words: Uint32Array, offsets: readonly number[], subBatch: SubBatch): object[] {
   let next = notesOf(subBatch);
-  return places.map((at) => {
+  return offsets.map((at) => {
     const transfer = transferAt(words, at);
     if ((subBatch.flags & SubBatchFlag.notes) === 0 || !isNoted(words, at)) return { transfer };
     const note = unpackNote(words, next);

@@ -1,29 +1,29 @@
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { AuditKeys } from '../../server/audit/signing/keys.ts';
-import { BooksDamage } from '../../server/books/file/checksums/damage.ts';
+import { BooksDamage } from '../../server/books/file/checksums/corruption-error.ts';
 import { isCorruption } from '../../server/books/file/corruption.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import { findCut } from '../../server/core/promotion/cut.ts';
 import { loadSurvivor, type Survivor } from '../../server/core/promotion/survivor.ts';
 import { zoneOfServer } from '../../server/core/topology.ts';
+import { inspectServer } from '../../server/node/process/inspect-server.ts';
 import { membersOf, type NamedServer, openTls } from '../../server/node/process/members.ts';
-import { visit } from '../../server/node/process/visit.ts';
 import type { ServerConfig } from '../../server/system/config/config.ts';
 import { isSilent, linkOf } from '../../server/system/net/emulation.ts';
 import type { ServerTls } from '../../server/system/tls/server-tls.ts';
-import { askArbiter, type Override } from './arbiter.ts';
+import { type ArbiterOverride, askArbiter } from './arbiter.ts';
 import { assertSecret, checkpointUpTo } from './audit-stores.ts';
 import { cutOffLines } from './cut-off.ts';
-import type { Findings } from './report.ts';
+import type { PromotionFindings } from './report.ts';
 import type { StoppedFolder } from './stopped-folder.ts';
 
-const OF_LOG = ['log_rotten', 'log_lost', 'books_ahead', 'books_behind'];
+const LOG_ERROR_CODES = ['log_rotten', 'log_lost', 'books_ahead', 'books_behind'];
 const INSTEAD = "promote another server that holds all units, or run 'evenkeel restore'";
 
 /** The result of examining a stopped server for a disaster promotion. */
-export interface Examined {
-  readonly findings: Findings;
+export interface Examination {
+  readonly findings: PromotionFindings;
   /**
    * The stopped server's state, with each unit's state machine replayed to the last entry that the
    * promotion keeps.
@@ -37,12 +37,12 @@ export interface Examined {
  * Works out what a disaster promotion of this stopped server would keep and lose, and throws if it
  * must be refused. Writes nothing.
  */
-export async function examine(
+export async function examineServer(
   config: ServerConfig,
   folder: StoppedFolder,
   onStep: (step: string) => void,
-  override?: Override,
-): Promise<Examined> {
+  override?: ArbiterOverride,
+): Promise<Examination> {
   const { clusterId, server } = config;
   const keys = keysOf(config);
   onStep('reading the books');
@@ -62,7 +62,7 @@ export async function examine(
   const cut = findCut(survivor);
   const cityOf = (id: number): string => zoneOfServer(topology, id)!.city;
   const epoch = Math.min(...units.map(({ machine }) => machine.epoch));
-  const findings: Findings = {
+  const findings: PromotionFindings = {
     formerClusterId: clusterId,
     server,
     zone: config.zone,
@@ -107,7 +107,7 @@ export async function examine(
 export function asRefusal(error: unknown): unknown {
   const { code, message } = error as { code?: unknown; message: string };
   const isOfBooks = error instanceof BooksDamage || isCorruption(error as Error);
-  if (!isOfBooks && !OF_LOG.includes(String(code))) return error;
+  if (!isOfBooks && !LOG_ERROR_CODES.includes(String(code))) return error;
   const refusal = isOfBooks ? 'books_rotten' : 'log_damaged';
   const why = message.replace(`${String(code)}: `, '').split('; ')[0];
   return new EvenkeelError(refusal, `${refusal}: ${why}; ${INSTEAD}`, { cause: error });
@@ -129,7 +129,7 @@ async function assertSilent(config: ServerConfig, others: readonly NamedServer[]
       // A partition in a drill's emulated network applies to this command too.
       if (isSilent(linkOf(config.links, { id: config.server, zone: config.zone }, other)))
         return [];
-      const address = await whereFormerAnswers(other, config.clusterId, config.server, tls);
+      const address = await reachableAddress(other, config.clusterId, config.server, tls);
       return address === null ? [] : [`server ${other.id} at ${address}`];
     }),
   );
@@ -139,7 +139,7 @@ async function assertSilent(config: ServerConfig, others: readonly NamedServer[]
   throw new EvenkeelError('former_server_answers', text);
 }
 
-function summaryOf(entries: Iterable<readonly string[]>): Findings['cutOff'] {
+function summaryOf(entries: Iterable<readonly string[]>): PromotionFindings['cutOff'] {
   const hash = createHash('sha256');
   let requests = 0;
   for (const lines of entries) {
@@ -154,13 +154,13 @@ function summaryOf(entries: Iterable<readonly string[]>): Findings['cutOff'] {
  * counts, because the process may only be slow, unless a different cluster answers there. `self`
  * and `tls` identify the stopped server that asks.
  */
-async function whereFormerAnswers(
+async function reachableAddress(
   server: NamedServer,
   clusterId: string,
   self: number,
   tls: ServerTls | null,
 ): Promise<string | null> {
-  const { users, peers } = await visit(server, self, tls);
+  const { users, peers } = await inspectServer(server, self, tls);
   if ('topology' in users) return users.topology.clusterId === clusterId ? server.address : null;
   if (users.kind === 'refused') return server.address;
   return peers === null ? server.peerAddress : null;

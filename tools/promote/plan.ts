@@ -11,7 +11,7 @@ import { makeNotice } from '../../server/node/promotion/notice.ts';
 import { newClusterId } from '../../server/system/files/data-folder.ts';
 import { PROMOTION_FILE } from '../../server/system/files/promoted-folder.ts';
 import { readJsonFile } from '../../server/system/text/text-file.ts';
-import type { Examined } from './examine.ts';
+import type { Examination } from './examine.ts';
 import { confirmationOf, reportSchema, signReport } from './report.ts';
 
 const planSchema = z.strictObject({
@@ -29,9 +29,9 @@ const planSchema = z.strictObject({
  * The content of promotion.json: every decision and random value of a disaster promotion, so that a
  * resumed run reaches the same result.
  */
-export type Plan = z.output<typeof planSchema>;
+export type PromotionPlan = z.output<typeof planSchema>;
 
-export function makePlan(examined: Examined, reason: string): Plan {
+export function makePlan(examined: Examination, reason: string): PromotionPlan {
   const { findings, survivor, keys } = examined;
   const { formerClusterId, resendFrom, isLossless } = findings;
   const [clusterId, now] = [newClusterId(), new Date()];
@@ -68,7 +68,7 @@ export function makePlan(examined: Examined, reason: string): Plan {
 }
 
 /** Reads the plan of an unfinished promotion from a data folder. Returns null if there is none. */
-export function readPlan(dataDir: string): Plan | null {
+export function readPlan(dataDir: string): PromotionPlan | null {
   const file = join(dataDir, PROMOTION_FILE);
   if (!existsSync(file)) return null;
   try {

@@ -19,12 +19,17 @@ import {
   formerFolderOf,
   PROMOTION_FILE,
 } from '../../server/system/files/promoted-folder.ts';
-import { claimArbiter, type Override } from './arbiter.ts';
+import { type ArbiterOverride, claimArbiter } from './arbiter.ts';
 import { assertRewritable, secretFileOf, secretNameOf } from './config-file.ts';
-import { asRefusal, examine } from './examine.ts';
-import { begin, FormerFile, finish } from './found.ts';
-import { makePlan, type Plan, readPlan } from './plan.ts';
-import { confirmationOf, type Findings, type Report, readReport } from './report.ts';
+import { asRefusal, examineServer } from './examine.ts';
+import { beginPromotion, FormerFile, finishPromotion } from './execute.ts';
+import { makePlan, type PromotionPlan, readPlan } from './plan.ts';
+import {
+  confirmationOf,
+  type PromotionFindings,
+  type PromotionReport,
+  readReport,
+} from './report.ts';
 import { booksFileOf, identityIn, StoppedFolder, serverRunning } from './stopped-folder.ts';
 
 /**
@@ -38,7 +43,7 @@ export interface PromoteOptions {
    * code. It may be omitted only if the arbiter says `both` (this server has every commit).
    */
   readonly confirm?: { readonly code?: string; readonly reason: string } | undefined;
-  readonly override?: Override | undefined;
+  readonly override?: ArbiterOverride | undefined;
   /**
    * Whether to leave the configuration file alone, and write the new one and its secret into the
    * data folder for the operator to install.
@@ -62,15 +67,18 @@ export interface PromotionFiles {
   readonly successor: string | null;
 }
 
-export type Outcome =
-  | { readonly state: 'proposed'; readonly report: Findings & { readonly confirmation: string } }
+export type PromotionOutcome =
+  | {
+      readonly state: 'proposed';
+      readonly report: PromotionFindings & { readonly confirmation: string };
+    }
   | {
       /**
        * `unfinished`: an earlier run was interrupted. `already_promoted`: an earlier run completed
        * the promotion.
        */
       readonly state: 'unfinished' | 'promoted' | 'already_promoted';
-      readonly report: Report;
+      readonly report: PromotionReport;
       readonly files: PromotionFiles;
     };
 
@@ -78,7 +86,7 @@ export type Outcome =
  * Reports what a disaster promotion of a stopped server would do or, with `confirm`, carries it out
  * or resumes it. A refusal changes nothing.
  */
-export async function promote(options: PromoteOptions): Promise<Outcome> {
+export async function promote(options: PromoteOptions): Promise<PromotionOutcome> {
   const { configFile, confirm } = options;
   const config = loadConfig(configFile);
   const path = resolve(config.dataDir);
@@ -110,7 +118,7 @@ async function promoteAnew(
   { configFile, confirm, override, keepConfig = false, onStep = () => {} }: PromoteOptions,
   config: ServerConfig,
   identity: LogIdentity,
-): Promise<Outcome> {
+): Promise<PromotionOutcome> {
   const path = resolve(config.dataDir);
   assertPromotable(path, config, identity);
   onStep('reading the log');
@@ -125,7 +133,7 @@ async function promoteAnew(
       return outcomeOf('already_promoted', founded, configFile, path);
     }
     if (confirm !== undefined) assertRewritable(configFile, config, keepConfig);
-    const examined = await examine(config, stopped, onStep, override);
+    const examined = await examineServer(config, stopped, onStep, override);
     const confirmation = confirmationOf(examined.findings);
     if (confirm === undefined) {
       return { state: 'proposed', report: { ...examined.findings, confirmation } };
@@ -144,9 +152,9 @@ async function promoteAnew(
       onStep('recording the promotion at the arbiter');
       await claimArbiter(identity.clusterId, examined.survivor, says === 'alone');
     }
-    const founding = { configFile, config, keepConfig, folder, plan, onStep };
-    begin(founding);
-    await finish(founding, { log: stopped.log, writeBatches, close: () => stopped.close() });
+    const job = { configFile, config, keepConfig, folder, plan, onStep };
+    beginPromotion(job);
+    await finishPromotion(job, { log: stopped.log, writeBatches, close: () => stopped.close() });
     return outcomeOf('promoted', plan.report, configFile, path);
   } finally {
     stopped.close();
@@ -157,8 +165,8 @@ async function promoteAnew(
 async function resume(
   { configFile, confirm, keepConfig = false, onStep = () => {} }: PromoteOptions,
   config: ServerConfig,
-  plan: Plan,
-): Promise<Outcome> {
+  plan: PromotionPlan,
+): Promise<PromotionOutcome> {
   const [path, { report }] = [resolve(config.dataDir), plan];
   const isOwn = [report.formerClusterId, report.clusterId].includes(config.clusterId);
   checkIdentity(path, { ...identityFor(config), ...(isOwn && { clusterId: report.clusterId }) });
@@ -172,7 +180,7 @@ async function resume(
     if (!existsSync(join(path, PROMOTION_FILE))) {
       return outcomeOf('already_promoted', report, configFile, path);
     }
-    await finish({ configFile, config, keepConfig, folder, plan, onStep });
+    await finishPromotion({ configFile, config, keepConfig, folder, plan, onStep });
     return outcomeOf('promoted', report, configFile, path);
   } finally {
     folder.release();
@@ -197,7 +205,7 @@ function assertPromotable(path: string, config: ServerConfig, identity: LogIdent
  * Throws unless there is enough disk space to convert books of an earlier release, which a
  * promotion does on the way.
  */
-function assertSpaceToConvert(path: string, { units }: Findings): void {
+function assertSpaceToConvert(path: string, { units }: PromotionFindings): void {
   const files = units.map(({ unit }) => booksFileOf(path, unit));
   assertFreeSpace(planConversion(files, openUntouched), 'free some space, and run this again');
 }
@@ -216,7 +224,7 @@ function lock(path: string, identity: LogIdentity): DataFolder {
 }
 
 /** Returns the reports of all promotions that this data folder has been through. */
-function reportsIn(path: string): Report[] {
+function reportsIn(path: string): PromotionReport[] {
   return readdirSync(path)
     .filter((name) => name.startsWith(FORMER_CLUSTER_PREFIX))
     .map((name) => join(path, name, FormerFile.report))
@@ -225,11 +233,11 @@ function reportsIn(path: string): Report[] {
 }
 
 function outcomeOf(
-  state: Exclude<Outcome['state'], 'proposed'>,
-  report: Report,
+  state: Exclude<PromotionOutcome['state'], 'proposed'>,
+  report: PromotionReport,
   configFile: string,
   path: string,
-): Outcome {
+): PromotionOutcome {
   const fileOf = (name: string): string => join(formerFolderOf(path, report.formerClusterId), name);
   const successor = existsSync(fileOf(FormerFile.successor)) ? fileOf(FormerFile.successor) : null;
   const secret = successor

@@ -110,18 +110,18 @@ export const reportSchema = unsignedSchema.extend({
   signatures: z.array(z.string()),
 });
 
-export type Findings = z.output<typeof findingsSchema>;
+export type PromotionFindings = z.output<typeof findingsSchema>;
 export type UnsignedReport = z.output<typeof unsignedSchema>;
 /** The signed record of one disaster promotion (report.json). */
-export type Report = z.output<typeof reportSchema>;
+export type PromotionReport = z.output<typeof reportSchema>;
 
 /** Returns the code with which an operator confirms a promotion: a short hash of its findings. */
-export function confirmationOf(findings: Findings): string {
+export function confirmationOf(findings: PromotionFindings): string {
   const text = JSON.stringify(findingsSchema.parse(findings));
   return hash('sha256', text).slice(0, CONFIRMATION_DIGITS);
 }
 
-export function signReport(report: UnsignedReport, keys: readonly SignerKey[]): Report {
+export function signReport(report: UnsignedReport, keys: readonly SignerKey[]): PromotionReport {
   const signatures = keys.map((key) => signatureLine(signText(signedText(report), key)).trimEnd());
   return { ...unsignedSchema.parse(report), signatures };
 }
@@ -130,7 +130,10 @@ export function signReport(report: UnsignedReport, keys: readonly SignerKey[]): 
  * Returns those of `keys` that have signed the promotion report. Throws `bad_signature` if the
  * report was changed.
  */
-export function signersOfReport(report: Report, keys: readonly VerifierKey[]): VerifierKey[] {
+export function signersOfReport(
+  report: PromotionReport,
+  keys: readonly VerifierKey[],
+): VerifierKey[] {
   const note = { text: signedText(report), signatures: report.signatures.map(parseSignature) };
   return signersOf(note, keys).map(({ key }) => key);
 }
@@ -139,7 +142,7 @@ export function signersOfReport(report: Report, keys: readonly VerifierKey[]): V
  * Reads a promotion's report.json, or the output of `promote --confirm --json`. Throws
  * `bad_report`.
  */
-export function readReport(file: string): Report {
+export function readReport(file: string): PromotionReport {
   try {
     return reportSchema.parse(readJsonFile(file));
   } catch (cause) {

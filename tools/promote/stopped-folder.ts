@@ -61,8 +61,8 @@ export class StoppedFolder {
 
   /** Returns a unit's books, read-only, or null if the folder has none for that unit. */
   booksOf(unit: number): Books | null {
-    const known = this.#books.get(unit);
-    if (known !== undefined) return known;
+    const cached = this.#books.get(unit);
+    if (cached !== undefined) return cached;
     const meta = metaOf(this.path, unit);
     if (meta === null) return null;
     const [file, { clusterId }] = [booksFileOf(this.path, unit), this.identity];
@@ -80,7 +80,7 @@ export class StoppedFolder {
         scrub: refuseWrite,
         archive: refuseWrite,
         holdRuns: refuseWrite,
-        noteCheck: (corruption) => ({ endedMs: 0, corruption }),
+        recordCheck: (corruption) => ({ endedMs: 0, corruption }),
         foundCorrupt: () => {},
         isLocked: () => false,
         close: () => {},
@@ -182,7 +182,7 @@ class ReadOnlyDisk implements Disk {
   }
 
   size(name: string): number {
-    return this.#file(name)?.plainBytes ?? 0;
+    return this.#file(name)?.rawBytes ?? 0;
   }
 
   read(name: string, offset: number, length: number): Uint8Array {

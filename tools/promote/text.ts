@@ -1,14 +1,18 @@
 import { shortLine } from '../../server/system/text/plain-text.ts';
 import { table, timeText } from '../terminal/show.ts';
-import type { Outcome, PromotionFiles } from './promote.ts';
-import type { Findings, Report } from './report.ts';
+import type { PromotionFiles, PromotionOutcome } from './promote.ts';
+import type { PromotionFindings, PromotionReport } from './report.ts';
 
 export const REASON_CHARS_MAX = 1_000;
 const ACCOUNTS_NAMED = 20;
 const OVERRIDES = { both: '', alone: ' --accept-loss', ignored: ' --ignore-arbiter' } as const;
 
 /** Formats the outcome of `evenkeel promote` for the operator, with the next steps. */
-export function outcomeText(outcome: Outcome, configFile: string, keepConfig = false): string {
+export function outcomeText(
+  outcome: PromotionOutcome,
+  configFile: string,
+  keepConfig = false,
+): string {
   const { report } = outcome;
   const config = `--config ${shellWord(configFile)}`;
   const override = OVERRIDES[report.arbiter?.says ?? 'both'];
@@ -37,7 +41,7 @@ export function outcomeText(outcome: Outcome, configFile: string, keepConfig = f
   ].join('\n\n');
 }
 
-function unitsText({ units }: Findings): string {
+function unitsText({ units }: PromotionFindings): string {
   return table([
     ['unit', 'last entry kept', 'its time', 'entries cut off', 'open crossings'],
     ...units.map(({ unit, index, timestamp, entriesCutOff, openCrossings }) => {
@@ -47,7 +51,7 @@ function unitsText({ units }: Findings): string {
   ]);
 }
 
-function lossText(findings: Findings): string {
+function lossText(findings: PromotionFindings): string {
   const { isLossless, survives, resendFrom, cutOff, missingLedgers, partialAccounts } = findings;
   const beside = findings.formerServers.filter(({ city }) => city === findings.city);
   const from = `${timeText(BigInt(resendFrom))} (${resendFrom})`;
@@ -80,7 +84,7 @@ function lossText(findings: Findings): string {
     .join('\n');
 }
 
-function fenceText({ formerServers, hasSecret, isLossless, arbiter }: Findings): string {
+function fenceText({ formerServers, hasSecret, isLossless, arbiter }: PromotionFindings): string {
   if (formerServers.length === 0) {
     return 'The cluster has no other server, so it needs no promotion: this one can run as it is.';
   }
@@ -93,7 +97,7 @@ function fenceText({ formerServers, hasSecret, isLossless, arbiter }: Findings):
   return `No answer came from ${serversText(formerServers).toLowerCase()}. ${fenced}\n${split}${arbiterText(arbiter)}`;
 }
 
-function arbiterText(arbiter: Findings['arbiter']): string {
+function arbiterText(arbiter: PromotionFindings['arbiter']): string {
   if (arbiter === undefined) return '';
   const said = {
     both: 'says that this server has every commit. They stop when they read the promotion there',
@@ -103,7 +107,7 @@ function arbiterText(arbiter: Findings['arbiter']): string {
   return `\nThe arbiter ${arbiter.url} ${said[arbiter.says]}. The new cluster has no arbiter.`;
 }
 
-function stepsText(report: Report, files: PromotionFiles, config: string): string {
+function stepsText(report: PromotionReport, files: PromotionFiles, config: string): string {
   const steps = [
     files.successor !== null &&
       `Install the files of ${files.successor}: the configuration in place of the present one, and any secret beside the former one. Then delete that folder.`,
@@ -124,7 +128,7 @@ function stepsText(report: Report, files: PromotionFiles, config: string): strin
   ].join('\n');
 }
 
-function serversText(servers: Findings['formerServers']): string {
+function serversText(servers: PromotionFindings['formerServers']): string {
   const names = servers.map(({ id, zone }) => `${id} (${zone})`).join(', ');
   return `${servers.length === 1 ? 'Server' : 'Servers'} ${names}`;
 }

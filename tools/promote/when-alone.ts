@@ -14,9 +14,9 @@ import { loadConfig, type ServerConfig } from '../../server/system/config/config
 import { PROMOTION_FILE } from '../../server/system/files/promoted-folder.ts';
 import { ServerCalls } from '../../server/system/net/server-calls.ts';
 import { assertRewritable } from './config-file.ts';
-import { type Outcome, promote } from './promote.ts';
+import { type PromotionOutcome, promote } from './promote.ts';
 
-const LOOK_MS = 500;
+const POLL_MS = 500;
 /** How long to wait for the server to exit before its promotion. */
 const STOP_MS_MAX = 15_000;
 /**
@@ -26,11 +26,11 @@ const RESTART_MS_MAX = 6_000;
 /** Minimum delay before a failed promotion is retried. */
 const RETRY_MS = 10_000;
 
-export interface WhenAloneOptions {
+export interface AutoPromoteOptions {
   readonly configFile: string;
   readonly aloneMs: number;
   readonly log: LogLine;
-  readonly onPromoted: (outcome: Outcome) => void;
+  readonly onPromoted: (outcome: PromotionOutcome) => void;
   readonly signal: AbortSignal;
 }
 
@@ -41,13 +41,13 @@ export interface WhenAloneOptions {
  * Runs until `signal` is aborted, and keeps no state: after a crash, the data folder and the
  * arbiter show what is left to do.
  */
-export class WhenAlone {
-  readonly #options: WhenAloneOptions;
+export class AutoPromoter {
+  readonly #options: AutoPromoteOptions;
   /** The server's process, if this process had to start it because no supervisor did. */
   #child: ChildProcess | null = null;
-  #said = '';
+  #lastStatus = '';
 
-  constructor(options: WhenAloneOptions) {
+  constructor(options: AutoPromoteOptions) {
     this.#options = options;
   }
 
@@ -58,9 +58,10 @@ export class WhenAlone {
     assertRewritable(configFile, first);
     const tls = await openTls(first, log);
     tls?.watch();
-    const own = membersOf(first, null).filter(({ id }) => id === first.server);
-    const calls = new ServerCalls(memberChannels(() => own, tls));
-    const ask = () => calls.call(own[0]!.address, Cluster.method.getTopology, {}).catch(() => null);
+    const self = membersOf(first, null).filter(({ id }) => id === first.server);
+    const calls = new ServerCalls(memberChannels(() => self, tls));
+    const ask = () =>
+      calls.call(self[0]!.address, Cluster.method.getTopology, {}).catch(() => null);
     try {
       while (!signal.aborted) {
         const isUnfinished = existsSync(join(first.dataDir, PROMOTION_FILE));
@@ -69,7 +70,7 @@ export class WhenAlone {
           await this.#restart(first, ask);
           if (!isPromoted) await this.#pause(RETRY_MS);
         }
-        await this.#pause(LOOK_MS);
+        await this.#pause(POLL_MS);
       }
     } finally {
       calls.close();
@@ -80,12 +81,12 @@ export class WhenAlone {
   }
 
   #isDue(view: GetTopologyResponse | null): boolean {
-    const hindrance = hindranceOf(view);
+    const obstacle = obstacleOf(view);
     const { state, aloneMs = 0n } = view?.arbiter ?? {};
-    const said = hindrance ?? 'the arbiter says both, so this server can be promoted without loss';
-    if (said !== this.#said) this.#options.log(hindrance === null ? 'info' : 'warn', said);
-    this.#said = said;
-    return hindrance === null && (state === 'promoted' || aloneMs >= this.#options.aloneMs);
+    const status = obstacle ?? 'the arbiter says both, so this server can be promoted without loss';
+    if (status !== this.#lastStatus) this.#options.log(obstacle === null ? 'info' : 'warn', status);
+    this.#lastStatus = status;
+    return obstacle === null && (state === 'promoted' || aloneMs >= this.#options.aloneMs);
   }
 
   async #promote({ dataDir }: ServerConfig): Promise<boolean> {
@@ -105,7 +106,7 @@ export class WhenAlone {
     }
   }
 
-  async #onceStopped(attempt: () => Promise<Outcome>): Promise<Outcome> {
+  async #onceStopped(attempt: () => Promise<PromotionOutcome>): Promise<PromotionOutcome> {
     const untilMs = performance.now() + STOP_MS_MAX;
     for (;;) {
       try {
@@ -113,7 +114,7 @@ export class WhenAlone {
       } catch (error) {
         const isRunning = error instanceof EvenkeelError && error.code === 'server_running';
         if (!isRunning || performance.now() >= untilMs) throw error;
-        await sleep(LOOK_MS);
+        await sleep(POLL_MS);
       }
     }
   }
@@ -130,7 +131,7 @@ export class WhenAlone {
     const untilMs = performance.now() + RESTART_MS_MAX;
     while (performance.now() < untilMs && !signal.aborted) {
       if ((await ask()) !== null) return;
-      await this.#pause(LOOK_MS);
+      await this.#pause(POLL_MS);
     }
     if (signal.aborted || this.#child !== null) return;
     log('warn', 'no supervisor has started the server, so it runs as a child of this process');
@@ -150,7 +151,7 @@ export class WhenAlone {
 }
 
 /** Returns why the server could not be promoted without loss, or null if it could. */
-function hindranceOf(view: GetTopologyResponse | null): string | null {
+function obstacleOf(view: GetTopologyResponse | null): string | null {
   if (view === null) return 'the server does not answer, and is not promoted unless it runs';
   const { arbiter, serverId } = view;
   if (arbiter === undefined)

@@ -15,17 +15,17 @@ import {
 import { DAY_MS, type Day } from '../../bank/basics/dates.ts';
 import { derivedId, isDerivedFrom } from '../../bank/basics/derived-id.ts';
 import { TransferFlag } from '../../client/index.ts';
-import type { Batch } from './batch.ts';
-import type { AskedTransfer, Chain } from './chain.ts';
+import type { SalvageBatch } from './batch.ts';
+import type { LostChain, LostTransfer } from './chain.ts';
 
-type Lost = Chain<AskedTransfer>;
+type Lost = LostChain<LostTransfer>;
 /**
  * Why a lost chain of the bank's transfers must not be rebooked: the successor cluster books its
  * own version (`replaced`), the loan has changed, or the business day is not closed there.
  */
 type Fate = 'replaced' | 'loan_changed' | 'day_not_closed';
 
-interface Role {
+interface ChainAccess {
   /**
    * A loan order, end-of-day work, or the close of a business day. A close is never rebooked,
    * because it records the predecessor cluster's cut-offs and epoch.
@@ -48,35 +48,36 @@ const { turn, charge, total, closed, worked, opening, limit, progress, rateTaken
  * books have diverged.
  */
 export class BankChains {
-  readonly #places = new WeakMap<Lost, number>();
+  readonly #positions = new WeakMap<Lost, number>();
   #count = 0;
   /** For each diverged part of the books, the position of the first chain from which it differs. */
-  readonly #parted = new Map<string, number>();
+  readonly #divergedAt = new Map<string, number>();
 
   /**
    * Returns why one of the bank's lost chains must not be rebooked, or undefined. Call it again
    * after an earlier chain was dropped.
    */
-  fateOf(chain: Lost, batch: Batch<AskedTransfer>): Fate | undefined {
-    const role = roleOf(chain);
-    if (role === null || chain.members.every((one) => batch.isPresent(one))) return undefined;
-    const place = this.#places.get(chain) ?? ++this.#count;
-    this.#places.set(chain, place);
-    const head = chain.members[0]!;
-    const hasParted = (part: string): boolean => (this.#parted.get(part) ?? place) < place;
-    const ids = [...chain.members.map(({ asked }) => asked.id), ...firstIdsOf(chain)];
+  fateOf(chain: Lost, batch: SalvageBatch<LostTransfer>): Fate | undefined {
+    const access = accessOf(chain);
+    if (access === null || chain.members.every((one) => batch.isPresent(one))) return undefined;
+    const position = this.#positions.get(chain) ?? ++this.#count;
+    this.#positions.set(chain, position);
+    const first = chain.members[0]!;
+    const hasDiverged = (part: string): boolean =>
+      (this.#divergedAt.get(part) ?? position) < position;
+    const ids = [...chain.members.map(({ event }) => event.id), ...firstIdsOf(chain)];
     const isOvertaken = ids.some((id) => batch.found.has(id));
-    if (role.kind === 'close' && !isOvertaken) {
-      this.#part([`open day ${head.asked.ledger}`], place);
+    if (access.kind === 'close' && !isOvertaken) {
+      this.#diverge([`open day ${first.event.ledger}`], position);
       return 'day_not_closed';
     }
-    const isOutdated = isOvertaken || role.reads.some(hasParted);
-    if (role.kind !== 'order') return isOutdated ? 'replaced' : undefined;
+    const isOutdated = isOvertaken || access.reads.some(hasDiverged);
+    if (access.kind !== 'order') return isOutdated ? 'replaced' : undefined;
     // A deposit's closing has no caller-chosen id, and ends with a derived one.
-    const closing = chain.members.find(({ asked }) => asked.code === TransferCode.depositClosed);
-    if (batch.isPresent(closing ?? head)) return 'replaced';
-    if (!isOutdated || batch.found.has(head.asked.id)) return undefined;
-    return !isOvertaken && hasParted(`open day ${head.asked.ledger}`)
+    const closing = chain.members.find(({ event }) => event.code === TransferCode.depositClosed);
+    if (batch.isPresent(closing ?? first)) return 'replaced';
+    if (!isOutdated || batch.found.has(first.event.id)) return undefined;
+    return !isOvertaken && hasDiverged(`open day ${first.event.ledger}`)
       ? 'day_not_closed'
       : 'loan_changed';
   }
@@ -85,15 +86,15 @@ export class BankChains {
    * Records that a chain is not rebooked, so that what it would have changed counts as diverged.
    * Call `fateOf` first.
    */
-  drop(chain: Lost, batch: Batch<AskedTransfer>): void {
-    const place = this.#places.get(chain);
-    if (place !== undefined && !hasSameEffect(chain, batch))
-      this.#part(roleOf(chain)!.writes, place);
+  drop(chain: Lost, batch: SalvageBatch<LostTransfer>): void {
+    const position = this.#positions.get(chain);
+    if (position !== undefined && !hasSameEffect(chain, batch))
+      this.#diverge(accessOf(chain)!.writes, position);
   }
 
-  #part(parts: readonly string[], place: number): void {
+  #diverge(parts: readonly string[], position: number): void {
     for (const part of parts)
-      this.#parted.set(part, Math.min(this.#parted.get(part) ?? place, place));
+      this.#divergedAt.set(part, Math.min(this.#divergedAt.get(part) ?? position, position));
   }
 }
 
@@ -101,17 +102,17 @@ export class BankChains {
  * Classifies one of the bank's chains, with its read and write sets. Returns null if it is not the
  * bank's, or can be rebooked like any other.
  */
-function roleOf(chain: Lost): Role | null {
-  const { id, code, ledger } = chain.members[0]!.asked;
+function accessOf(chain: Lost): ChainAccess | null {
+  const { id, code, ledger } = chain.members[0]!.event;
   // Another program may use the same codes.
   const isDerived = isDerivedFrom(id, dayIn(id));
-  const [loan, days, work] = [loanOf(chain), `days ${ledger}`, `work ${ledger}`];
+  const [loan, days, work] = [loanKeyOf(chain), `days ${ledger}`, `work ${ledger}`];
   if (loan?.startsWith('deposit ')) {
     // Opening a deposit depends only on the current account's balance, which the ledger checks.
     if (code === TransferCode.depositOpened) return { kind: 'order', reads: [], writes: [loan] };
     const isEarly = chain.members.some(
-      ({ asked }) =>
-        asked.code === TransferCode.paidOut && (asked.flags & TransferFlag.balancingDebit) === 0,
+      ({ event }) =>
+        event.code === TransferCode.paidOut && (event.flags & TransferFlag.balancingDebit) === 0,
     );
     if (isEarly)
       return { kind: 'order', reads: [loan, days, `open day ${ledger}`], writes: [loan] };
@@ -120,7 +121,7 @@ function roleOf(chain: Lost): Role | null {
   if (loan !== undefined) {
     if (isDerived && (code === charge || code === turn))
       return { kind: 'work', reads: [loan, days], writes: [loan, work] };
-    if (chain.members.some(({ asked }) => asked.code === turn))
+    if (chain.members.some(({ event }) => event.code === turn))
       return { kind: 'order', reads: [loan, `open day ${ledger}`], writes: [loan] };
     // A draw on a credit line depends only on the limit, which the ledger enforces.
     return code === limit ? { kind: 'order', reads: [], writes: [loan] } : null;
@@ -143,7 +144,7 @@ function roleOf(chain: Lost): Role | null {
 /**
  * Returns a key for the loan or deposit that a chain of transfers belongs to, or undefined if none.
  */
-export function loanOf(chain: Lost): string | undefined {
+export function loanKeyOf(chain: Lost): string | undefined {
   const passage = accountOf(chain, IdEnd.interest);
   if (passage !== undefined) return `deposit ${passage}`;
   const account =
@@ -153,8 +154,8 @@ export function loanOf(chain: Lost): string | undefined {
 
 function accountOf({ members }: Lost, code: number): bigint | undefined {
   return members
-    .flatMap(({ asked }) => [asked.debitAccountId, asked.creditAccountId])
-    .find((id) => hasBankId(id, members[0]!.asked.ledger, code));
+    .flatMap(({ event }) => [event.debitAccountId, event.creditAccountId])
+    .find((id) => hasBankId(id, members[0]!.event.ledger, code));
 }
 
 /**
@@ -163,7 +164,7 @@ function accountOf({ members }: Lost, code: number): bigint | undefined {
  * cluster.
  */
 export function firstIdsOf({ members }: Lost): bigint[] {
-  return members.flatMap(({ asked: { id, code, debitAccountId, creditAccountId, userData32 } }) => {
+  return members.flatMap(({ event: { id, code, debitAccountId, creditAccountId, userData32 } }) => {
     const day = dayIn(id);
     const principal = siblingId(debitAccountId, BorrowerCode.principal);
     if (code === charge && hasIdEnd(creditAccountId, IdEnd.interest))
@@ -183,16 +184,16 @@ function dayIn(id: bigint): Day {
  * Whether the successor cluster has already booked a loan's lost chain again, at the same loan
  * version and from the same state.
  */
-function hasSameEffect(chain: Lost, batch: Batch<AskedTransfer>): boolean {
+function hasSameEffect(chain: Lost, batch: SalvageBatch<LostTransfer>): boolean {
   const { members } = chain;
-  if (loanOf(chain) === undefined || !batch.isPresent(members[0]!)) return false;
-  const at = members.findIndex(({ asked }) => asked.code === turn);
-  const mark = members[at];
-  if (mark === undefined) return true;
-  const timeOf = (i: number): bigint => batch.found.get(members[i]!.asked.id)!.timestamp;
-  if (!batch.isPresent(mark) || timeOf(at) !== timeOf(0) + BigInt(at)) return false;
+  if (loanKeyOf(chain) === undefined || !batch.isPresent(members[0]!)) return false;
+  const at = members.findIndex(({ event }) => event.code === turn);
+  const version = members[at];
+  if (version === undefined) return true;
+  const timeOf = (i: number): bigint => batch.found.get(members[i]!.event.id)!.timestamp;
+  if (!batch.isPresent(version) || timeOf(at) !== timeOf(0) + BigInt(at)) return false;
   // An instalment loan's version record describes the whole event. A credit line's has only its
   // number.
-  const isStep = mark.asked.userData128 !== 0n;
-  return isStep || members.every((one) => one.asked.code !== charge || batch.isPresent(one));
+  const hasEvent = version.event.userData128 !== 0n;
+  return hasEvent || members.every((one) => one.event.code !== charge || batch.isPresent(one));
 }

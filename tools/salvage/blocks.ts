@@ -1,14 +1,14 @@
 import { TransferFlag } from '../../client/index.ts';
 import { BLOCKING } from '../../ledger/block.ts';
-import type { AskedTransfer } from './chain.ts';
+import type { LostTransfer } from './chain.ts';
 
 /**
  * Whether a transfer sets or lifts an account block (freeze), which needs the role `compliance`.
  */
-export function setsOrLiftsBlock({ flags }: AskedTransfer): boolean {
+export function setsOrLiftsBlock({ flags }: LostTransfer): boolean {
   return (flags & BLOCKING) !== 0;
 }
 
-export function isBlock(asked: AskedTransfer): boolean {
+export function isBlock(asked: LostTransfer): boolean {
   return setsOrLiftsBlock(asked) && (asked.flags & TransferFlag.pending) !== 0;
 }

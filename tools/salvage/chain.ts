@@ -4,9 +4,9 @@ import type { NewAccount, NewTransfer } from '../../client/index.ts';
  * An account or transfer recovered from the lost cluster's disks, as a member of a chain (linked
  * events that succeed or fail together).
  */
-export interface Member<Asked> {
+export interface ChainMember<T> {
   /** The account or transfer as it is resent. Its timestamp is 0 unless it is imported. */
-  readonly asked: Asked;
+  readonly event: T;
   /** The timestamp that the lost cluster assigned. */
   readonly timestamp: bigint;
   /**
@@ -25,8 +25,8 @@ export interface Member<Asked> {
  * Accounts or transfers that the lost cluster booked atomically, recovered from its disks. A single
  * event is a chain of one.
  */
-export interface Chain<Asked> {
-  readonly members: readonly Member<Asked>[];
+export interface LostChain<T> {
+  readonly members: readonly ChainMember<T>[];
   /** Whether the old disks show that the chain was committed. Otherwise it was only logged. */
   readonly isCommitted: boolean;
   /**
@@ -42,5 +42,5 @@ export interface Chain<Asked> {
   readonly hasExpired?: boolean;
 }
 
-export type AskedAccount = Required<NewAccount>;
-export type AskedTransfer = Required<Omit<NewTransfer, 'note'>> & Pick<NewTransfer, 'note'>;
+export type LostAccount = Required<NewAccount>;
+export type LostTransfer = Required<Omit<NewTransfer, 'note'>> & Pick<NewTransfer, 'note'>;

@@ -12,7 +12,7 @@ const TIMES_PER_PAUSE = 4_096;
  * One unit's record of a transfer, found on the lost cluster's disks. A cross-unit transfer has
  * several.
  */
-export interface Part {
+export interface TransferPart {
   readonly unit: number;
   /**
    * The packed transfer: a booked row, or the record of a cross-unit transfer that is in flight
@@ -42,22 +42,22 @@ export interface Part {
 }
 
 /** A chain of transfers, or a single one, reassembled from several units' records. */
-export interface Assembled {
+export interface AssembledChain {
   /** For each transfer of the chain, its records from the various units. */
-  readonly members: readonly (readonly Part[])[];
+  readonly members: readonly (readonly TransferPart[])[];
   readonly isWhole: boolean;
 }
 
-type Stored = Record<'unit' | 'at' | 'channel' | 'isChained' | 'rowid', bigint> & {
+type PartRow = Record<'unit' | 'at' | 'channel' | 'isChained' | 'rowid', bigint> & {
   readonly words: Buffer;
   readonly requested: Buffer | null;
   readonly chain: bigint | null;
 };
-type Found = Part & Pick<Stored, 'rowid' | 'chain'>;
+type StoredPart = TransferPart & Pick<PartRow, 'rowid' | 'chain'>;
 
 /** One chain of transfers, or several that the rows can't distinguish. */
 interface Group {
-  readonly members: Found[][];
+  readonly members: StoredPart[][];
   isWhole: boolean;
 }
 
@@ -86,7 +86,7 @@ export class CrossingRows {
   readonly #insert: Statement;
   readonly #atTime: Statement;
   readonly #ofChain: Statement;
-  readonly #mark: Statement;
+  readonly #setChain: Statement;
   #chains = 0;
 
   constructor() {
@@ -101,13 +101,13 @@ export class CrossingRows {
     this.#insert = prepare('INSERT INTO part VALUES (?, ?, ?, ?, ?, ?, ?, NULL)');
     this.#atTime = prepare('SELECT rowid, * FROM part WHERE time = ?');
     this.#ofChain = prepare('SELECT rowid, * FROM part WHERE chain = ? ORDER BY time');
-    this.#mark = prepare('UPDATE part SET chain = ? WHERE rowid = ?');
+    this.#setChain = prepare('UPDATE part SET chain = ? WHERE rowid = ?');
   }
 
-  add({ unit, words, requested, at, channel, isChained }: Part): void {
+  add({ unit, words, requested, at, channel, isChained }: TransferPart): void {
     const [row, amount] = [joinWords([words]), requested && joinWords([requested])];
     const flag = isChained ? 1n : 0n;
-    this.#insert.run(timeOf(words), BigInt(unit), row, amount, at, BigInt(channel), flag);
+    this.#insert.run(timestampOf(words), BigInt(unit), row, amount, at, BigInt(channel), flag);
   }
 
   /**
@@ -118,7 +118,7 @@ export class CrossingRows {
     const sql = `SELECT DISTINCT time FROM part WHERE time > ? AND isChained ORDER BY time LIMIT ${TIMES_PER_PAUSE}`;
     const timesAfter = this.#database.prepare(sql).safeIntegers().pluck();
     let waiting: Draft[] = [];
-    let [last, doubtfulThrough] = [-1n, -1n];
+    let [last, suspectThrough] = [-1n, -1n];
     for (let times = timesAfter.all(last); times.length > 0; times = timesAfter.all(last)) {
       await pause(`joining chains over units: ${this.#chains} so far`);
       for (const time of times as bigint[]) {
@@ -133,11 +133,11 @@ export class CrossingRows {
         for (const { group } of stuck.filter((draft) => !unsure.includes(draft))) {
           group.isWhole = false;
           // The members after a gap would look like a chain of their own.
-          doubtfulThrough = last + BigInt(EVENTS_PER_REQUEST_MAX);
+          suspectThrough = last + BigInt(EVENTS_PER_REQUEST_MAX);
         }
         const begun = left.map((parts) => {
           // A crossing's record comes with all members of its chain.
-          const isWhole = !parts.every(isRow) || (time > doubtfulThrough && time <= completeBefore);
+          const isWhole = !parts.every(isRow) || (time > suspectThrough && time <= completeBefore);
           const group = { members: [], isWhole };
           return append({ group, offsets: new Map(), isOpen: false }, parts);
         });
@@ -153,8 +153,8 @@ export class CrossingRows {
   }
 
   /** Returns the chain, or the single transfer, to which an added row belongs. */
-  chainOf(row: Uint32Array): Assembled {
-    const parts = membersOf(this.#atTime.all(timeOf(row))).find(([one]) =>
+  chainOf(row: Uint32Array): AssembledChain {
+    const parts = membersOf(this.#atTime.all(timestampOf(row))).find(([one]) =>
       isSame(one!.words, row),
     )!;
     const { chain } = parts[0]!;
@@ -169,7 +169,7 @@ export class CrossingRows {
   #store({ members, isWhole }: Group): void {
     this.#chains += 1;
     const chain = BigInt(isWhole ? this.#chains : -this.#chains);
-    for (const { rowid } of members.flat()) this.#mark.run(chain, rowid);
+    for (const { rowid } of members.flat()) this.#setChain.run(chain, rowid);
   }
 }
 
@@ -177,8 +177,8 @@ export class CrossingRows {
  * Extends each partial chain by its next member, which is removed from `left`. Returns the chains
  * that were extended.
  */
-function extend(drafts: readonly Draft[], left: Found[][]): Draft[] {
-  const take = (draft: Draft, parts: Found[]): Draft =>
+function extend(drafts: readonly Draft[], left: StoredPart[][]): Draft[] {
+  const take = (draft: Draft, parts: StoredPart[]): Draft =>
     append(draft, left.splice(left.indexOf(parts), 1)[0]!);
   const extended = drafts.flatMap((draft) => {
     const next = left.find((parts) => agreements(draft, parts).includes(true));
@@ -201,17 +201,17 @@ function extend(drafts: readonly Draft[], left: Found[][]): Draft[] {
   return extended;
 }
 
-function agreements({ offsets }: Draft, parts: readonly Part[]): boolean[] {
+function agreements({ offsets }: Draft, parts: readonly TransferPart[]): boolean[] {
   return parts
-    .filter((part) => offsets.has(laneOf(part)))
-    .map((part) => offsets.get(laneOf(part)) === offsetOf(part));
+    .filter((part) => offsets.has(sourceOf(part)))
+    .map((part) => offsets.get(sourceOf(part)) === offsetOf(part));
 }
 
 /**
  * Whether a transfer could be a partial chain's next member, with no evidence either way: it has
  * only booked rows, in units that the chain has not touched.
  */
-function mayFollow(draft: Draft, parts: readonly Part[]): boolean {
+function mayFollow(draft: Draft, parts: readonly TransferPart[]): boolean {
   return parts.every(isRow) && agreements(draft, parts).length === 0;
 }
 
@@ -236,11 +236,12 @@ function groupsOf(drafts: readonly Draft[]): Set<Group> {
  * Sorts the transfers of merged chains into the order in which the units booked them, as far as the
  * units agree.
  */
-export function inOrderOfRows(members: Assembled['members']): Assembled['members'] {
+export function inOrderOfRows(members: AssembledChain['members']): AssembledChain['members'] {
   const rows = members.flat().filter(isRow);
   rows.sort((a, b) => Number(b.at - a.at));
   const stacks = Map.groupBy(rows, ({ unit }) => unit);
-  const isNext = (part: Part): boolean => !isRow(part) || stacks.get(part.unit)!.at(-1) === part;
+  const isNext = (part: TransferPart): boolean =>
+    !isRow(part) || stacks.get(part.unit)!.at(-1) === part;
   const left = [...members];
   return members.map(() => {
     const at = left.findIndex((parts) => parts.every(isNext));
@@ -253,27 +254,27 @@ export function inOrderOfRows(members: Assembled['members']): Assembled['members
   });
 }
 
-function append(draft: Draft, parts: Found[]): Draft {
+function append(draft: Draft, parts: StoredPart[]): Draft {
   draft.group.members.push(parts);
   draft.isOpen = isLinked(parts[0]!.words, 0);
-  for (const part of parts) draft.offsets.set(laneOf(part), offsetOf(part));
+  for (const part of parts) draft.offsets.set(sourceOf(part), offsetOf(part));
   return draft;
 }
 
-function laneOf({ unit, channel }: Part): string {
+function sourceOf({ unit, channel }: TransferPart): string {
   return `${unit} ${channel}`;
 }
 
-function offsetOf({ at, words }: Part): bigint {
-  return at - timeOf(words);
+function offsetOf({ at, words }: TransferPart): bigint {
+  return at - timestampOf(words);
 }
 
 /** Groups stored records by their transfer. They must be sorted by timestamp. */
-function membersOf(stored: readonly unknown[]): Found[][] {
-  const members: Found[][] = [];
+function membersOf(stored: readonly unknown[]): StoredPart[][] {
+  const members: StoredPart[][] = [];
   let firstOfTime = 0;
-  for (const one of stored as Stored[]) {
-    const part: Found = {
+  for (const one of stored as PartRow[]) {
+    const part: StoredPart = {
       ...one,
       unit: Number(one.unit),
       words: asWords(one.words),
@@ -282,10 +283,11 @@ function membersOf(stored: readonly unknown[]): Found[][] {
       isChained: one.isChained === 1n,
     };
     const before = members.at(-1)?.[0]?.words;
-    if (before !== undefined && timeOf(before) !== timeOf(part.words)) firstOfTime = members.length;
-    const known = members.slice(firstOfTime).find(([other]) => isSame(other!.words, part.words));
-    if (known === undefined) members.push([part]);
-    else known.push(part);
+    if (before !== undefined && timestampOf(before) !== timestampOf(part.words))
+      firstOfTime = members.length;
+    const existing = members.slice(firstOfTime).find(([other]) => isSame(other!.words, part.words));
+    if (existing === undefined) members.push([part]);
+    else existing.push(part);
   }
   return members;
 }
@@ -299,10 +301,10 @@ function isSame(a: Uint32Array, b: Uint32Array): boolean {
   return sameId(a, id, b, id) && sameId(a, debitAccountId, b, debitAccountId);
 }
 
-export function isRow({ channel }: Part): boolean {
+export function isRow({ channel }: TransferPart): boolean {
   return channel === 0;
 }
 
-export function timeOf(record: Uint32Array): bigint {
+export function timestampOf(record: Uint32Array): bigint {
   return u64At(record, TransferWord.timestamp);
 }

@@ -4,10 +4,10 @@ import {
   type EvenkeelClient,
   TransferFlag,
 } from '../../client/index.ts';
-import { loanOf } from './bank-chains.ts';
-import type { AskedTransfer, Chain } from './chain.ts';
+import { loanKeyOf } from './bank-chains.ts';
+import type { LostChain, LostTransfer } from './chain.ts';
 import { lookUpUnarchived } from './look-up.ts';
-import type { Line } from './salvage.ts';
+import type { SalvageLine } from './salvage.ts';
 
 /** Maximum number of ids in one call of `eraseNotes`. */
 const IDS_AT_ONCE = 256;
@@ -23,12 +23,13 @@ const ORDER_NS_MAX = 100n;
  * cluster, whatever their ids.
  */
 export async function withOrderErased(
-  chain: Chain<AskedTransfer>,
+  chain: LostChain<LostTransfer>,
   successor: Pick<EvenkeelClient, 'lookupTransfers' | 'queryTransfers'>,
   erased: Set<bigint>,
-): Promise<Chain<AskedTransfer>> {
-  if (!chain.members.some(({ lostNote }) => lostNote === 'erased') || !loanOf(chain)) return chain;
-  const { id, ledger, code } = chain.members[0]!.asked;
+): Promise<LostChain<LostTransfer>> {
+  if (!chain.members.some(({ lostNote }) => lostNote === 'erased') || !loanKeyOf(chain))
+    return chain;
+  const { id, ledger, code } = chain.members[0]!.event;
   const [head] = await lookUpUnarchived(successor, [id]);
   if (head?.ledger === ledger && head.code === code) {
     const times = { from: head.timestamp, to: head.timestamp + ORDER_NS_MAX };
@@ -37,10 +38,10 @@ export async function withOrderErased(
       if ((one.flags & TransferFlag.noted) !== 0) erased.add(one.id);
   }
   const members = chain.members.map((member) => {
-    const { note, ...asked } = member.asked;
+    const { note, ...asked } = member.event;
     if (note === undefined) return member;
     const left = note.valueDay === undefined ? {} : { note: { valueDay: note.valueDay } };
-    return { ...member, asked: { ...asked, ...left }, lostNote: 'erased' as const };
+    return { ...member, event: { ...asked, ...left }, lostNote: 'erased' as const };
   });
   return { ...chain, members };
 }
@@ -55,16 +56,16 @@ export async function withOrderErased(
 export async function* salvageErasures(
   transferIds: readonly bigint[],
   successor: Pick<EvenkeelClient, 'lookupTransfers' | 'eraseNotes'>,
-  { books, complies }: { readonly books: boolean; readonly complies: boolean },
-): AsyncGenerator<Line> {
+  { book, mayErase }: { readonly book: boolean; readonly mayErase: boolean },
+): AsyncGenerator<SalvageLine> {
   for (let at = 0; at < transferIds.length; at += IDS_AT_ONCE) {
     const ids = transferIds.slice(at, at + IDS_AT_ONCE);
     let missing = await withText(successor, ids);
-    let done: Pick<Line, 'notSent' | 'outcome' | 'status'> = {};
-    if (!complies) done = { notSent: 'needs_compliance' };
-    else if (books && missing.length > 0) [missing, done] = await erase(successor, missing);
+    let done: Pick<SalvageLine, 'notSent' | 'outcome' | 'status'> = {};
+    if (!mayErase) done = { notSent: 'needs_compliance' };
+    else if (book && missing.length > 0) [missing, done] = await erase(successor, missing);
     for (const id of ids) {
-      const line = { kind: 'erasure', asked: { id }, committed: true } as const;
+      const line = { kind: 'erasure', event: { id }, committed: true } as const;
       yield missing.includes(id)
         ? { ...line, state: 'missing', ...done }
         : { ...line, state: 'present' };
@@ -96,7 +97,7 @@ async function withText(
 async function erase(
   successor: Pick<EvenkeelClient, 'eraseNotes'>,
   ids: readonly bigint[],
-): Promise<[readonly bigint[], Pick<Line, 'outcome' | 'status'>]> {
+): Promise<[readonly bigint[], Pick<SalvageLine, 'outcome' | 'status'>]> {
   try {
     const erased = (await successor.eraseNotes(ids)).filter(({ status }) => status === 'erased');
     return [erased.map(({ id }) => id), { outcome: 'booked' }];

@@ -1,6 +1,6 @@
 import { EntryKind } from '../../consensus/types.ts';
-import { isMember } from '../../ledger/crossing-kind.ts';
-import { askedMembers, type Members } from '../../ledger/crossings/members.ts';
+import { isChainMember } from '../../ledger/crossing-kind.ts';
+import { type ChainMembers, forwardedMembers } from '../../ledger/crossings/members.ts';
 import { readEntry } from '../../ledger/entry.ts';
 import { RECORD_WORDS, SubBatchKind } from '../../ledger/layout.ts';
 import { EntryUnpacker } from '../../ledger/packed-entry.ts';
@@ -11,7 +11,7 @@ const READ_BYTES = 1 << 20;
 /** One attempt at a chain that spans units, as found in a unit's Raft log. It may have failed. */
 export interface LoggedChain {
   /** The chain's packed accounts or transfers. Valid only until the next chain is yielded. */
-  readonly members: Members;
+  readonly members: ChainMembers;
   readonly askedBy: number;
 }
 
@@ -37,7 +37,7 @@ export async function* loggedChains(
 }
 
 /** Returns a copy of each packed account or transfer of a logged chain. */
-export function recordsOf({ words, at, stride, count }: Members): Uint32Array[] {
+export function recordsOf({ words, at, stride, count }: ChainMembers): Uint32Array[] {
   const starts = Array.from({ length: count }, (_, i) => at + i * stride);
   return starts.map((start) => words.slice(start, start + RECORD_WORDS));
 }
@@ -46,9 +46,10 @@ function* chainsIn(words: Uint32Array): Generator<LoggedChain> {
   for (const subBatch of readEntry(words).subBatches) {
     if (subBatch.kind !== SubBatchKind.decide) continue;
     for (let item = 0; item < subBatch.count; ) {
-      const members = askedMembers(subBatch, words, item, 0);
+      const members = forwardedMembers(subBatch, words, item, 0);
       item += members.count;
-      if (isMember(members.kind) && members.doubt === 0) yield { members, askedBy: subBatch.unit };
+      if (isChainMember(members.kind) && members.provisional === 0)
+        yield { members, askedBy: subBatch.unit };
     }
   }
 }

@@ -2,12 +2,12 @@ import type { BundlePart, BundleRequest } from '../../ledger/audit/bundle/reques
 import { parseCheckpoint } from '../../ledger/audit/checkpoint.ts';
 import { parseNote } from '../../ledger/audit/note.ts';
 import { exportBundle } from '../../server/audit/export/bundle.ts';
+import { inChunks } from '../../server/audit/export/chunks.ts';
 import { type OpenLogs, openLogs } from '../../server/audit/export/open-logs.ts';
 import { newestEpoch } from '../../server/audit/export/period.ts';
-import { inPieces } from '../../server/audit/export/pieces.ts';
 import { openUntouched } from '../../server/books/file/untouched.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
-import type { Report } from '../promote/report.ts';
+import type { PromotionReport } from '../promote/report.ts';
 
 /**
  * An audit bundle of the records that a disaster promotion lost, exported from the old disks: all
@@ -25,7 +25,7 @@ export class LostBundle {
    */
   constructor(
     folders: readonly string[],
-    report: Report,
+    report: PromotionReport,
     secretFile: string,
     since: readonly string[],
   ) {
@@ -48,10 +48,10 @@ export class LostBundle {
   }
 
   /** Exports the bundle's files, in chunks. Throws the errors of `exportBundle`. */
-  pieces(): Iterable<BundlePart> {
+  chunks(): Iterable<BundlePart> {
     const [from, to] = [{ epoch: this.fromEpoch }, { epoch: this.toEpoch }];
     const request: BundleRequest = { scope: { kind: 'all' }, from, to, since: this.#since };
-    return inPieces(exportBundle(this.#logs, request));
+    return inChunks(exportBundle(this.#logs, request));
   }
 
   close(): void {

@@ -1,5 +1,5 @@
 import { BLOCKED } from '../../ledger/block.ts';
-import { kindOf } from '../../ledger/crossing-kind.ts';
+import { crossingKindOf } from '../../ledger/crossing-kind.ts';
 import {
   AccountFlag,
   AccountWord,
@@ -14,25 +14,25 @@ import { CREATED } from '../../ledger/status.ts';
 import { isHighHalfMax } from '../../ledger/u128.ts';
 import { readSafeU64 } from '../../ledger/words.ts';
 import { TIMESTAMP_MAX } from '../../server/core/reads/source.ts';
-import type { AskedAccount, Chain, Member } from './chain.ts';
+import type { ChainMember, LostAccount, LostChain } from './chain.ts';
 import { loggedChains, recordsOf } from './logged-chains.ts';
 import type { OldCluster, OldUnit, Pause } from './old-cluster.ts';
 
 const { linked, imported, closed } = AccountFlag;
 
-interface Place {
+interface AccountRef {
   readonly unit: OldUnit;
   readonly handle: number;
 }
 
 /** Accounts created consecutively in one unit, of which all but the last have the flag `linked`. */
-interface Run extends Place {
+interface AccountRun extends AccountRef {
   readonly timestamp: bigint;
   count: number;
   /** Whether the last account is linked too, so that the chain continues in another unit. */
   isOpen: boolean;
   /** Unterminated runs of other units, which are sent ahead of this one in the same chain. */
-  before?: Run[];
+  before?: AccountRun[];
 }
 
 /**
@@ -47,44 +47,44 @@ export async function* oldAccounts(
   old: OldCluster,
   lookUp: (ids: readonly bigint[]) => Promise<ReadonlyMap<bigint, unknown>>,
   pause: Pause,
-): AsyncGenerator<Chain<AskedAccount>> {
+): AsyncGenerator<LostChain<LostAccount>> {
   const inChains = new Set<bigint>();
-  const chains: Chain<AskedAccount>[] = [];
+  const chains: LostChain<LostAccount>[] = [];
   const decided = decidedIds(old);
   for (const records of await chainsInLogs(old, pause)) {
     const chain = chainOverUnits(old, records, decided);
-    if (chain === null || chain.members.some(({ asked }) => inChains.has(asked.id))) continue;
-    for (const { asked } of chain.members) inChains.add(asked.id);
+    if (chain === null || chain.members.some(({ event }) => inChains.has(event.id))) continue;
+    for (const { event } of chain.members) inChains.add(event.id);
     chains.push(chain);
   }
   const runs = old.units.flatMap((unit) => runsOf(unit, inChains));
   runs.sort((a, b) => Number(a.timestamp - b.timestamp));
-  const idAt = (place: Place): bigint => memberAt(place).asked.id;
+  const idAt = (ref: AccountRef): bigint => memberAt(ref).event.id;
   const present = await lookUp(
-    runs.some(({ isOpen }) => isOpen) ? runs.flatMap(placesOf).map(idAt) : [],
+    runs.some(({ isOpen }) => isOpen) ? runs.flatMap(refsOf).map(idAt) : [],
   );
-  const isMissing = (place: Place): boolean => !present.has(idAt(place));
-  const wanted = runs.filter((run) => run.isOpen || placesOf(run).every(isMissing));
+  const isMissing = (ref: AccountRef): boolean => !present.has(idAt(ref));
+  const wanted = runs.filter((run) => run.isOpen || refsOf(run).every(isMissing));
   const joined = new Set(wanted.filter((run, i) => run.isOpen && joinNearest(old, wanted, i)));
   for (const run of runs) {
-    const own = placesOf(run).filter((place) => !joined.has(run) || !isMissing(place));
-    const places = [...(run.before ?? []).flatMap(placesOf).filter(isMissing), ...own];
-    if (places.length === 0) continue;
-    const members = places.map(memberAt);
-    yield { members, isCommitted: places.every(isCommitted), isWhole: !run.isOpen };
+    const own = refsOf(run).filter((ref) => !joined.has(run) || !isMissing(ref));
+    const refs = [...(run.before ?? []).flatMap(refsOf).filter(isMissing), ...own];
+    if (refs.length === 0) continue;
+    const members = refs.map(memberAt);
+    yield { members, isCommitted: refs.every(isCommitted), isWhole: !run.isOpen };
   }
   // These chains come last: they are never imported, and an import must precede all newer accounts.
   yield* chains;
 }
 
-function placesOf({ unit, handle, count }: Run): Place[] {
+function refsOf({ unit, handle, count }: AccountRun): AccountRef[] {
   return Array.from({ length: count }, (_, i) => ({ unit, handle: handle + i }));
 }
 
-function runsOf(unit: OldUnit, inChains: ReadonlySet<bigint>): Run[] {
+function runsOf(unit: OldUnit, inChains: ReadonlySet<bigint>): AccountRun[] {
   const { machine } = unit;
   const record = new Uint32Array(RECORD_WORDS);
-  const runs: Run[] = [];
+  const runs: AccountRun[] = [];
   for (let handle = unit.fromAccount; handle < machine.accountCount; handle += 1) {
     machine.readAccount(handle, record, 0);
     // Skip clearing accounts, and the parts of a spread account in the units that don't own it.
@@ -107,16 +107,21 @@ function runsOf(unit: OldUnit, inChains: ReadonlySet<bigint>): Run[] {
  * Attaches the unterminated run of linked accounts at index `i` to the nearest run of another unit
  * that can end its chain. Returns false if there is none.
  */
-function joinNearest({ completeBefore }: OldCluster, runs: readonly Run[], i: number): boolean {
+function joinNearest(
+  { completeBefore }: OldCluster,
+  runs: readonly AccountRun[],
+  i: number,
+): boolean {
   const run = runs[i]!;
   if (run.timestamp > completeBefore) return false;
-  const nearest = (step: number): Run[] => {
+  const nearest = (step: number): AccountRun[] => {
     let at = i + step;
     while (runs[at] !== undefined && (runs[at]!.isOpen || runs[at]!.unit === run.unit)) at += step;
     const found = runs[at];
-    return found === undefined || memberAt(found).asked.timestamp !== 0n ? [] : [found];
+    return found === undefined || memberAt(found).event.timestamp !== 0n ? [] : [found];
   };
-  const distance = ({ timestamp }: Run): number => Math.abs(Number(timestamp - run.timestamp));
+  const distance = ({ timestamp }: AccountRun): number =>
+    Math.abs(Number(timestamp - run.timestamp));
   const [end] = [...nearest(-1), ...nearest(1)].sort((a, b) => distance(a) - distance(b));
   if (end !== undefined) end.before = [...(end.before ?? []), run];
   return end !== undefined;
@@ -144,11 +149,11 @@ function decidedIds({ units }: OldCluster): Set<bigint> {
   const ids = new Set<bigint>();
   for (const { unit, machine } of units) {
     machine.progress.visitOpen((words, at) => {
-      if (kindOf(words, at) !== CrossingKind.account) return;
+      if (crossingKindOf(words, at) !== CrossingKind.account) return;
       const far = units.find((other) => other.unit === words[at + OpenRowWord.farUnit]);
       const decided = far?.machine.channels.find(unit)?.decided;
-      const place = decided?.find(readSafeU64(words, at + OpenRowWord.sequence)) ?? -1;
-      if (place < 0 || decided!.words[place + DecidedWord.status] !== CREATED) return;
+      const ref = decided?.find(readSafeU64(words, at + OpenRowWord.sequence)) ?? -1;
+      if (ref < 0 || decided!.words[ref + DecidedWord.status] !== CREATED) return;
       ids.add(getWords(words, at + OpenRowWord.record + AccountWord.id, 4));
     });
   }
@@ -163,32 +168,32 @@ function chainOverUnits(
   { units, completeBefore }: OldCluster,
   records: readonly Uint32Array[],
   decided: ReadonlySet<bigint>,
-): Chain<AskedAccount> | null {
-  const places: Place[] = [];
-  const members: Member<AskedAccount>[] = [];
+): LostChain<LostAccount> | null {
+  const refs: AccountRef[] = [];
+  const members: ChainMember<LostAccount>[] = [];
   for (const record of records) {
     const own = units.find(({ machine }) => machine.owns(slotOf(record, 0)));
     const handle = own?.machine.findAccount(record, 0) ?? -1;
     const sent = memberOf(record, false);
     if (handle >= 0) {
       const found = memberAt({ unit: own!, handle });
-      if (found.asked.flags !== sent.asked.flags) return null;
-      places.push({ unit: own!, handle });
+      if (found.event.flags !== sent.event.flags) return null;
+      refs.push({ unit: own!, handle });
       members.push(found);
-    } else if (decided.has(sent.asked.id)) members.push(sent);
+    } else if (decided.has(sent.event.id)) members.push(sent);
   }
   const isWhole = members.length === records.length;
   // If the units' states are consistent with each other, an absent member means that the chain was
   // refused.
-  if (places.length === 0 || (!isWhole && completeBefore === TIMESTAMP_MAX)) return null;
-  return { members, isCommitted: places.some(isCommitted), isWhole };
+  if (refs.length === 0 || (!isWhole && completeBefore === TIMESTAMP_MAX)) return null;
+  return { members, isCommitted: refs.some(isCommitted), isWhole };
 }
 
-function isCommitted({ unit, handle }: Place): boolean {
+function isCommitted({ unit, handle }: AccountRef): boolean {
   return handle < unit.committedAccounts;
 }
 
-function memberAt({ unit: { machine }, handle }: Place): Member<AskedAccount> {
+function memberAt({ unit: { machine }, handle }: AccountRef): ChainMember<LostAccount> {
   const record = new Uint32Array(RECORD_WORDS);
   machine.readAccount(handle, record, 0);
   return memberOf(record, machine.accountLatestTransfer(handle) !== 0n);
@@ -198,11 +203,11 @@ function memberAt({ unit: { machine }, handle }: Place): Member<AskedAccount> {
  * Turns a stored account back into the request that created it. It clears the flags that transfers
  * set later: blocked, and closed if the account has transfers.
  */
-function memberOf(record: Uint32Array, hasTransfers: boolean): Member<AskedAccount> {
+function memberOf(record: Uint32Array, hasTransfers: boolean): ChainMember<LostAccount> {
   const account = unpackAccount(record, 0);
   const { id, ledger, code, userData128, userData64, userData32, timestamp } = account;
   const flags = account.flags & ~BLOCKED & ~(hasTransfers ? closed : 0);
   const given = (flags & imported) === 0 ? 0n : timestamp;
   const asked = { id, ledger, code, flags, userData128, userData64, userData32, timestamp: given };
-  return { asked, timestamp };
+  return { event: asked, timestamp };
 }

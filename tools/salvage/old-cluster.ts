@@ -10,7 +10,7 @@ import {
   type Membership,
   type ServerId,
 } from '../../consensus/types.ts';
-import { brokenChannels } from '../../ledger/promotion/halves.ts';
+import { brokenChannels } from '../../ledger/promotion/broken-channels.ts';
 import type { Books } from '../../server/core/books/books.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import type { Log, UnitLog } from '../../server/core/log/log.ts';
@@ -40,7 +40,7 @@ export interface OldDisk {
 }
 
 /** How much of each unit a disaster promotion kept, according to its report. */
-export interface Kept {
+export interface PromotionBounds {
   readonly survivor: ServerId;
   readonly resendFrom: bigint;
   /** Where each unit was cut, in order from unit 1. */
@@ -97,7 +97,7 @@ export interface OldCluster {
  */
 export async function loadOldCluster(
   disks: readonly OldDisk[],
-  kept: Kept,
+  kept: PromotionBounds,
   pause: Pause,
 ): Promise<OldCluster> {
   const { state: registry } = disks
@@ -109,10 +109,10 @@ export async function loadOldCluster(
     return units.length === 0 ? [] : [text];
   });
   const units: OldUnit[] = [];
-  const lacking: number[] = [];
+  const missing: number[] = [];
   for (let unit = 1; unit <= kept.units.length; unit += 1) {
     const found = await loadUnit(unit, disks, kept, registry, warnings, pause);
-    if (found === null) lacking.push(unit);
+    if (found === null) missing.push(unit);
     else units.push(found);
     if ((found?.machine.horizon?.row ?? 0n) > kept.units[unit - 1]!.lastRowTimestamp)
       warnings.push(`unit ${unit} has archived transfers after the cut, which only its backup has`);
@@ -121,7 +121,7 @@ export async function loadOldCluster(
     const text = `nothing_to_salvage: no unit can be read from these folders (${warnings.join('; ') || 'they have no books'}); name the folder of another old server`;
     throw new EvenkeelError('nothing_to_salvage', text);
   }
-  if (lacking.length > 0) warnings.push(`no folder has units ${lacking.join(', ')}`);
+  if (missing.length > 0) warnings.push(`no folder has units ${missing.join(', ')}`);
   const read = new Set([kept.survivor, ...disks.map(({ server }) => server)]);
   const unread = (registry.topology?.servers ?? []).filter(({ id }) => !read.has(id));
   if (unread.length > 0) {
@@ -134,7 +134,7 @@ export async function loadOldCluster(
   return {
     units,
     ledgers,
-    completeBefore: lacking.length > 0 ? 0n : completeBeforeOf(units),
+    completeBefore: missing.length > 0 ? 0n : completeBeforeOf(units),
     warnings,
   };
 }
@@ -143,7 +143,7 @@ export async function loadOldCluster(
 async function loadUnit(
   unit: number,
   disks: readonly OldDisk[],
-  kept: Kept,
+  kept: PromotionBounds,
   registry: RegistryState,
   warnings: string[],
   pause: Pause,
@@ -171,7 +171,7 @@ async function loadUnit(
 async function applyLog(
   stopped: StoppedUnit,
   commit: number,
-  kept: Kept,
+  kept: PromotionBounds,
   pause: Pause,
 ): Promise<OldUnit> {
   const { unit, machine, books, log } = stopped;
@@ -206,11 +206,13 @@ async function applyLog(
 function commitOf(
   { unit, log, commit, memberships }: StoppedUnit,
   logs: ReadonlyMap<ServerId, UnitLog>,
-  kept: Kept,
+  kept: PromotionBounds,
   { siteOf, topology }: RegistryState,
 ): number {
   const shared = new Map([...logs].map(([server, other]) => [server, sharedThrough(log, other)]));
-  const noted = [...logs].map(([id, other]) => Math.min(other.hardState().commit, shared.get(id)!));
+  const recorded = [...logs].map(([id, other]) =>
+    Math.min(other.hardState().commit, shared.get(id)!),
+  );
   const { index, term } = kept.units[unit - 1]!.logEnd;
   // The entries of one term come from one leader, so of two logs that reach it, one is a prefix of
   // the other.
@@ -224,20 +226,20 @@ function commitOf(
     const founders = topology === null ? [] : holdersOf(topology, unit);
     const membership = logged.voters.length > 0 ? logged : votersOnly(founders);
     const members = membersOf(membership);
-    const placeOf = (place: keyof Site) => (id: ServerId) =>
+    const siteIndex = (level: keyof Site) => (id: ServerId) =>
       siteOf(id) === undefined
         ? UNKNOWN_ZONE
-        : members.findIndex((other) => siteOf(other)?.[place] === siteOf(id)![place]);
+        : members.findIndex((other) => siteOf(other)?.[level] === siteOf(id)![level]);
     if (membership.voters.length === 0) return 0;
     const sets = [membership.voters, membership.outgoing];
-    const reached = quorumReachedInZones(sets, holds, placeOf('zone'));
+    const reached = quorumReachedInZones(sets, holds, siteIndex('zone'));
     if (!membership.inTwoCities) return reached;
-    return Math.min(reached, reachedInTwoCities(members, holds, placeOf('city')));
+    return Math.min(reached, reachedInTwoCities(members, holds, siteIndex('city')));
   };
   const reached = memberships
     .map(reachedBy)
     .map((one) => Math.min(one, reachedBy(log.membershipAt(one) ?? memberships[0]!)));
-  return Math.max(commit, ...noted, ...reached);
+  return Math.max(commit, ...recorded, ...reached);
 }
 
 /** Returns the last index at which two Raft logs are known to agree, or 0. */
@@ -255,7 +257,7 @@ function sharedThrough(log: UnitLog, other: UnitLog): number {
  */
 function ledgersOf(
   disks: readonly OldDisk[],
-  noted: RegistryState,
+  recorded: RegistryState,
   units: readonly OldUnit[],
 ): OldLedger[] {
   const logs = disks.map(({ log }) => log.unit(REGISTRY_UNIT)).sort(newestFirst);
@@ -271,7 +273,7 @@ function ledgersOf(
       return false;
     });
   return (logged.topology?.ledgers ?? []).map(({ ledger, ...definition }) => {
-    const isCommitted = noted.ledger(ledger) !== undefined || hasAccount(ledger);
+    const isCommitted = recorded.ledger(ledger) !== undefined || hasAccount(ledger);
     return { number: ledger, ...definition, isCommitted };
   });
 }

@@ -3,23 +3,28 @@ import { parseVerifierKey } from '../../ledger/audit/key.ts';
 import { bundleName } from '../../server/audit/signing/keys.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import { identityOf } from '../../server/system/files/data-folder.ts';
-import { confirmationOf, type Report, readReport, signersOfReport } from '../promote/report.ts';
+import {
+  confirmationOf,
+  type PromotionReport,
+  readReport,
+  signersOfReport,
+} from '../promote/report.ts';
 import { identityIn, StoppedFolder } from '../promote/stopped-folder.ts';
 import { MisuseError } from '../terminal/exit.ts';
-import type { Kept, OldDisk } from './old-cluster.ts';
+import type { OldDisk, PromotionBounds } from './old-cluster.ts';
 
 /**
  * Reads a promotion report, and checks its confirmation code and signatures. Throws `bad_report` if
  * it was changed.
  */
-export function readUnchangedReport(file: string): Report {
+export function readUnchangedReport(file: string): PromotionReport {
   const report = readReport(file);
   if (confirmationOf(report) === report.confirmation && isSigned(report)) return report;
   const text = `bad_report: ${file} was changed after the promotion; take former-cluster-ID/report.json from the promoted server's data folder`;
   throw new EvenkeelError('bad_report', text);
 }
 
-function isSigned(report: Report): boolean {
+function isSigned(report: PromotionReport): boolean {
   if (!report.hasSecret) return true;
   try {
     const signers = signersOfReport(report, report.keys.map(parseVerifierKey));
@@ -30,7 +35,7 @@ function isSigned(report: Report): boolean {
   }
 }
 
-export function keptBy({ server, resendFrom, units }: Report): Kept {
+export function boundsOf({ server, resendFrom, units }: PromotionReport): PromotionBounds {
   return {
     survivor: server,
     resendFrom: BigInt(resendFrom),
@@ -50,7 +55,7 @@ export function keptBy({ server, resendFrom, units }: Report): Kept {
  */
 export async function withOldFolders<T>(
   named: readonly string[],
-  { formerClusterId, clusterId: successorId }: Report,
+  { formerClusterId, clusterId: successorId }: PromotionReport,
   work: (folders: readonly StoppedFolder[]) => Promise<T>,
 ): Promise<T> {
   // The folders of `evenkeel up` have a server's data one level down.

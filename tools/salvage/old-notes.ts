@@ -30,7 +30,7 @@ export class OldNotes {
   readonly erased = new Set<bigint>();
   readonly #units: readonly OldUnit[];
   /** Notes that were added or erased after the books' last write-back, by note key. */
-  readonly #unfolded = new Map<string, Uint32Array>();
+  readonly #dirty = new Map<string, Uint32Array>();
 
   constructor(units: readonly OldUnit[]) {
     this.#units = units;
@@ -55,7 +55,7 @@ export class OldNotes {
   }
 
   #newest(key: Uint32Array): Uint32Array | null {
-    let note = this.#unfolded.get(noteKey(key, 0)) ?? null;
+    let note = this.#dirty.get(noteKey(key, 0)) ?? null;
     for (const { books } of this.#units) note ??= books.notesAt(key)[0]!;
     return note;
   }
@@ -78,13 +78,13 @@ export class OldNotes {
     for (let at = 0; at < notes.length; at = noteEnd(notes, at)) {
       const [key, note] = [noteKey(notes, at), notes.subarray(at, noteEnd(notes, at))];
       if (note[NoteWord.form] !== NoteForm.erasure) {
-        this.#unfolded.set(key, note);
+        this.#dirty.set(key, note);
         continue;
       }
       const before = this.#newest(note.subarray(0, NOTE_KEY_WORDS));
-      const isAsked = note[ERASURE_REASON_WORD] === ErasureReason.asked;
-      if (isAsked) this.erased.add(getWords(note, NoteWord.id, 4));
-      if (before !== null) this.#unfolded.set(key, erasedNote(before, 0));
+      const isRequested = note[ERASURE_REASON_WORD] === ErasureReason.requested;
+      if (isRequested) this.erased.add(getWords(note, NoteWord.id, 4));
+      if (before !== null) this.#dirty.set(key, erasedNote(before, 0));
     }
   }
 }

@@ -1,4 +1,4 @@
-import { kindOf, openFlagsOf } from '../../ledger/crossing-kind.ts';
+import { crossingKindOf, openFlagsOf } from '../../ledger/crossing-kind.ts';
 import { isLinked, sequenceOf } from '../../ledger/crossings/members.ts';
 import {
   CrossingKind,
@@ -14,7 +14,7 @@ import {
 import { getWords, unpackTransfer } from '../../ledger/model/unpack.ts';
 import { isNoted } from '../../ledger/note.ts';
 import {
-  balances,
+  isBalancing,
   isChained,
   isImported,
   isTransfer,
@@ -30,14 +30,14 @@ import { TIMESTAMP_MAX } from '../../server/core/reads/source.ts';
 import { TimeRows } from '../../server/core/reads/time-rows.ts';
 import { u64At } from '../../server/core/words.ts';
 import { isBlock } from './blocks.ts';
-import type { AskedTransfer, Chain, Member } from './chain.ts';
+import type { ChainMember, LostChain, LostTransfer } from './chain.ts';
 import {
-  type Assembled,
+  type AssembledChain,
   CrossingRows,
   inOrderOfRows,
   isRow,
-  type Part,
-  timeOf,
+  type TransferPart,
+  timestampOf,
 } from './crossing-rows.ts';
 import { loggedChains, recordsOf } from './logged-chains.ts';
 import type { OldCluster, OldUnit, Pause } from './old-cluster.ts';
@@ -51,10 +51,10 @@ const ROWS_AT_ONCE = 1_024;
 const NOTED_SIZE = 11;
 
 /** The chain of transfers at the front of one unit's queue of rows to be rebooked. */
-interface Head extends Assembled {
+interface QueueHead extends AssembledChain {
   /** Row timestamp of the queue's front row. */
   readonly at: bigint;
-  readonly rows: readonly Part[];
+  readonly rows: readonly TransferPart[];
   /** The unit in which the chain began. */
   readonly first: number;
   /** The unit that decided the chain. */
@@ -78,12 +78,12 @@ export async function* oldTransfers(
   old: OldCluster,
   notes: OldNotes,
   pause: Pause,
-): AsyncGenerator<Chain<AskedTransfer>> {
+): AsyncGenerator<LostChain<LostTransfer>> {
   const crossings = new CrossingRows();
   try {
     for (const unit of old.units) await addCrossings(crossings, unit, pause);
     await crossings.link(old.completeBefore, pause);
-    const queues = new Map(old.units.map((unit) => [unit.unit, new Queue(unit, crossings)]));
+    const queues = new Map(old.units.map((unit) => [unit.unit, new RowQueue(unit, crossings)]));
     for (let head = nextOf(queues); head !== null; head = nextOf(queues)) {
       for (const [unit, rows] of Map.groupBy(head.rows, (row) => row.unit)) {
         queues.get(unit)!.remove(rows);
@@ -95,8 +95,8 @@ export async function* oldTransfers(
   }
 }
 
-function nextOf(queues: ReadonlyMap<number, Queue>): Head | null {
-  const hasPassed = ({ after }: Head, unit: number): boolean =>
+function nextOf(queues: ReadonlyMap<number, RowQueue>): QueueHead | null {
+  const hasPassed = ({ after }: QueueHead, unit: number): boolean =>
     (queues.get(unit)?.head?.at ?? TIMESTAMP_MAX) >= after.get(unit)!;
   const heads = [...queues.values()].flatMap(({ head }) => head ?? []);
   heads.sort((a, b) => Number(a.at - b.at));
@@ -111,16 +111,16 @@ function nextOf(queues: ReadonlyMap<number, Queue>): Head | null {
 }
 
 /** One unit's lost transfers that have not been yielded yet, in row order. */
-class Queue {
+class RowQueue {
   readonly unit: OldUnit;
-  head: Head | null = null;
+  head: QueueHead | null = null;
   readonly #crossings: CrossingRows;
-  readonly #rows: Iterator<Part, undefined>;
+  readonly #rows: Iterator<TransferPart, undefined>;
   /**
    * Row timestamps of later rows that were already yielded with their cross-unit chain, which was
    * still in flight at the front row's time.
    */
-  readonly #gone = new Set<bigint>();
+  readonly #yielded = new Set<bigint>();
 
   constructor(unit: OldUnit, crossings: CrossingRows) {
     this.unit = unit;
@@ -129,30 +129,30 @@ class Queue {
     this.#advance();
   }
 
-  remove(rows: readonly Part[]): void {
+  remove(rows: readonly TransferPart[]): void {
     if (isLocal(rows[0]!.words)) {
       this.#advance();
       return;
     }
-    for (const { at } of rows) this.#gone.add(at);
-    if (this.#gone.delete(this.head!.at)) this.#advance();
+    for (const { at } of rows) this.#yielded.add(at);
+    if (this.#yielded.delete(this.head!.at)) this.#advance();
   }
 
   #advance(): void {
     let row = this.#rows.next().value;
-    while (row !== undefined && this.#gone.delete(row.at)) row = this.#rows.next().value;
+    while (row !== undefined && this.#yielded.delete(row.at)) row = this.#rows.next().value;
     if (row === undefined) this.head = null;
     else if (isLocal(row.words)) this.head = this.#headOf(row.at, this.#localChain(row));
     else this.head = this.#headOf(row.at, this.#crossings.chainOf(row.words));
   }
 
-  #localChain(first: Part): Assembled {
+  #localChain(first: TransferPart): AssembledChain {
     const members = [[first]];
     while (isLinked(members.at(-1)![0]!.words, 0)) members.push([this.#rows.next().value!]);
     return { members, isWhole: true };
   }
 
-  #headOf(at: bigint, chain: Assembled): Head {
+  #headOf(at: bigint, chain: AssembledChain): QueueHead {
     const { words } = chain.members[0]![0]!;
     const sideOf = chain.members.length === 1 && startsAtCredit(words) ? creditHome : debitHome;
     const first = this.unit.machine.ownerOf(slotOf(words, sideOf(words, 0)));
@@ -161,7 +161,7 @@ class Queue {
       rows.toSorted((a, b) => Number(b.at - a.at)).map((row) => [row.unit, row.at]),
     );
     const others = [...after.keys()].filter((unit) => unit !== first);
-    after.set(first, timeOf(words));
+    after.set(first, timestampOf(words));
     return {
       ...chain,
       at,
@@ -173,11 +173,11 @@ class Queue {
   }
 }
 
-function* rowsOf(unit: OldUnit): Generator<Part, undefined> {
+function* rowsOf(unit: OldUnit): Generator<TransferPart, undefined> {
   for (const page of pagesOf(unit)) yield* page;
 }
 
-function* pagesOf(unit: OldUnit): Generator<Part[], undefined> {
+function* pagesOf(unit: OldUnit): Generator<TransferPart[], undefined> {
   const range = { from: unit.fromRow, to: TIMESTAMP_MAX, reversed: false };
   const all = new TimeRows(unit, { kind: 'all' }, range);
   for (let page = all.next(ROWS_AT_ONCE); page.length > 0; page = all.next(ROWS_AT_ONCE)) {
@@ -206,20 +206,20 @@ async function addCrossings(crossings: CrossingRows, unit: OldUnit, pause: Pause
   for await (const { members, askedBy } of loggedChains(unit, pause)) {
     if (members.kind !== CrossingKind.chain) continue;
     for (const [i, words] of recordsOf(members).entries()) {
-      const requested = balances(words) ? members.requested.slice(i * 4, i * 4 + 4) : null;
+      const requested = isBalancing(words) ? members.requested.slice(i * 4, i * 4 + 4) : null;
       const at = BigInt(sequenceOf(members, i));
       crossings.add({ unit: unit.unit, words, requested, at, channel: -askedBy, isChained: true });
     }
   }
   unit.machine.progress.visitOpen((open, at) => {
-    const kind = kindOf(open, at);
+    const kind = crossingKindOf(open, at);
     if (kind !== CrossingKind.chain && kind !== CrossingKind.earmarked) return;
-    if ((openFlagsOf(open, at) & OpenFlag.doomed) !== 0) return;
+    if ((openFlagsOf(open, at) & OpenFlag.confirming) !== 0) return;
     const [record, requested] = [at + OpenRowWord.record, at + OpenRowWord.requested];
     crossings.add({
       unit: unit.unit,
       words: open.slice(record, record + RECORD_WORDS),
-      requested: balances(open, record) ? open.slice(requested, requested + 4) : null,
+      requested: isBalancing(open, record) ? open.slice(requested, requested + 4) : null,
       at: u64At(open, at + OpenRowWord.sequence),
       channel: open[at + OpenRowWord.farUnit]!,
       isChained: kind === CrossingKind.chain,
@@ -228,13 +228,13 @@ async function addCrossings(crossings: CrossingRows, unit: OldUnit, pause: Pause
 }
 
 function chainOf(
-  head: Head,
-  queues: ReadonlyMap<number, Queue>,
+  head: QueueHead,
+  queues: ReadonlyMap<number, RowQueue>,
   notes: OldNotes,
-): Chain<AskedTransfer> {
+): LostChain<LostTransfer> {
   const { members, rows, first, last, isWhole } = head;
   const isMerged = members.filter(([one]) => !isLinked(one!.words, 0)).length > 1;
-  const showsCommit = ({ unit, at, isChained }: Part): boolean =>
+  const showsCommit = ({ unit, at, isChained }: TransferPart): boolean =>
     // The first unit books its side only after the last one has committed.
     at <= queues.get(unit)!.unit.committedRow ||
     (!isMerged && isChained && unit === first && first !== last);
@@ -257,24 +257,24 @@ function chainOf(
  */
 const ERASED_REASON = 'The reason was erased.';
 
-function withNote(parts: readonly Part[], notes: OldNotes): Member<AskedTransfer> {
+function withNote(parts: readonly TransferPart[], notes: OldNotes): ChainMember<LostTransfer> {
   const member = memberOf(parts);
   const { words } = parts[0]!;
   if (!isNoted(words, 0)) return member;
-  const asked = { ...member.asked, flags: member.asked.flags & ~TransferFlag.noted };
+  const asked = { ...member.event, flags: member.event.flags & ~TransferFlag.noted };
   const found = notes.of(words);
-  if (found === null) return { ...member, asked, lostNote: 'missing' };
+  if (found === null) return { ...member, event: asked, lostNote: 'missing' };
   const { erased = false, ...note } = found;
-  if (!erased) return { ...member, asked: { ...asked, note } };
+  if (!erased) return { ...member, event: { ...asked, note } };
   const left = isBlock(asked) ? { ...note, text: ERASED_REASON } : note;
   return {
     ...member,
-    asked: { ...asked, ...(Object.keys(left).length > 0 && { note: left }) },
+    event: { ...asked, ...(Object.keys(left).length > 0 && { note: left }) },
     lostNote: 'erased',
   };
 }
 
-function memberOf(parts: readonly Part[]): Member<AskedTransfer> {
+function memberOf(parts: readonly TransferPart[]): ChainMember<LostTransfer> {
   const row = parts.find(isRow);
   const { words } = row ?? parts[0]!;
   const { debit, credit, amount, timestamp, ...same } = unpackTransfer(words, 0);
@@ -286,8 +286,8 @@ function memberOf(parts: readonly Part[]): Member<AskedTransfer> {
     amount: requested == null ? amount : getWords(requested, 0, 4),
     timestamp: isImported(words) ? timestamp : 0n,
   };
-  const isKnown = row !== undefined || !(balances(words) || resolves(words));
-  return { asked, timestamp, ...(isKnown && { amount }) };
+  const isKnown = row !== undefined || !(isBalancing(words) || resolves(words));
+  return { event: asked, timestamp, ...(isKnown && { amount }) };
 }
 
 function isLocal(row: Uint32Array): boolean {

@@ -1,13 +1,20 @@
 import { AccountFlag, type EvenkeelClient, type Ledger, TransferFlag } from '../../client/index.ts';
 import { BLOCKED } from '../../ledger/block.ts';
-import { type Asked, Batch, differing, find, SHARED_FIELDS, type Steps } from './batch.ts';
-import type { AskedAccount, AskedTransfer, Chain, Member } from './chain.ts';
+import {
+  differingFields,
+  type EventOps,
+  type LostEvent,
+  lookUpAll,
+  SalvageBatch,
+  SHARED_FIELDS,
+} from './batch.ts';
+import type { ChainMember, LostAccount, LostChain, LostTransfer } from './chain.ts';
 import { salvageErasures } from './erasures.ts';
 import { oldAccounts } from './old-accounts.ts';
 import type { OldCluster, OldLedger, Pause } from './old-cluster.ts';
 import { OldNotes } from './old-notes.ts';
 import { oldTransfers } from './old-transfers.ts';
-import { Transfers } from './transfers.ts';
+import { TransferSalvager } from './transfers.ts';
 
 /**
  * Number of events up to which chains are batched into one request. An event with a note counts
@@ -29,7 +36,7 @@ export type Successor = Pick<
 >;
 
 /** Why salvage does not send something that the successor cluster is missing. */
-export type Obstacle =
+export type SkipReason =
   | 'only_logged'
   | 'chain_incomplete'
   | 'chain_partly_present'
@@ -47,7 +54,7 @@ export type Obstacle =
 /**
  * What salvage found in the successor cluster for one item of the lost cluster, and what it did.
  */
-export interface Verdict {
+export interface SalvageVerdict {
   /**
    * Whether the successor cluster had the item before this run. `replaced` means that it belongs to
    * a loan order or end-of-day work that the bank books anew there, with other ids or amounts.
@@ -58,7 +65,7 @@ export interface Verdict {
   readonly differences?: readonly string[];
   /** The amount that the successor cluster booked, if it differs from the lost cluster's. */
   readonly successorAmount?: bigint;
-  readonly notSent?: Obstacle;
+  readonly notSent?: SkipReason;
   readonly outcome?: 'booked' | 'booked_other_amount' | 'refused';
   /** The successor cluster's reason for a refusal. */
   readonly status?: string;
@@ -68,19 +75,19 @@ export interface Verdict {
  * One line of salvage's report: a ledger, account, transfer or note erasure of the lost cluster,
  * and its fate in the successor.
  */
-export type Line = Verdict &
+export type SalvageLine = SalvageVerdict &
   (
-    | { readonly kind: 'ledger'; readonly asked: Ledger }
-    | { readonly kind: 'erasure'; readonly asked: { readonly id: bigint } }
-    | ({ readonly kind: 'account' } & Member<AskedAccount>)
-    | ({ readonly kind: 'transfer' } & Member<AskedTransfer>)
+    | { readonly kind: 'ledger'; readonly event: Ledger }
+    | { readonly kind: 'erasure'; readonly event: { readonly id: bigint } }
+    | ({ readonly kind: 'account' } & ChainMember<LostAccount>)
+    | ({ readonly kind: 'transfer' } & ChainMember<LostTransfer>)
   );
 
 /**
  * Whether a line needs an operator's decision: the item is missing or different in the successor
  * cluster, and resending does not fix that.
  */
-export function needsPerson({ state, notSent, outcome }: Line): boolean {
+export function needsPerson({ state, notSent, outcome }: SalvageLine): boolean {
   if (notSent !== undefined) return notSent !== 'expired';
   return state === 'different' || (outcome !== undefined && outcome !== 'booked');
 }
@@ -95,38 +102,40 @@ export function needsPerson({ state, notSent, outcome }: Line): boolean {
 export async function* salvage(
   old: OldCluster,
   successor: Successor,
-  books: boolean,
+  book: boolean,
   pause: Pause,
-  complies = true,
-  overdraws = true,
-): AsyncGenerator<Line> {
+  mayBlock = true,
+  mayOverdraw = true,
+): AsyncGenerator<SalvageLine> {
   const usable = new Set<number>();
-  for await (const line of salvageLedgers(old.ledgers, successor, books, usable)) yield line;
-  const accounts = accountSteps(successor, usable);
-  for await (const chains of requestsOf(oldAccounts(old, (ids) => find(accounts, ids), pause))) {
-    const batch = await Batch.compare(chains, accounts);
+  for await (const line of salvageLedgers(old.ledgers, successor, book, usable)) yield line;
+  const accounts = accountOps(successor, usable);
+  for await (const chains of requestsOf(
+    oldAccounts(old, (ids) => lookUpAll(accounts, ids), pause),
+  )) {
+    const batch = await SalvageBatch.compare(chains, accounts);
     const wanted = chains.filter((chain) => batch.admit(chain));
-    if (books) await batch.send(wanted);
+    if (book) await batch.send(wanted);
     const verdicts = batch.verdicts();
     yield* verdicts.map((verdict) => ({ kind: 'account' as const, ...verdict }));
     // The promotion may have kept only some parts of a spread account. Resending it adds the
     // others.
     const spread = verdicts.filter(
-      ({ state, asked }) => state === 'present' && asked.flags === AccountFlag.spread,
+      ({ state, event }) => state === 'present' && event.flags === AccountFlag.spread,
     );
-    if (books && spread.length > 0) await accounts.send(spread.map(({ asked }) => asked));
+    if (book && spread.length > 0) await accounts.send(spread.map(({ event }) => event));
   }
   const notes = new OldNotes(old.units);
-  const transfers = new Transfers(successor, accounts.taken, notes.erased, {
-    books,
-    complies,
-    overdraws,
+  const transfers = new TransferSalvager(successor, accounts.taken, notes.erased, {
+    book,
+    mayBlock,
+    mayOverdraw,
   });
   for await (const chains of requestsOf(oldTransfers(old, notes, pause))) {
     const verdicts = await transfers.settle(chains);
     yield* verdicts.map((verdict) => ({ kind: 'transfer' as const, ...verdict }));
   }
-  yield* salvageErasures([...notes.erased], successor, { books, complies: complies || !books });
+  yield* salvageErasures([...notes.erased], successor, { book, mayErase: mayBlock || !book });
 }
 
 /**
@@ -136,63 +145,63 @@ export async function* salvage(
 async function* salvageLedgers(
   ledgers: readonly OldLedger[],
   successor: Successor,
-  books: boolean,
+  book: boolean,
   usable: Set<number>,
-): AsyncGenerator<Line> {
+): AsyncGenerator<SalvageLine> {
   const present = await successor.ledgers();
   for (const { number } of present) usable.add(number);
-  for (const { isCommitted, ...asked } of ledgers) {
-    const line = { kind: 'ledger', asked, committed: isCommitted } as const;
+  for (const { isCommitted, ...event } of ledgers) {
+    const line = { kind: 'ledger', event, committed: isCommitted } as const;
     const found =
-      present.find(({ number }) => number === asked.number) ??
-      present.find(({ currency }) => currency === asked.currency);
+      present.find(({ number }) => number === event.number) ??
+      present.find(({ currency }) => currency === event.currency);
     if (found === undefined && !isCommitted) {
       yield { ...line, state: 'missing', notSent: 'only_logged' };
       continue;
     }
     if (found === undefined) {
-      if (books) await successor.createLedger(asked);
-      usable.add(asked.number);
-      yield { ...line, state: 'missing', ...(books && { outcome: 'booked' }) };
+      if (book) await successor.createLedger(event);
+      usable.add(event.number);
+      yield { ...line, state: 'missing', ...(book && { outcome: 'booked' }) };
       continue;
     }
-    const differences = differing(asked, found, ['number', 'currency', 'scale']);
+    const differences = differingFields(event, found, ['number', 'currency', 'scale']);
     if (differences.length === 0) {
       if (
         !isCommitted ||
-        asked.currencyCode === undefined ||
-        found.currencyCode === asked.currencyCode
+        event.currencyCode === undefined ||
+        found.currencyCode === event.currencyCode
       )
         continue;
       // A ledger's currency code is set only once, possibly later than its name.
       if (found.currencyCode !== undefined)
         yield { ...line, state: 'different', differences: ['currencyCode'] };
       else {
-        if (books) await successor.createLedger(asked);
-        yield { ...line, state: 'missing', ...(books && { outcome: 'booked' }) };
+        if (book) await successor.createLedger(event);
+        yield { ...line, state: 'missing', ...(book && { outcome: 'booked' }) };
       }
       continue;
     }
-    usable.delete(asked.number);
+    usable.delete(event.number);
     yield { ...line, state: 'different', differences };
   }
 }
 
-function accountSteps(successor: Successor, ledgers: ReadonlySet<number>): Steps<AskedAccount> {
+function accountOps(successor: Successor, ledgers: ReadonlySet<number>): EventOps<LostAccount> {
   // Ignore the flags that transfers change later: closed and blocked.
-  const opened = (one: AskedAccount): AskedAccount => ({
+  const opened = (one: LostAccount): LostAccount => ({
     ...one,
     flags: one.flags & ~AccountFlag.closed & ~BLOCKED,
   });
   return {
     lookUp: (ids) => successor.lookupAccounts(ids),
-    compare({ asked }, found) {
-      const differences = differing(opened(asked), opened(found), SHARED_FIELDS);
-      if (!ledgers.has(asked.ledger) && !differences.includes('ledger')) differences.push('ledger');
+    compare({ event }, found) {
+      const differences = differingFields(opened(event), opened(found), SHARED_FIELDS);
+      if (!ledgers.has(event.ledger) && !differences.includes('ledger')) differences.push('ledger');
       return { differences };
     },
     needs: ({ members }) =>
-      members.every(({ asked }) => ledgers.has(asked.ledger)) ? undefined : 'needs_ledger',
+      members.every(({ event }) => ledgers.has(event.ledger)) ? undefined : 'needs_ledger',
     send: (events) => successor.createAccounts(events),
     taken: new Set(),
   };
@@ -202,24 +211,24 @@ function accountSteps(successor: Successor, ledgers: ReadonlySet<number>): Steps
  * Batches chains into requests. Each imported chain gets its own, because its unit must receive
  * imports in order.
  */
-async function* requestsOf<T extends Asked>(
-  chains: AsyncIterable<Chain<T>>,
-): AsyncGenerator<Chain<T>[]> {
-  let request: Chain<T>[] = [];
-  let room = EVENTS_AT_ONCE;
+async function* requestsOf<T extends LostEvent>(
+  chains: AsyncIterable<LostChain<T>>,
+): AsyncGenerator<LostChain<T>[]> {
+  let request: LostChain<T>[] = [];
+  let capacity = EVENTS_AT_ONCE;
   for await (const chain of chains) {
-    const noted = chain.members.filter(({ asked }) => 'note' in asked).length;
-    const size = isImport(chain.members[0]!.asked) ? Infinity : chain.members.length + noted;
-    if (size > room && request.length > 0) {
+    const noted = chain.members.filter(({ event }) => 'note' in event).length;
+    const size = isImport(chain.members[0]!.event) ? Infinity : chain.members.length + noted;
+    if (size > capacity && request.length > 0) {
       yield request;
-      [request, room] = [[], EVENTS_AT_ONCE];
+      [request, capacity] = [[], EVENTS_AT_ONCE];
     }
     request.push(chain);
-    room -= size;
+    capacity -= size;
   }
   if (request.length > 0) yield request;
 }
 
-function isImport(asked: Asked): boolean {
-  return (asked.flags & ('amount' in asked ? TransferFlag : AccountFlag).imported) !== 0;
+function isImport(event: LostEvent): boolean {
+  return (event.flags & ('amount' in event ? TransferFlag : AccountFlag).imported) !== 0;
 }

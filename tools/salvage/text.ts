@@ -2,9 +2,9 @@ import { formatId } from '../../client/id.ts';
 import { type Ledger, TransferFlag } from '../../client/index.ts';
 import { amountText, timeText } from '../terminal/show.ts';
 import { isBlock, setsOrLiftsBlock } from './blocks.ts';
-import { type Line, needsPerson, type Obstacle } from './salvage.ts';
+import { needsPerson, type SalvageLine, type SkipReason } from './salvage.ts';
 
-const OBSTACLES: Readonly<Record<Obstacle, string>> = {
+const SKIP_TEXTS: Readonly<Record<SkipReason, string>> = {
   only_logged: 'these disks do not show that it was committed',
   chain_incomplete: 'these disks do not show its whole chain',
   chain_partly_present:
@@ -30,7 +30,7 @@ const VERBS = [
 ] as const;
 
 /** Counts the lines of salvage's report by outcome, for its summary. */
-export class Tally {
+export class SalvageTally {
   readonly counts = {
     present: 0,
     missing: 0,
@@ -41,7 +41,7 @@ export class Tally {
     toCheck: 0,
   };
 
-  add(line: Line): void {
+  add(line: SalvageLine): void {
     const { counts } = this;
     counts[line.state] += 1;
     if (line.outcome !== undefined && line.outcome !== 'refused') counts.booked += 1;
@@ -64,12 +64,12 @@ export class Tally {
   }
 }
 
-export function lineText(line: Line, ledgers: readonly Ledger[]): string {
-  const ledger = line.kind === 'transfer' ? line.asked.ledger : 0;
+export function lineText(line: SalvageLine, ledgers: readonly Ledger[]): string {
+  const ledger = line.kind === 'transfer' ? line.event.ledger : 0;
   const money = (minor: bigint): string => amountText({ ledgers }, ledger, minor);
   const { state, committed, differences, successorAmount, notSent, outcome, status } = line;
   const remarks = [
-    notSent !== undefined && `not sent: ${OBSTACLES[notSent]}`,
+    notSent !== undefined && `not sent: ${SKIP_TEXTS[notSent]}`,
     outcome === 'refused' && `refused: ${status}`,
     outcome !== undefined && outcome !== 'refused' && 'booked now',
     state === 'different' && `differs in ${differences!.join(', ')}`,
@@ -80,15 +80,15 @@ export function lineText(line: Line, ledgers: readonly Ledger[]): string {
   return `${state.padEnd(9)}  ${committed ? 'committed' : 'logged   '}  ${subjectOf(line, money)}${end}`;
 }
 
-function subjectOf(line: Line, money: (minor: bigint) => string): string {
-  if (line.kind === 'erasure') return `erasure of the note of transfer ${formatId(line.asked.id)}`;
-  if (line.kind === 'ledger') return `ledger ${line.asked.number}  ${line.asked.currency}`;
-  const head = `${line.kind} ${formatId(line.asked.id)}  ${timeText(line.timestamp)}`;
+function subjectOf(line: SalvageLine, money: (minor: bigint) => string): string {
+  if (line.kind === 'erasure') return `erasure of the note of transfer ${formatId(line.event.id)}`;
+  if (line.kind === 'ledger') return `ledger ${line.event.number}  ${line.event.currency}`;
+  const head = `${line.kind} ${formatId(line.event.id)}  ${timeText(line.timestamp)}`;
   if (line.kind === 'account')
-    return `${head}  ledger ${line.asked.ledger}, code ${line.asked.code}`;
-  const { flags, debitAccountId, creditAccountId, amount } = line.asked;
-  if (setsOrLiftsBlock(line.asked)) {
-    const what = isBlock(line.asked) ? 'blocks' : 'lifts a block of';
+    return `${head}  ledger ${line.event.ledger}, code ${line.event.code}`;
+  const { flags, debitAccountId, creditAccountId, amount } = line.event;
+  if (setsOrLiftsBlock(line.event)) {
+    const what = isBlock(line.event) ? 'blocks' : 'lifts a block of';
     return `${head}  ${what} account ${formatId(debitAccountId)}`;
   }
   const verb = VERBS.find(([flag]) => (flags & flag) !== 0)?.[1] ?? '';
@@ -100,8 +100,8 @@ function subjectOf(line: Line, money: (minor: bigint) => string): string {
  * Flattens a line of salvage's report for `--json`. A transfer's `amount` is what the lost cluster
  * booked, if known, and `requestedAmount` what was requested.
  */
-export function lineFields(line: Line): object {
-  const { asked, ...verdict } = line;
-  const requested = line.kind === 'transfer' && { requestedAmount: line.asked.amount };
-  return { ...asked, ...requested, ...verdict, check: needsPerson(line) };
+export function lineFields(line: SalvageLine): object {
+  const { event, ...verdict } = line;
+  const requested = line.kind === 'transfer' && { requestedAmount: line.event.amount };
+  return { ...event, ...requested, ...verdict, check: needsPerson(line) };
 }

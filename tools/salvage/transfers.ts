@@ -1,22 +1,22 @@
 import { TransferFlag } from '../../client/index.ts';
-import { BankChains, firstIdsOf, loanOf } from './bank-chains.ts';
-import { Batch, differing, SHARED_FIELDS, type Steps } from './batch.ts';
+import { BankChains, firstIdsOf, loanKeyOf } from './bank-chains.ts';
+import { differingFields, type EventOps, SalvageBatch, SHARED_FIELDS } from './batch.ts';
 import { setsOrLiftsBlock } from './blocks.ts';
-import type { AskedTransfer, Chain, Member } from './chain.ts';
+import type { ChainMember, LostChain, LostTransfer } from './chain.ts';
 import { withOrderErased } from './erasures.ts';
 import { lookUpUnarchived } from './look-up.ts';
-import type { Obstacle, Successor, Verdict } from './salvage.ts';
-import { firstRefusal, type Refusal, unusableIds } from './trial.ts';
+import type { SalvageVerdict, SkipReason, Successor } from './salvage.ts';
+import { firstRefusal, type TrialRefusal, unusableIds } from './trial.ts';
 
-type Lost = Chain<AskedTransfer>;
+type Lost = LostChain<LostTransfer>;
 interface Options {
-  readonly books: boolean;
-  readonly complies: boolean;
-  readonly overdraws: boolean;
+  readonly book: boolean;
+  readonly mayBlock: boolean;
+  readonly mayOverdraw: boolean;
 }
 
 const TRANSFER_FIELDS = ['debitAccountId', 'creditAccountId', 'pendingId', 'timeout'] as const;
-const OBSTACLES: Readonly<Record<string, Obstacle>> = {
+const SKIP_REASONS: Readonly<Record<string, SkipReason>> = {
   debit_account_not_found: 'needs_account',
   credit_account_not_found: 'needs_account',
   pending_transfer_not_found: 'needs_pending_transfer',
@@ -28,11 +28,11 @@ const OBSTACLES: Readonly<Record<string, Obstacle>> = {
  * Compares the lost cluster's transfers with the successor cluster, and rebooks those that are
  * missing.
  */
-export class Transfers {
+export class TransferSalvager {
   readonly #successor: Successor;
-  readonly #steps: Steps<AskedTransfer>;
+  readonly #ops: EventOps<LostTransfer>;
   readonly #erased: Set<bigint>;
-  readonly #books: boolean;
+  readonly #shouldBook: boolean;
   readonly #bank = new BankChains();
 
   /**
@@ -46,31 +46,31 @@ export class Transfers {
     options: Options,
   ) {
     this.#successor = successor;
-    this.#steps = transferSteps(successor, takenAccounts, options);
+    this.#ops = transferOps(successor, takenAccounts, options);
     this.#erased = erased;
-    this.#books = options.books;
+    this.#shouldBook = options.book;
   }
 
   /**
    * Compares lost chains with the successor cluster, rebooks them if so configured, and returns a
    * verdict for each transfer. The chains must be in order of booking, and fit in one request.
    */
-  async settle(lost: readonly Lost[]): Promise<(Member<AskedTransfer> & Verdict)[]> {
+  async settle(lost: readonly Lost[]): Promise<(ChainMember<LostTransfer> & SalvageVerdict)[]> {
     const chains: Lost[] = [];
     for (const chain of lost)
       chains.push(await withOrderErased(chain, this.#successor, this.#erased));
-    const batch = await Batch.compare(chains, this.#steps, chains.flatMap(firstIdsOf));
+    const batch = await SalvageBatch.compare(chains, this.#ops, chains.flatMap(firstIdsOf));
     const wanted = chains.filter((chain) => this.#admit(batch, chain));
-    if (this.#books) await this.#book(batch, wanted);
+    if (this.#shouldBook) await this.#book(batch, wanted);
     return batch.verdicts().map((line) => {
       // If the successor has erased the note, the report must not reveal it.
-      const { note: _, ...asked } = line.asked;
+      const { note: _, ...asked } = line.event;
       const isHidden = line.state === 'replaced' || batch.found.get(asked.id)?.note?.erased;
-      return isHidden ? { ...line, asked } : line;
+      return isHidden ? { ...line, event: asked } : line;
     });
   }
 
-  #admit(batch: Batch<AskedTransfer>, chain: Lost): boolean {
+  #admit(batch: SalvageBatch<LostTransfer>, chain: Lost): boolean {
     const fate = this.#bank.fateOf(chain, batch);
     if (fate === undefined && batch.admit(chain)) return true;
     this.#bank.drop(chain, batch);
@@ -84,9 +84,9 @@ export class Transfers {
    * Sends the chains that pass a dry run. After a refusal the batch size restarts at 1 chain, and
    * then doubles.
    */
-  async #book(batch: Batch<AskedTransfer>, chains: readonly Lost[]): Promise<void> {
-    const eventsOf = (chain: Lost): AskedTransfer[] =>
-      batch.missing(chain).map(({ asked }) => asked);
+  async #book(batch: SalvageBatch<LostTransfer>, chains: readonly Lost[]): Promise<void> {
+    const eventsOf = (chain: Lost): LostTransfer[] =>
+      batch.missing(chain).map(({ event }) => event);
     const unusable = await unusableIds(this.#successor, chains.flatMap(eventsOf));
     for (let [left, size] = [chains, chains.length]; left.length > 0; ) {
       const some = ofDifferentLoans(left.slice(0, size));
@@ -106,10 +106,10 @@ export class Transfers {
   }
 }
 
-function markRefused(batch: Batch<AskedTransfer>, chain: Lost, refusal: Refusal): void {
-  const notSent = OBSTACLES[refusal.status];
+function markRefused(batch: SalvageBatch<LostTransfer>, chain: Lost, refusal: TrialRefusal): void {
+  const notSent = SKIP_REASONS[refusal.status];
   for (const member of batch.missing(chain)) {
-    const status = member.asked === refusal.transfer ? refusal.status : 'linked_event_failed';
+    const status = member.event === refusal.transfer ? refusal.status : 'linked_event_failed';
     batch.mark([member], notSent ? { notSent } : { outcome: 'refused', status });
   }
 }
@@ -119,45 +119,45 @@ function markRefused(batch: Batch<AskedTransfer>, chain: Lost, refusal: Refusal)
  * can't be booked if a live order takes the first one's version number.
  */
 function ofDifferentLoans(chains: readonly Lost[]): readonly Lost[] {
-  const loans = chains.map(loanOf);
+  const loans = chains.map(loanKeyOf);
   const second = loans.findIndex((loan, i) => loan !== undefined && loans.indexOf(loan) < i);
   return second < 0 ? chains : chains.slice(0, second);
 }
 
-function transferSteps(
+function transferOps(
   successor: Successor,
   takenAccounts: ReadonlySet<bigint>,
-  { books, complies, overdraws }: Options,
-): Steps<AskedTransfer> {
+  { book, mayBlock, mayOverdraw }: Options,
+): EventOps<LostTransfer> {
   const taken = new Set<bigint>();
   const { noted, linked } = TransferFlag;
   return {
     lookUp: (ids) => lookUpUnarchived(successor, ids, true),
-    compare({ asked, amount, lostNote }, stored) {
+    compare({ event, amount, lostNote }, stored) {
       // Merged chains were booked with all members linked except the last, so ignore that flag.
       const found = {
         ...stored,
-        flags: (stored.flags & ~noted & ~linked) | (asked.flags & linked),
+        flags: (stored.flags & ~noted & ~linked) | (event.flags & linked),
       };
       // A post or void inherits the fields that it leaves 0 from its pending transfer.
-      const differences: string[] = differing(asked, found, [
+      const differences: string[] = differingFields(event, found, [
         ...SHARED_FIELDS,
         ...TRANSFER_FIELDS,
-      ]).filter((field) => asked.pendingId === 0n || Number(asked[field]) !== 0);
+      ]).filter((field) => event.pendingId === 0n || Number(event[field]) !== 0);
       const hasNote = (stored.flags & noted) !== 0;
-      if (lostNote === undefined && hasNote !== (asked.note !== undefined))
+      if (lostNote === undefined && hasNote !== (event.note !== undefined))
         differences.push('note');
       if (amount === undefined || amount === found.amount) return { differences };
       return { differences: [...differences, 'amount'], successorAmount: found.amount };
     },
     needs({ members }) {
-      for (const { asked, lostNote } of books ? members : []) {
+      for (const { event, lostNote } of book ? members : []) {
         if (lostNote === 'missing') return 'note_missing';
-        if (!complies && setsOrLiftsBlock(asked)) return 'needs_compliance';
-        if (!overdraws && asked.flags & TransferFlag.overdrawing) return 'needs_overdrawer';
-        if (takenAccounts.has(asked.debitAccountId) || takenAccounts.has(asked.creditAccountId))
+        if (!mayBlock && setsOrLiftsBlock(event)) return 'needs_compliance';
+        if (!mayOverdraw && event.flags & TransferFlag.overdrawing) return 'needs_overdrawer';
+        if (takenAccounts.has(event.debitAccountId) || takenAccounts.has(event.creditAccountId))
           return 'needs_account';
-        if (taken.has(asked.pendingId)) return 'needs_pending_transfer';
+        if (taken.has(event.pendingId)) return 'needs_pending_transfer';
       }
       return undefined;
     },

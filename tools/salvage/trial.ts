@@ -5,12 +5,12 @@
 import { id, type NewTransfer, TransferFlag } from '../../client/index.ts';
 import { EVENTS_PER_REQUEST_MAX } from '../../ledger/layout.ts';
 import { isBlock } from './blocks.ts';
-import type { AskedTransfer } from './chain.ts';
+import type { LostTransfer } from './chain.ts';
 import type { Successor } from './salvage.ts';
 
 type Sender = Pick<Successor, 'createTransfers'>;
-export interface Refusal {
-  readonly transfer: AskedTransfer;
+export interface TrialRefusal {
+  readonly transfer: LostTransfer;
   readonly status: string;
 }
 
@@ -23,9 +23,9 @@ const { linked, imported } = TransferFlag;
  */
 export async function unusableIds(
   successor: Sender,
-  transfers: readonly AskedTransfer[],
+  transfers: readonly LostTransfer[],
 ): Promise<Map<bigint, string>> {
-  const probes = transfers.map((one) => ({ ...plainOf(one), id: one.id, timeout: 1 }));
+  const probes = transfers.map((one) => ({ ...probeOf(one), id: one.id, timeout: 1 }));
   const results = probes.length === 0 ? [] : await successor.createTransfers(probes);
   const statuses = results.map(({ status }, i) => [probes[i]!.id, status] as const);
   return new Map(statuses.filter(([, status]) => /^(id_|exists)/.test(status)));
@@ -37,9 +37,9 @@ export async function unusableIds(
  */
 export async function firstRefusal(
   successor: Sender,
-  transfers: readonly AskedTransfer[],
+  transfers: readonly LostTransfer[],
   unusable: ReadonlyMap<bigint, string>,
-): Promise<Refusal | null> {
+): Promise<TrialRefusal | null> {
   const transfer = transfers.find((one) => unusable.has(one.id));
   const before = transfer ? transfers.slice(0, transfers.indexOf(transfer)) : transfers;
   const earlier = before.length === 0 ? null : await tryCopies(successor, before);
@@ -52,8 +52,8 @@ export async function firstRefusal(
  */
 async function tryCopies(
   successor: Sender,
-  transfers: readonly AskedTransfer[],
-): Promise<Refusal | null> {
+  transfers: readonly LostTransfer[],
+): Promise<TrialRefusal | null> {
   const newIds = new Map<bigint, bigint>();
   const copies = transfers.slice(0, EVENTS_PER_REQUEST_MAX - 1).map((one) => ({
     ...one,
@@ -63,17 +63,17 @@ async function tryCopies(
     timestamp: 0n,
     note: isBlock(one) ? { text: 'A trial by salvage' } : undefined,
   }));
-  const openEnd = { ...plainOf(transfers[0]!), id: id(), flags: linked };
+  const openEnd = { ...probeOf(transfers[0]!), id: id(), flags: linked };
   const results = await successor.createTransfers([...copies, openEnd]);
   const at = results.findIndex(({ status }) => !status.startsWith('linked_event_'));
   return at < 0 ? null : { transfer: transfers[at]!, status: results[at]!.status };
 }
 
-function plainOf({
+function probeOf({
   debitAccountId,
   creditAccountId,
   ledger,
   code,
-}: AskedTransfer): Omit<NewTransfer, 'id'> {
+}: LostTransfer): Omit<NewTransfer, 'id'> {
   return { debitAccountId, creditAccountId, amount: 0n, ledger, code };
 }

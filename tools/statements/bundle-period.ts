@@ -5,13 +5,17 @@ import type { BundlePoint, BundleRequest, BundleScope } from '../../ledger/audit
 import { isDate } from './calendar.ts';
 import { readableIn } from './readable.ts';
 
-export type Ends = Partial<Pick<BundleRequest, 'from' | 'to'>>;
+export type PeriodEnds = Partial<Pick<BundleRequest, 'from' | 'to'>>;
 
 /**
  * Converts `--from` and `--to`, where they are dates, to the start and end of the institution's
  * business days, for an audit bundle's period. Other values are left out of the result.
  */
-export async function endsOf(institution: Institution, from: string, to: string): Promise<Ends> {
+export async function businessDayEnds(
+  institution: Institution,
+  from: string,
+  to: string,
+): Promise<PeriodEnds> {
   const today = await institution.today();
   const endOf = async (day: Day): Promise<BundlePoint> => {
     const midnight = lastMomentOf(institution, day);

@@ -6,7 +6,11 @@ import { pageKey, SET_UP_PAGE } from '../../bank/control-records/entries.ts';
 import { BankError, type Day, formatDay, Institution, parseDay } from '../../bank/index.ts';
 import { businessDay, MS_NS } from '../../bank/institution/calendar.ts';
 import { utcDayOf } from '../../bank/statements/line.ts';
-import { businessDays, type Period, periodOfTimes } from '../../bank/statements/periods.ts';
+import {
+  businessDays,
+  periodOfTimes,
+  type StatementPeriod,
+} from '../../bank/statements/periods.ts';
 import type { Account, EvenkeelClient, Ledger } from '../../client/index.ts';
 import { MisuseError } from '../terminal/exit.ts';
 import { timeText } from '../terminal/show.ts';
@@ -22,10 +26,10 @@ export interface PeriodFlags extends TimeFlags {
  * How a statement dates bookings: by an institution's business days, or for any other ledger by
  * UTC.
  */
-export type Calendar = { readonly institution: Institution; readonly today: Day } | 'utc';
+export type LedgerCalendar = { readonly institution: Institution; readonly today: Day } | 'utc';
 
 /** A statement's period, with its ends as they are printed: days such as 2026-01-31, or times. */
-export interface NamedPeriod extends Period {
+export interface NamedPeriod extends StatementPeriod {
   readonly from: string;
   readonly to: string;
 }
@@ -51,9 +55,9 @@ export async function calendarOf(
   { id, code }: Account,
   ledger: Ledger,
   isNeeded: boolean,
-): Promise<Calendar | null> {
+): Promise<LedgerCalendar | null> {
   const { units } = await client.topology();
-  const read = async (): Promise<Calendar> => {
+  const read = async (): Promise<LedgerCalendar> => {
     const institution = await Institution.find(client, ledger, units);
     if (institution !== null) return { institution, today: await institution.today() };
     if (!hasBankId(id, ledger.number, code)) return 'utc';
@@ -81,7 +85,7 @@ export async function calendarOf(
 export async function periodOf(
   client: EvenkeelClient,
   account: Account,
-  calendar: Calendar | null,
+  calendar: LedgerCalendar | null,
   flags: PeriodFlags,
   isByDays: boolean,
 ): Promise<NamedPeriod> {
@@ -91,7 +95,7 @@ export async function periodOf(
   const isDays = [from, to].every((text) => text === undefined || isDate(text));
   if (calendar !== null && calendar !== 'utc' && isDays && (isByDays || day || month)) {
     const { institution, today } = calendar;
-    const present = businessDay(institution, today);
+    const current = businessDay(institution, today);
     if (day !== undefined) {
       const one = parseDay('--day', day);
       if (one !== today) await institution.controlRecords.closed(one);
@@ -99,11 +103,11 @@ export async function periodOf(
     }
     const { firstDay } = institution;
     const first = from === undefined ? firstDay : Math.max(firstDay, parseDay('--from', from));
-    const last = to === undefined ? present : Math.min(present, parseDay('--to', to));
+    const last = to === undefined ? current : Math.min(current, parseDay('--to', to));
     if (from === undefined && to === undefined)
       return named(periodOfTimes(client, account, {}), first, Math.max(first, last));
     if (first > last) {
-      const days = `${formatDay(firstDay)} to ${formatDay(present)}`;
+      const days = `${formatDay(firstDay)} to ${formatDay(current)}`;
       const field = month === undefined ? '--from, --to' : '--month';
       throw new BankError(
         'bad_input',
@@ -125,6 +129,6 @@ export async function periodOf(
   return { ...period, from: timeText(begin), to: timeText(end) };
 }
 
-function named(period: Period, first: Day, last: Day): NamedPeriod {
+function named(period: StatementPeriod, first: Day, last: Day): NamedPeriod {
   return { ...period, from: formatDay(first), to: formatDay(last) };
 }

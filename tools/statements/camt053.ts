@@ -5,20 +5,20 @@ import { balanceOf, otherOf, seenBy } from '../../bank/statements/rows.ts';
 import { REVERSAL_CODES } from '../../bank/statements/transaction-code.ts';
 import type { EvenkeelClient } from '../../client/index.ts';
 import {
+  camtId,
   currencyOf,
   DOCUMENT_END,
-  documentHead,
-  type Entry,
-  identification,
+  documentHeader,
   MINOR_MAX,
   SCALE_MAX,
   STATEMENT_END,
+  type StatementEntry,
   StatementWriter,
 } from '../audit-reports/formats/camt053-xml.ts';
 import { MisuseError } from '../terminal/exit.ts';
 import { printText } from '../terminal/output.ts';
 import { isDate } from './calendar.ts';
-import { datesOf, type Statement } from './statement.ts';
+import { type AccountStatement, datesOf } from './statement.ts';
 
 /**
  * Maximum number of entries in a camt.053 statement from a running cluster. They are held in
@@ -32,7 +32,7 @@ const ENTRIES_MAX = 100_000;
  */
 export async function printCamt053(
   client: EvenkeelClient,
-  { account, ledger, calendar, period, rows, limit: limitOf }: Statement,
+  { account, ledger, calendar, period, rows, limit: limitOf }: AccountStatement,
   signal: AbortSignal,
 ): Promise<void> {
   const currency = currencyOf(ledger);
@@ -41,7 +41,7 @@ export async function printCamt053(
       `--camt053 needs a currency of three letters with up to ${SCALE_MAX} decimals, and ledger ${ledger.number} is ${ledger.currency} with ${ledger.scale}; 'evenkeel audit camt053' takes --currency`,
     );
   }
-  const entries: Entry[] = [];
+  const entries: StatementEntry[] = [];
   const others = [account.id];
   let opening: bigint | null = null;
   for await (const row of rows) {
@@ -77,13 +77,13 @@ export async function printCamt053(
   const subject = `${account.id} ${account.timestamp} ${from} ${to} ${sums.join(' ')}`;
   const made = new Date(await ClusterClock.of(client).read()).toISOString();
   const writer = new StatementWriter(ledger, currency, names);
-  const id = identification(`statement ${subject}`);
+  const id = camtId(`statement ${subject}`);
   const zone = calendar === null || calendar === 'utc' ? 'UTC' : calendar.institution.timeZone;
   const dayOf = (end: string) => (isDate(end) ? end : formatDay(dateIn(zone, Date.parse(end))));
   const ends = { from, to, firstDay: dayOf(from), lastDay: dayOf(to) };
   const summary = { id, made, accountId: account.id, ...ends, opening, limit, credits, debits };
-  await printText(documentHead(identification(`message ${subject}`), made), signal);
-  await printText(writer.head(summary), signal);
+  await printText(documentHeader(camtId(`message ${subject}`), made), signal);
+  await printText(writer.header(summary), signal);
   for (const entry of entries) await printText(writer.entry(entry, reversals), signal);
   await printText(STATEMENT_END + DOCUMENT_END, signal);
 }

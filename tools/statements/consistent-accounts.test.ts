@@ -6,7 +6,7 @@ import {
   type ReadOptions,
   spreadAccountId,
 } from '../../client/index.ts';
-import { lookUpTogether, together } from './consistent-accounts.ts';
+import { lookUpConsistent, rereadConsistent } from './consistent-accounts.ts';
 
 /** The code of each account tells how it was read. */
 const [QUERIED, PLAIN, CONSISTENT] = [1, 2, 3];
@@ -35,7 +35,7 @@ it.each([
   [[1n, 2n], CONSISTENT],
   [[spreadAccountId(7n)], CONSISTENT],
 ])('reads consistently what may be in several units (%#)', async (ids, code) => {
-  expect(await lookUpTogether(clientThat(), ids)).toEqual(ids.map((id) => ({ id, code })));
+  expect(await lookUpConsistent(clientThat(), ids)).toEqual(ids.map((id) => ({ id, code })));
 });
 
 it.each([
@@ -44,13 +44,13 @@ it.each([
   ['unavailable', 1],
 ] as const)('falls back to an ordinary read after %s, with %i warnings', async (refusal, notes) => {
   const note = vi.spyOn(console, 'error').mockImplementation(() => {});
-  const accounts = await lookUpTogether(clientThat(refusal), [1n, 2n]);
+  const accounts = await lookUpConsistent(clientThat(refusal), [1n, 2n]);
   expect(accounts.map(({ code }) => code)).toEqual([PLAIN, PLAIN]);
   expect(note).toHaveBeenCalledTimes(notes);
 });
 
 it('does not hide other refusals', async () => {
-  await expect(lookUpTogether(clientThat('permission_denied'), [1n, 2n])).rejects.toThrow(
+  await expect(lookUpConsistent(clientThat('permission_denied'), [1n, 2n])).rejects.toThrow(
     'refused',
   );
 });
@@ -61,6 +61,7 @@ it.each([
   [8_193, QUERIED],
 ])('gives all %i accounts of a query, in order', async (count, code) => {
   const accounts: Account[] = [];
-  for await (const account of together(clientThat(), queried(count))) accounts.push(account);
+  for await (const account of rereadConsistent(clientThat(), queried(count)))
+    accounts.push(account);
   expect(accounts).toEqual(Array.from({ length: count }, (_, i) => ({ id: BigInt(i + 1), code })));
 });

@@ -1,8 +1,8 @@
 import { dayOfBooking } from '../../bank/institution/calendar.ts';
 import { inChunks } from '../../bank/statements/chunks.ts';
-import { type Dates, datesOfLine, wordsOf } from '../../bank/statements/line.ts';
+import { datesOfLine, type LineDates, labelOf } from '../../bank/statements/line.ts';
 import { AccountNames } from '../../bank/statements/names.ts';
-import { type Directory, partiesOf, shownName } from '../../bank/statements/parties.ts';
+import { type NameDirectory, partiesOf, shownName } from '../../bank/statements/parties.ts';
 import { balanceOf, otherOf, seenBy } from '../../bank/statements/rows.ts';
 import {
   type Account,
@@ -16,14 +16,14 @@ import { printLine, printTable } from '../terminal/output.ts';
 import { formatId } from '../terminal/parse.ts';
 import { amountText, pendingTexts } from '../terminal/show.ts';
 import { cellText } from '../terminal/text.ts';
-import type { Calendar, NamedPeriod } from './calendar.ts';
+import type { LedgerCalendar, NamedPeriod } from './calendar.ts';
 import { ifReadable } from './readable.ts';
 
 /** An account statement from a running cluster, ready to be printed. */
-export interface Statement {
+export interface AccountStatement {
   readonly account: Account;
   readonly ledger: Ledger;
-  readonly calendar: Calendar | null;
+  readonly calendar: LedgerCalendar | null;
   readonly period: NamedPeriod;
   /**
    * The statement's lines: the transfers that move money, with their notes and running balances.
@@ -38,7 +38,7 @@ export interface Statement {
    * Whether the statement has only the period's latest lines, and so begins with the first of
    * those.
    */
-  readonly isCut: boolean;
+  readonly isTruncated: boolean;
   /** Fetches the overdraft limit at the end of the period. Absent if the account can't have one. */
   readonly limit?: () => Promise<bigint>;
 }
@@ -51,10 +51,10 @@ const AMOUNT_COLUMNS = [2, 3];
  * the ledger has none.
  */
 export async function datesOf(
-  calendar: Calendar | null,
+  calendar: LedgerCalendar | null,
   account: Account,
   row: AccountTransfer,
-): Promise<Dates> {
+): Promise<LineDates> {
   if (calendar === null || calendar === 'utc')
     return datesOfLine(row, row.bookedTimestamp, null, 0);
   const { institution, today } = calendar;
@@ -71,7 +71,7 @@ export async function datesOf(
  */
 export async function printStatement(
   client: EvenkeelClient,
-  { account, ledger, calendar, period, rows, only, isCut, limit }: Statement,
+  { account, ledger, calendar, period, rows, only, isTruncated, limit }: AccountStatement,
   signal: AbortSignal,
 ): Promise<void> {
   const amount = (minor: bigint) => amountText({ ledgers: [ledger] }, ledger.number, minor);
@@ -89,13 +89,14 @@ export async function printStatement(
   const chunks = inChunks(rows);
   let next = await chunks.next();
   const first = next.done ? undefined : next.value[0]!;
-  const seen = first && (only === null || isCut) ? seenBy(account.id, first) : null;
+  const seen = first && (only === null || isTruncated) ? seenBy(account.id, first) : null;
   const opening = seen === null ? balanceOf(await period.opening()) : seen.balance - seen.change;
-  const from = first && isCut ? (await datesOf(calendar, account, first)).bookingDay : period.from;
+  const from =
+    first && isTruncated ? (await datesOf(calendar, account, first)).bookingDay : period.from;
   const head = [
     `Account          ${shownName(names.namesOf(account.id)) ?? formatId(account.id)}`,
     `Currency         ${currencyOf(ledger)}`,
-    `Period           ${from} to ${period.to}${isCut ? ', latest bookings only' : ''}`,
+    `Period           ${from} to ${period.to}${isTruncated ? ', latest bookings only' : ''}`,
     ...(only === null ? [] : [`Only             ${only}`]),
     `Opening balance  ${amount(opening)}`,
   ];
@@ -105,7 +106,7 @@ export async function printStatement(
   async function* lines(): AsyncGenerator<string[], void, undefined> {
     for (; !next.done; next = await chunks.next()) {
       const chunk = next.value;
-      await tryToRead(chunk.flatMap((row) => (wordsOf(row) ? [] : otherOf(account, row))));
+      await tryToRead(chunk.flatMap((row) => (labelOf(row) ? [] : otherOf(account, row))));
       for (const row of chunk) {
         const { bookingDay, valueDay } = await datesOf(calendar, account, row);
         const { change, balance, isDebit } = seenBy(account.id, row);
@@ -132,9 +133,9 @@ export async function printStatement(
 }
 
 /** Returns a statement line's last 3 columns: reference, other party and text. */
-function textsOf(row: AccountTransfer, isCredit: boolean, names: Directory): string[] {
+function textsOf(row: AccountTransfer, isCredit: boolean, names: NameDirectory): string[] {
   const { reference = '', text, erased, archived } = row.note ?? {};
-  const words = wordsOf(row);
+  const words = labelOf(row);
   const { name, number, accountId } = partiesOf(row, isCredit, names).other;
   const party = [name, number].filter(Boolean).join(', ');
   return [

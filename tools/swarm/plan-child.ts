@@ -1,10 +1,10 @@
-import type { Plan } from '../../sim/plan/plan.ts';
-import { judgedBy, reportOf } from '../../sim/report/report.ts';
+import type { RunPlan } from '../../sim/plan/plan.ts';
+import { criteriaOf, reportOf } from '../../sim/report/report.ts';
 import { runPlan } from '../../sim/run/run-plan.ts';
 
 /** The outcome of simulating one plan, as a child process sends it to its parent. */
 export interface PlanResult {
-  readonly plan: Plan;
+  readonly plan: RunPlan;
   /** The checks that failed. Empty if the run passed. */
   readonly failed: readonly FailedCheck[];
   /** Advice on what to change in the cluster, if the run missed a bound. */
@@ -21,14 +21,14 @@ export interface FailedCheck {
 
 // This file is the child process of `drill swarm` and `drill all`. It receives one plan at a time,
 // and replies with its result.
-process.on('message', (plan: Plan) => process.send!(run(plan)));
+process.on('message', (plan: RunPlan) => process.send!(run(plan)));
 // Exit with the parent.
 process.on('disconnect', () => process.exit());
 
-function run(plan: Plan): PlanResult {
+function run(plan: RunPlan): PlanResult {
   try {
     const record = runPlan(plan);
-    const { checks, advice } = reportOf(record, judgedBy(plan, ''));
+    const { checks, advice } = reportOf(record, criteriaOf(plan, ''));
     const failed = checks
       .filter(({ pass }) => !pass)
       .map(({ check, measured }) => ({ check, text: measured }));

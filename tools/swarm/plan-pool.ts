@@ -1,7 +1,7 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { PLAN_CHILD } from '../../package/files.ts';
-import type { Plan } from '../../sim/plan/plan.ts';
+import type { RunPlan } from '../../sim/plan/plan.ts';
 import { InterruptedError } from '../terminal/exit.ts';
 import type { PlanResult } from './plan-child.ts';
 
@@ -13,9 +13,9 @@ const RUN_MS_MAX = 600_000;
  * crashes or hangs yields a failed result.
  */
 export async function runPlans(
-  plans: Iterable<Plan>,
+  plans: Iterable<RunPlan>,
   jobs: number,
-  take: (result: PlanResult) => void,
+  onResult: (result: PlanResult) => void,
   signal: AbortSignal,
 ): Promise<void> {
   // All workers share this iterator, and each takes the next plan from it.
@@ -28,7 +28,7 @@ export async function runPlans(
       for (let next = left.next(); next.done !== true; next = left.next()) {
         child ??= fork(PLAN_CHILD, { execArgv: [] });
         const result = await runIn(child, next.value, stopped);
-        take(result ?? lost(next.value, child));
+        onResult(result ?? crashResult(next.value, child));
         // The child has ended, so the next plan gets a new one.
         if (result === null) child = null;
       }
@@ -49,7 +49,7 @@ export async function runPlans(
  */
 async function runIn(
   child: ChildProcess,
-  plan: Plan,
+  plan: RunPlan,
   signal: AbortSignal,
 ): Promise<PlanResult | null> {
   const limit = AbortSignal.timeout(RUN_MS_MAX);
@@ -74,7 +74,7 @@ async function runIn(
   }
 }
 
-function lost(plan: Plan, child: ChildProcess): PlanResult {
+function crashResult(plan: RunPlan, child: ChildProcess): PlanResult {
   const { exitCode, signalCode } = child;
   const how =
     exitCode === null && signalCode === null

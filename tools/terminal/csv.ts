@@ -5,7 +5,7 @@ import { validText } from './text.ts';
  * before anything that begins like a formula. That includes after spaces and after a semicolon,
  * because some spreadsheets trim cells or split them there.
  */
-export function csvText(chosen: string): string {
-  const text = validText(chosen).replace(/(?<=^|;)(?=[\s"]*[=+\-@＝＋－＠])/gu, "'");
+export function csvText(untrusted: string): string {
+  const text = validText(untrusted).replace(/(?<=^|;)(?=[\s"]*[=+\-@＝＋－＠])/gu, "'");
   return /[",;]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }

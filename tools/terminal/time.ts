@@ -15,7 +15,7 @@ const FORM =
   'write a day such as 2026-01-31, a time such as 2026-01-31T12:00:00Z or 2026-01-31T20:00:00+08:00, or nanoseconds since 1970';
 
 /** The range of nanoseconds that a typed time denotes, such as a whole day or minute. */
-interface Span {
+interface TimeRange {
   readonly startNs: bigint;
   readonly lengthNs: bigint;
 }
@@ -30,10 +30,12 @@ export function parseTimestamp(
   text: string,
   edge: 'start' | 'end' = 'start',
 ): bigint {
-  const span = isDay(text) ? spanOf(text.replace(DAY_WITHOUT_HYPHENS, '$1-$2-$3')) : spanOf(text);
-  if (span === null)
+  const range = isDay(text)
+    ? rangeOf(text.replace(DAY_WITHOUT_HYPHENS, '$1-$2-$3'))
+    : rangeOf(text);
+  if (range === null)
     throw new MisuseError(`${what}: '${text}' is not a time: ${hintOf(text)}${FORM}`);
-  const ns = edge === 'start' ? span.startNs : span.startNs + span.lengthNs - 1n;
+  const ns = edge === 'start' ? range.startNs : range.startNs + range.lengthNs - 1n;
   if (ns >= 1n && ns <= TIMESTAMP_MAX) return ns;
   throw new MisuseError(`${what}: '${text}' is not between 1970 and 2262`);
 }
@@ -43,7 +45,7 @@ export function isDay(text: string): boolean {
   return DAY_WITHOUT_HYPHENS.test(text);
 }
 
-function spanOf(text: string): Span | null {
+function rangeOf(text: string): TimeRange | null {
   if (/^\d+$/.test(text)) {
     const ns = BigInt(text);
     return ns < YEAR_2000_NS ? null : { startNs: ns, lengthNs: 1n };

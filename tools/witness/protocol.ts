@@ -3,7 +3,7 @@ import { formatNote, type NoteSignature, parseNote, signersOf } from '../../ledg
 import { FailedError } from '../terminal/exit.ts';
 
 /** Size limit on a witness's response. It fits 10 ML-DSA-44 cosignatures. */
-const ANSWER_BYTES_MAX = 64 * 1_024;
+const RESPONSE_BYTES_MAX = 64 * 1_024;
 /** Size of an Ed25519 cosignature: an 8-byte time and a 64-byte signature. */
 const COSIGNATURE_BYTES = 72;
 
@@ -23,11 +23,11 @@ export interface Witness {
  */
 const REFUSALS = ['witness_fork', 'witness_unregistered', 'witness_refused'];
 
-export function isRefusal(error: unknown): boolean {
+export function isWitnessRefusal(error: unknown): boolean {
   return error instanceof FailedError && REFUSALS.includes(error.facts.code!);
 }
 
-export function forked(origin: string, what: string): FailedError {
+export function forkError(origin: string, what: string): FailedError {
   return new FailedError(`the witness has cosigned ${what} of ${origin}`, {
     code: 'witness_fork',
     hint: 'the servers were set back to older disks, or somebody else signs with their keys: keep all disks, and tell your auditors',
@@ -50,19 +50,19 @@ export async function addCheckpoint(
     witness,
     [`old ${oldSize}`, ...proof, '', checkpoint].join('\n'),
   );
-  const answer = `${witness.url} answered ${status} ${JSON.stringify(text.trim().slice(0, 100))} for ${origin}`;
-  if (status === 200) return cosigned(witness, checkpoint, text, answer);
+  const reply = `${witness.url} answered ${status} ${JSON.stringify(text.trim().slice(0, 100))} for ${origin}`;
+  if (status === 200) return addCosignatures(witness, checkpoint, text, reply);
   const size = status === 409 && /^\d{1,15}\n?$/.test(text) ? Number(text) : null;
   if ((status === 422 || size === oldSize) && oldSize > 0)
-    throw forked(origin, `other first ${oldSize} leaves (${witness.url} answered ${status})`);
+    throw forkError(origin, `other first ${oldSize} leaves (${witness.url} answered ${status})`);
   if (size !== null && size !== oldSize) return size;
   if (status === 403 || status === 404) {
     const hint =
       "check the URL, and give the witness's operator the 'log' lines of 'evenkeel audit policy', which change with a key rotation, a restore or a promotion";
-    throw new FailedError(answer, { code: 'witness_unregistered', hint });
+    throw new FailedError(reply, { code: 'witness_unregistered', hint });
   }
-  if (status >= 500 || status === 408 || status === 429) throw unreachable(answer);
-  throw new FailedError(answer, {
+  if (status >= 500 || status === 408 || status === 429) throw unreachable(reply);
+  throw new FailedError(reply, {
     code: 'witness_refused',
     hint: "check the URL, and ask the witness's operator",
   });
@@ -83,7 +83,7 @@ async function post(
     let bytes = Buffer.alloc(0);
     for await (const chunk of response.body ?? []) {
       bytes = Buffer.concat([bytes, chunk]);
-      if (bytes.length > ANSWER_BYTES_MAX)
+      if (bytes.length > RESPONSE_BYTES_MAX)
         return { status: response.status, text: 'too long an answer' };
     }
     return { status: response.status, text: bytes.toString() };
@@ -101,11 +101,11 @@ function unreachable(message: string): FailedError {
   return new FailedError(message, { code: 'witness_unreachable', hint });
 }
 
-function cosigned(
+function addCosignatures(
   { url, key }: Witness,
   checkpoint: string,
   lines: string,
-  answer: string,
+  reply: string,
 ): string {
   const { text, signatures: own } = parseNote(checkpoint);
   let signatures: readonly NoteSignature[];
@@ -115,7 +115,7 @@ function cosigned(
       throw new Error(`it has no cosignature of the key ${key.name}`);
   } catch (error) {
     const hint = "check that the URL is a witness's, and that --key is its key";
-    throw new FailedError(`${answer}: ${(error as Error).message}`, {
+    throw new FailedError(`${reply}: ${(error as Error).message}`, {
       code: 'witness_bad_answer',
       hint,
     });

@@ -12,8 +12,8 @@ import {
 import { formatCheckpoint } from '../../ledger/audit/checkpoint.ts';
 import { formatNote } from '../../ledger/audit/note.ts';
 import { FailedError } from '../terminal/exit.ts';
-import { addCheckpoint, forked, isRefusal, type Witness } from './protocol.ts';
-import type { StateFile, WitnessState } from './state.ts';
+import { addCheckpoint, forkError, isWitnessRefusal, type Witness } from './protocol.ts';
+import type { WitnessState, WitnessStateFile } from './state.ts';
 
 /**
  * Attempts per round of cosigning. The first may only learn the log sizes that the witness knows,
@@ -22,7 +22,7 @@ import type { StateFile, WitnessState } from './state.ts';
 const ATTEMPTS_MAX = 3;
 
 /** A cluster's audit logs, as the source of the checkpoints that a witness cosigns. */
-export interface Logs {
+export interface CheckpointSource {
   readonly clusterId: string;
   /**
    * Exports each log's newest checkpoint, with consistency proofs from the checkpoints `since`, as
@@ -42,7 +42,7 @@ export interface WitnessedLog {
 }
 
 /** The result of having one witness cosign all audit logs. */
-export interface Round {
+export interface WitnessRound {
   /** The epoch up to which the witness has cosigned the logs. */
   readonly epoch: number;
   readonly logs: readonly WitnessedLog[];
@@ -62,30 +62,30 @@ const clusterOf = (note: string): string => note.split('/')[1]!;
  */
 export async function witnessOnce(
   witness: Witness,
-  file: StateFile,
-  logs: Logs,
+  file: WitnessStateFile,
+  logs: CheckpointSource,
   bundled?: string,
-): Promise<Round> {
+): Promise<WitnessRound> {
   const unlock = file.lock(witness.timeoutMs);
   try {
     const state = file.read();
     for (const [origin, note] of Object.entries(state.offered))
       if ((await cosignAgain(witness, note)) !== null) state.cosigned[origin] = note;
-    const formers = Map.groupBy(Object.values(state.cosigned), clusterOf);
+    const predecessors = Map.groupBy(Object.values(state.cosigned), clusterOf);
     // Predecessor clusters matter only in their successor's first round, and to auditors.
-    if (formers.delete(logs.clusterId) && bundled === undefined) formers.clear();
+    if (predecessors.delete(logs.clusterId) && bundled === undefined) predecessors.clear();
     const since = bundled === undefined ? [] : [bundled];
     if (bundled !== undefined) await assertOwn(logs, bundled);
     const notContinued = new Set<string>();
-    for (const [cluster, notes] of formers) {
+    for (const [cluster, notes] of predecessors) {
       const heads = notes.map(headOf).map(({ origin, size, root }) => unsigned(origin, size, root));
-      if ((await linked(logs, heads)) === null) notContinued.add(cluster);
+      if ((await proofsFrom(logs, heads)) === null) notContinued.add(cluster);
       else since.push(...heads);
     }
     const own = await cosignNewest(witness, logs, since, state, () => file.write(state));
     // A fresh cosignature shows auditors that the witness has seen no more of a predecessor's log.
     const ended: WitnessedLog[] = [];
-    for (const note of [...formers.values()].flat()) {
+    for (const note of [...predecessors.values()].flat()) {
       const checkpoint = await cosignAgain(witness, note);
       if (checkpoint === null) notContinued.add(clusterOf(note));
       ended.push({ checkpoint: checkpoint ?? note, proofs: {} });
@@ -102,7 +102,7 @@ export async function witnessOnce(
 
 async function cosignNewest(
   witness: Witness,
-  logs: Logs,
+  logs: CheckpointSource,
   since: readonly string[],
   state: WitnessState,
   save: () => void,
@@ -115,7 +115,7 @@ async function cosignNewest(
       const [, log] = /no checkpoint of (\S+) covers/.exec(error.message) ?? [];
       throw log === undefined
         ? error
-        : forked(`evenkeel/${logs.clusterId}/${log}`, 'more leaves than there are');
+        : forkError(`evenkeel/${logs.clusterId}/${log}`, 'more leaves than there are');
     });
     state.offered = Object.fromEntries(
       newest.map(({ checkpoint }) => [headOf(checkpoint).origin, checkpoint]),
@@ -125,11 +125,11 @@ async function cosignNewest(
     for (const { checkpoint, proofs } of newest) {
       const { origin, size } = headOf(checkpoint);
       const old = sizes.get(origin) ?? 0;
-      const answer = await addCheckpoint(witness, checkpoint, old, proofs[old]);
-      sizes.set(origin, typeof answer === 'number' ? answer : size);
-      if (typeof answer === 'number') continue;
+      const reply = await addCheckpoint(witness, checkpoint, old, proofs[old]);
+      sizes.set(origin, typeof reply === 'number' ? reply : size);
+      if (typeof reply === 'number') continue;
       state.cosigned[origin] = checkpoint;
-      cosigned.push({ checkpoint: answer, proofs });
+      cosigned.push({ checkpoint: reply, proofs });
     }
     if (cosigned.length < newest.length) continue;
     Object.assign(state, { offered: {}, cosignedMs: Date.now() });
@@ -148,10 +148,10 @@ async function cosignNewest(
  */
 async function cosignAgain(witness: Witness, note: string): Promise<string | null> {
   try {
-    const answer = await addCheckpoint(witness, note, headOf(note).size);
-    return typeof answer === 'string' ? answer : null;
+    const reply = await addCheckpoint(witness, note, headOf(note).size);
+    return typeof reply === 'string' ? reply : null;
   } catch (error) {
-    if (isRefusal(error)) return null;
+    if (isWitnessRefusal(error)) return null;
     throw error;
   }
 }
@@ -169,15 +169,19 @@ function unsigned(origin: string, size: number, root: Uint8Array = new Uint8Arra
  * Returns each log's newest checkpoint with consistency proofs from `since`, or null if the servers
  * can't prove those.
  */
-function linked(logs: Logs, since: readonly string[]): Promise<WitnessedLog[] | null> {
+function proofsFrom(
+  logs: CheckpointSource,
+  since: readonly string[],
+): Promise<WitnessedLog[] | null> {
   return logs.consistency(since).then(logsIn, (error: Error) => {
     if (/\b(log_unknown|archived|no_checkpoint): /.test(error.message)) return null;
     throw error;
   });
 }
 
-async function assertOwn(logs: Logs, bundled: string): Promise<void> {
-  const [epochs] = (clusterOf(bundled) === logs.clusterId && (await linked(logs, [bundled]))) || [];
+async function assertOwn(logs: CheckpointSource, bundled: string): Promise<void> {
+  const [epochs] =
+    (clusterOf(bundled) === logs.clusterId && (await proofsFrom(logs, [bundled]))) || [];
   const foreign = new FailedError("the bundle is not of this cluster's history", {
     code: 'log_foreign',
     hint: 'export it again from these servers',

@@ -2,8 +2,8 @@ import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { parseCheckpoint } from '../../ledger/audit/bundle/verify.mjs';
-import { lock } from '../../server/system/files/data-folder.ts';
-import { parseWhole, writeWhole } from '../../server/system/files/whole-file.ts';
+import { parseOrNull, writeAtomic } from '../../server/system/files/atomic-file.ts';
+import { lockFolder } from '../../server/system/files/data-folder.ts';
 import { readTextFile } from '../../server/system/text/text-file.ts';
 import { FailedError } from '../terminal/exit.ts';
 
@@ -38,7 +38,7 @@ export type WitnessState = z.infer<typeof schema>;
  * The file that records which checkpoints one witness has cosigned. The jobs for several witnesses
  * may share its folder.
  */
-export class StateFile {
+export class WitnessStateFile {
   readonly #folder: string;
   readonly #name: string;
 
@@ -53,13 +53,13 @@ export class StateFile {
    * unlocks it.
    */
   lock(waitMs: number): () => void {
-    return lock(this.#folder, `${this.#name}.lock`, waitMs);
+    return lockFolder(this.#folder, `${this.#name}.lock`, waitMs);
   }
 
   read(): WitnessState {
     const file = join(this.#folder, this.#name);
     if (!existsSync(file)) return { version: 1, cosignedMs: 0, cosigned: {}, offered: {} };
-    const state = parseWhole(schema, readTextFile(file));
+    const state = parseOrNull(schema, readTextFile(file));
     if (state !== null) return state;
     const hint =
       'put back a copy or delete it; only the checkpoints of former clusters are lost with it';
@@ -70,6 +70,6 @@ export class StateFile {
   }
 
   write(state: WitnessState): void {
-    writeWhole(this.#folder, this.#name, state);
+    writeAtomic(this.#folder, this.#name, state);
   }
 }

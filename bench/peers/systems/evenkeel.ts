@@ -4,19 +4,19 @@ import {
   type NewTransfer,
   type Topology,
 } from '../../../client/index.ts';
-import { Views } from '../../../live/checks/views.ts';
+import { ServerViews } from '../../../live/checks/views.ts';
 import { addressesFrom } from '../../../live/cluster/clients.ts';
 import { LocalCluster, type LocalClusterOptions } from '../../../live/cluster/local-cluster.ts';
 import { until } from '../../../live/until.ts';
-import { LEDGER, refuseNone } from '../../accounts.ts';
+import { assertOk, LEDGER } from '../../accounts.ts';
 import { watchExits } from '../../server-exit.ts';
 import { NO_TIMED_SEALS, settle } from '../../settle.ts';
 import { threadUsageOf } from '../../threads.ts';
 import { diskBytes } from '../../usage.ts';
-import { drawMany, type Shape } from '../workload.ts';
-import { type Session, type Site, type System, WAIT_MS_MAX } from './system.ts';
+import { drawMany, type TransferShape } from '../workload.ts';
+import { type PeerSession, type PeerSystem, type Site, WAIT_MS_MAX } from './system.ts';
 
-export const transferOf: Shape<NewTransfer> = (
+export const transferOf: TransferShape<NewTransfer> = (
   id,
   debitAccountId,
   creditAccountId,
@@ -43,7 +43,7 @@ export interface EvenkeelOptions
 export async function startEvenkeel(
   site: Site,
   { name, units, spareUnits = 0, command, bundles }: EvenkeelOptions,
-): Promise<System & { readonly topology: Topology }> {
+): Promise<PeerSystem & { readonly topology: Topology }> {
   const { folder: dataDir, replicas: zones } = site;
   const overrides = { links: [], audit: NO_TIMED_SEALS };
   const cluster = await LocalCluster.create({
@@ -59,19 +59,19 @@ export async function startEvenkeel(
   watchExits(cluster, site.signal, site.fail);
   site.signal.throwIfAborted();
   await cluster.start();
-  const views = new Views(cluster);
-  const topology = (await views.look())[0]!;
+  const views = new ServerViews(cluster);
+  const topology = (await views.refresh())[0]!;
   const leaderIds = cluster.servers
     .filter(({ zone }) => topology.zones.some((of) => of.name === zone && of.leaderWeight > 0))
     .map(({ id }) => id);
-  const lines = cluster.servers[0]!.plan.config.tls === undefined ? 'plaintext' : 'TLS';
+  const links = cluster.servers[0]!.plan.config.tls === undefined ? 'plaintext' : 'TLS';
   // The client passes this field through untyped. Release 0.1.0 does not send it.
   const { program } = topology as { readonly program?: { readonly version: string } };
   const pids = cluster.servers.map(({ pid }) => pid!);
   return {
     name,
     version: program?.version ?? '0.1.0',
-    durable: `The log is synced${zones === 1 ? '' : ` in two of three zones, which speak ${lines}`}.`,
+    durable: `The log is synced${zones === 1 ? '' : ` in two of three zones, which speak ${links}`}.`,
     deferred:
       'Settled when every server has written its books, and has a signed checkpoint of them. The time of a seal is counted pro rata.',
     topology,
@@ -97,24 +97,24 @@ export async function startEvenkeel(
  * Servers that were paused may hold elections, which must be over before measuring.
  */
 async function areLeadersSpread(
-  views: Views,
+  views: ServerViews,
   leaderIds: readonly number[],
   units: number,
 ): Promise<boolean> {
-  const areWell = (await views.look()).every(({ ailment }) => ailment === '');
+  const areHealthy = (await views.refresh()).every(({ ailment }) => ailment === '');
   const led = views.leading
     .filter(({ id }) => leaderIds.includes(id))
     .map(({ leads }) => leads.length);
   const areLed = led.reduce((sum, count) => sum + count) === units;
-  return areWell && areLed && Math.max(...led) - Math.min(...led) <= 1;
+  return areHealthy && areLed && Math.max(...led) - Math.min(...led) <= 1;
 }
 
-export function sessionOf(clients: readonly EvenkeelClient[]): Omit<Session, 'settle'> {
+export function sessionOf(clients: readonly EvenkeelClient[]): Omit<PeerSession, 'settle'> {
   const first = clients[0]!;
   return {
     async createAccounts(ids, hasLimit) {
       const flags = hasLimit ? AccountFlag.debitsMustNotExceedCredits : 0;
-      refuseNone(
+      assertOk(
         await first.createAccounts(ids.map((id) => ({ id, ledger: LEDGER, code: 1, flags }))),
       );
     },

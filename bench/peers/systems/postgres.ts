@@ -7,19 +7,19 @@ import { drawMany } from '../workload.ts';
 import { postgresFolder, startCluster } from './postgres-cluster.ts';
 import { SCHEMA } from './postgres-schema.ts';
 import { clientPackage, outputOf } from './programs.ts';
-import { gathering, type Row, rowOf } from './rows.ts';
-import { type Session, type Start, WAIT_MS_MAX } from './system.ts';
+import { batching, rowOf, type SqlTransfer } from './rows.ts';
+import { type PeerSession, type StartPeer, WAIT_MS_MAX } from './system.ts';
 
 /**
  * The two ways of booking that are measured, with their connection and in-flight limits. Many
  * connections share a WAL sync (group commit), but on one hot row they only contend.
  */
-const WAYS = {
+const MODES = {
   'set-based': { connections: 3, inFlightMax: { batches: 3 } },
   'row by row': { connections: 32, inFlightMax: { batches: 0, callers: 32, hot: 4 } },
 };
 
-type Way = keyof typeof WAYS;
+type Mode = keyof typeof MODES;
 
 const CHECK_VIOLATION = '23514';
 
@@ -27,7 +27,7 @@ const CHECK_VIOLATION = '23514';
  * Checks that PostgreSQL and its client package are installed. Returns a function for each booking
  * mode that starts separate servers for it.
  */
-export async function findPostgres(): Promise<Start[]> {
+export async function findPostgres(): Promise<StartPeer[]> {
   const bin = postgresFolder();
   if (bin === undefined) {
     throw new RangeError(
@@ -36,16 +36,16 @@ export async function findPostgres(): Promise<Start[]> {
   }
   const { default: pg } = await clientPackage(import('pg'), 'pg');
   const version = /\d[\w.]*/.exec(await outputOf([join(bin, 'postgres'), '--version']))![0];
-  return (Object.keys(WAYS) as Way[]).map((way) => async (site) => {
+  return (Object.keys(MODES) as Mode[]).map((mode) => async (site) => {
     const { pids, folders, logins } = await startCluster(bin, site);
-    const { connections: max, inFlightMax } = WAYS[way];
+    const { connections: max, inFlightMax } = MODES[mode];
     const poolOf = (login: (typeof logins)[number]) =>
       new pg.Pool({ ...login, max, idleTimeoutMillis: 0 }).on('error', site.fail);
     const setUp = poolOf(logins[0]!);
     await setUp.query(SCHEMA);
     await setUp.end();
     return {
-      name: `PostgreSQL, ${way}`,
+      name: `PostgreSQL, ${mode}`,
       version,
       durable: `The log is synced${site.replicas === 1 ? '' : ' on the primary and on either of two synchronous standbys, which speak plaintext'}.`,
       deferred: 'Settled when every server has applied the log and made a checkpoint.',
@@ -55,19 +55,21 @@ export async function findPostgres(): Promise<Start[]> {
       async connect() {
         const [primary, ...standbys] = logins.map(poolOf) as [Pool, ...Pool[]];
         await Promise.all(Array.from({ length: max }, () => primary.query('SELECT')));
-        return sessionOf(way, primary, standbys);
+        return sessionOf(mode, primary, standbys);
       },
     };
   });
 }
 
-function sessionOf(way: Way, primary: Pool, standbys: readonly Pool[]): Session {
-  const bookSet = (rows: readonly Row[]) => {
+function sessionOf(mode: Mode, primary: Pool, standbys: readonly Pool[]): PeerSession {
+  const bookSet = (rows: readonly SqlTransfer[]) => {
     const columns = [0, 1, 2, 3, 4].map((i) => `{${rows.map((row) => row[i]).join()}}`);
     return book(primary, 'book_set', columns);
   };
   const bookRow =
-    way === 'set-based' ? gathering(bookSet) : (row: Row) => book(primary, 'book_row', [...row]);
+    mode === 'set-based'
+      ? batching(bookSet)
+      : (row: SqlTransfer) => book(primary, 'book_row', [...row]);
   return {
     async createAccounts(ids, hasLimit) {
       const text =
@@ -79,10 +81,10 @@ function sessionOf(way: Way, primary: Pool, standbys: readonly Pool[]): Session 
     bookOne: (draw) => bookRow(draw(rowOf)),
     async settle() {
       await primary.query('CHECKPOINT');
-      const end = await answerOf<string>(primary, 'pg_current_wal_flush_lsn()');
+      const end = await selectOne<string>(primary, 'pg_current_wal_flush_lsn()');
       const settling = standbys.map(async (standby) => {
         await until('a standby to apply the log', WAIT_MS_MAX, () =>
-          answerOf<boolean>(standby, 'pg_last_wal_replay_lsn() >= $1', end),
+          selectOne<boolean>(standby, 'pg_last_wal_replay_lsn() >= $1', end),
         );
         await standby.query('CHECKPOINT');
       });
@@ -100,7 +102,7 @@ function sessionOf(way: Way, primary: Pool, standbys: readonly Pool[]): Session 
       }));
     },
     statementLength: (id) =>
-      answerOf(
+      selectOne(
         primary,
         'count(*)::integer FROM transfers WHERE debit_id = $1 OR credit_id = $1',
         id,
@@ -125,7 +127,7 @@ async function book(pool: Pool, name: string, values: unknown[]): Promise<number
   }
 }
 
-async function answerOf<T>(pool: Pool, select: string, ...values: unknown[]): Promise<T> {
+async function selectOne<T>(pool: Pool, select: string, ...values: unknown[]): Promise<T> {
   return (await pool.query<[T]>({ text: `SELECT ${select}`, values, rowMode: 'array' }))
     .rows[0]![0];
 }

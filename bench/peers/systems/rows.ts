@@ -1,8 +1,8 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { BATCH, type Shape } from '../workload.ts';
+import { BATCH, type TransferShape } from '../workload.ts';
 
 /** A transfer as the parameters of an SQL statement. */
-export type Row = readonly [
+export type SqlTransfer = readonly [
   idHex: string,
   debitId: bigint,
   creditId: bigint,
@@ -10,7 +10,7 @@ export type Row = readonly [
   reference: bigint,
 ];
 
-export const rowOf: Shape<Row> = (id, debitId, creditId, amount, reference) => [
+export const rowOf: TransferShape<SqlTransfer> = (id, debitId, creditId, amount, reference) => [
   id.toString(16).padStart(32, '0'),
   debitId,
   creditId,
@@ -23,12 +23,12 @@ export const rowOf: Shape<Row> = (id, debitId, creditId, amount, reference) => [
  * one runs, as the ledgers' clients do. A caller gets 1 if all rows of its transaction were booked,
  * or else 0.
  */
-export function gathering(
-  book: (rows: readonly Row[]) => number | Promise<number>,
-): (row: Row) => Promise<number> {
-  let open: Row[] | null = null;
+export function batching(
+  book: (rows: readonly SqlTransfer[]) => number | Promise<number>,
+): (row: SqlTransfer) => Promise<number> {
+  let open: SqlTransfer[] | null = null;
   let last = Promise.resolve(0);
-  const bookAfter = async (before: Promise<number>, rows: readonly Row[]) => {
+  const bookAfter = async (before: Promise<number>, rows: readonly SqlTransfer[]) => {
     await before;
     await nextTurn();
     if (open === rows) open = null;

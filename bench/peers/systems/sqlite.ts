@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import Database from 'better-sqlite3';
 import { LEDGER } from '../../accounts.ts';
-import { drawMany, type Sums } from '../workload.ts';
-import { gathering, type Row, rowOf } from './rows.ts';
-import type { Session, Start } from './system.ts';
+import { type AccountSums, drawMany } from '../workload.ts';
+import { batching, rowOf, type SqlTransfer } from './rows.ts';
+import type { PeerSession, StartPeer } from './system.ts';
 
 const SCHEMA = `
 PRAGMA journal_mode = WAL;
@@ -35,7 +35,7 @@ CREATE INDEX by_credit ON transfers (credit_id);
 CREATE INDEX by_reference ON transfers (reference) WHERE reference <> 0;`;
 
 /** Opens an SQLite ledger inside the benchmark's own process. */
-export const startSqlite: Start = (site) => {
+export const startSqlite: StartPeer = (site) => {
   const file = join(site.folder, 'ledger.sqlite');
   const db = new Database(file);
   site.defer(() => db.close());
@@ -52,12 +52,12 @@ export const startSqlite: Start = (site) => {
   });
 };
 
-function sessionOf(db: Database.Database): Session {
+function sessionOf(db: Database.Database): PeerSession {
   const book = bookingIn(db);
-  const gather = gathering(book);
+  const gather = batching(book);
   const open = db.prepare(`INSERT INTO accounts (id, ledger, has_limit) VALUES (?, ${LEDGER}, ?)`);
   const sums = db
-    .prepare<[bigint], Sums>('SELECT id, debits, credits FROM accounts WHERE id = ?')
+    .prepare<[bigint], AccountSums>('SELECT id, debits, credits FROM accounts WHERE id = ?')
     .safeIntegers();
   const length = db
     .prepare<[bigint, bigint], number>(
@@ -88,14 +88,14 @@ function sessionOf(db: Database.Database): Session {
  * Returns a function that books rows in one transaction. It returns the number of new rows, or 0 if
  * a check constraint fails, as on an overdraft.
  */
-function bookingIn(db: Database.Database): (rows: readonly Row[]) => number {
+function bookingIn(db: Database.Database): (rows: readonly SqlTransfer[]) => number {
   const insert = db.prepare(
     'INSERT INTO transfers VALUES (NULL, unhex(?), ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING',
   );
   const add = (side: string) =>
     db.prepare(`UPDATE accounts SET ${side} = ${side} + ? WHERE id = ? AND ledger = ${LEDGER}`);
   const [debit, credit] = [add('debits'), add('credits')];
-  const book = db.transaction((rows: readonly Row[]) => {
+  const book = db.transaction((rows: readonly SqlTransfer[]) => {
     const nowMs = Date.now();
     let booked = 0;
     for (const [id, debitId, creditId, amount, reference] of rows) {

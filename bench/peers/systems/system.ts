@@ -1,8 +1,8 @@
 import type { ThreadUsage } from '../../threads.ts';
-import type { Draw, Sums, Workload } from '../workload.ts';
+import type { AccountSums, Draw, Workload } from '../workload.ts';
 
 /** A running ledger that `bench peers` measures: Evenkeel, TigerBeetle, PostgreSQL or SQLite. */
-export interface System {
+export interface PeerSystem {
   readonly name: string;
   readonly version: string;
   /** Text for the report: how durable a transfer is when it is acknowledged. */
@@ -28,10 +28,10 @@ export interface System {
    * Connects new clients. They last for one round, so that their timers and threads don't slow the
    * other systems.
    */
-  connect(): Promise<Session>;
+  connect(): Promise<PeerSession>;
 }
 
-export interface Session {
+export interface PeerSession {
   /** Creates accounts. With `hasLimit`, their debits must not exceed their credits. */
   createAccounts(ids: readonly bigint[], hasLimit: boolean): Promise<void>;
   /** Books `count` generated transfers in one request, and returns how many were accepted. */
@@ -40,7 +40,7 @@ export interface Session {
   bookOne(draw: Draw, caller: number): Promise<number>;
   /** Resolves when the work that the system deferred until after its responses is done. */
   settle(): Promise<void>;
-  sums(ids: readonly bigint[]): Promise<Sums[]>;
+  sums(ids: readonly bigint[]): Promise<AccountSums[]>;
   /** Returns the number of stored transfers of an account. */
   statementLength(id: bigint): Promise<number>;
   close(): void | Promise<void>;
@@ -67,7 +67,7 @@ export interface Site {
   readonly signal: AbortSignal;
 }
 
-export type Start = (site: Site) => Promise<System>;
+export type StartPeer = (site: Site) => Promise<PeerSystem>;
 
 /** Timeout for a compared system to start, or to finish its deferred work. */
 export const WAIT_MS_MAX = 180_000;

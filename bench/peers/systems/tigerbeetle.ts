@@ -6,9 +6,9 @@ import { freePorts } from '../../../live/cluster/free-ports.ts';
 import { until } from '../../../live/until.ts';
 import { FIRST_ID, LEDGER } from '../../accounts.ts';
 import { diskBytes } from '../../usage.ts';
-import { BATCH, drawMany, type Shape } from '../workload.ts';
+import { BATCH, drawMany, type TransferShape } from '../workload.ts';
 import { clientPackage, logFileOf, outputOf, serve } from './programs.ts';
-import { type Session, type Start, WAIT_MS_MAX } from './system.ts';
+import { type PeerSession, type StartPeer, WAIT_MS_MAX } from './system.ts';
 
 const VERSION_MIN = '0.17.5';
 
@@ -42,7 +42,7 @@ const NEW_ACCOUNT = {
   timestamp: 0n,
 };
 
-const shape: Shape<TigerBeetle.Transfer> = (id, debitId, creditId, amount, reference) => ({
+const shape: TransferShape<TigerBeetle.Transfer> = (id, debitId, creditId, amount, reference) => ({
   id,
   debit_account_id: debitId,
   credit_account_id: creditId,
@@ -68,11 +68,11 @@ export async function findTigerBeetle(
   path: string,
   areRunsAlike: boolean,
   signal: AbortSignal,
-): Promise<Start> {
+): Promise<StartPeer> {
   const program = resolve(path);
-  const said = await outputOf([program, 'version'], signal).catch(() => '');
+  const output = await outputOf([program, 'version'], signal).catch(() => '');
   signal.throwIfAborted();
-  const version = /^TigerBeetle version ([\d.]+)/.exec(said)?.[1];
+  const version = /^TigerBeetle version ([\d.]+)/.exec(output)?.[1];
   if (version === undefined) {
     throw new RangeError(`'${path}' doesn't run as TigerBeetle: name the file of its server`);
   }
@@ -125,8 +125,8 @@ function sessionOf(
   api: typeof TigerBeetle,
   clients: readonly TigerBeetle.Client[],
   callerClients: number,
-  settle: Session['settle'],
-): Session {
+  settle: PeerSession['settle'],
+): PeerSession {
   const first = clients[0]!;
   const { created } = api.CreateTransferStatus;
   return {

@@ -9,7 +9,11 @@ import { parseCheckpoint } from '../../../ledger/audit/checkpoint.ts';
 import { parseNote } from '../../../ledger/audit/note.ts';
 import { readTextFile } from '../../../server/system/text/text-file.ts';
 import { writeBundle } from '../../../tools/audit-reports/bundle/write-bundle.ts';
-import { type Ends, endsOf, institutionOf } from '../../../tools/statements/bundle-period.ts';
+import {
+  businessDayEnds,
+  institutionOf,
+  type PeriodEnds,
+} from '../../../tools/statements/bundle-period.ts';
 import { isDate } from '../../../tools/statements/calendar.ts';
 import { misuseOnError } from '../../../tools/terminal/exit.ts';
 import { interruptible } from '../../../tools/terminal/interrupt.ts';
@@ -18,9 +22,9 @@ import { withProgress } from '../../../tools/terminal/progress.ts';
 import { toJson } from '../../../tools/terminal/show.ts';
 import type { TimeFlags } from '../../../tools/terminal/time.ts';
 import { parseTimestamp } from '../../../tools/terminal/time.ts';
-import { startingOver } from '../../cluster/audit-pieces.ts';
+import { withRestarts } from '../../cluster/audit-chunks.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../../cluster/connect.ts';
-import { type ExportSource, runningCluster, stoppedCluster } from './exported-from.ts';
+import { type ExportSource, runningCluster, stoppedCluster } from './export-source.ts';
 
 const EPOCH = /^\d{1,7}$/;
 
@@ -28,7 +32,7 @@ const EPOCH = /^\d{1,7}$/;
  * Default `--wait` of an audit export. It is long because the servers first seal and sign all
  * acknowledged writes, which takes a while after heavy load.
  */
-export const WAIT_SECONDS = 60;
+export const EXPORT_WAIT_SECONDS = 60;
 const MEGABYTE = 1e6;
 
 export interface ExportFlags extends ConnectionFlags {
@@ -56,7 +60,7 @@ export function withExport(command: Command): Command {
         addValue,
         [],
       ),
-    WAIT_SECONDS,
+    EXPORT_WAIT_SECONDS,
   );
 }
 
@@ -117,8 +121,8 @@ export async function makeBundle(
   await withProgress(async (progress) => {
     progress.step(`exporting to ${folder}`);
     const { files, bytes } = await interruptible((signal) =>
-      startingOver(progress, () =>
-        writeBundle(folder, source.pieces(request, signal), (path, bytes) =>
+      withRestarts(progress, () =>
+        writeBundle(folder, source.chunks(request, signal), (path, bytes) =>
           progress.update(`exporting to ${folder}: ${(bytes / MEGABYTE).toFixed(1)} MB, ${path}`),
         ),
       ),
@@ -165,11 +169,11 @@ export function readCheckpoint(file: string, flag = '--since'): string {
 async function businessPeriod(
   scope: BundleScope,
   flags: ConnectionFlags & TimeFlags,
-): Promise<Ends> {
+): Promise<PeriodEnds> {
   const { from = '', to = '' } = flags;
   if (scope.kind === 'all' || ![from, to].some(isDate)) return {};
   return withClient(flags, async (client) => {
     const institution = await institutionOf(client, scope);
-    return institution === null ? {} : endsOf(institution, from, to);
+    return institution === null ? {} : businessDayEnds(institution, from, to);
   });
 }

@@ -4,7 +4,7 @@ import { MisuseError } from '../../../tools/terminal/exit.ts';
 import { parseLedger } from '../../../tools/terminal/parse.ts';
 import { parseAccount } from '../../ledger/account-arg.ts';
 import { makeBundle, type PeriodFlags, periodOf, withPeriod } from './export-flags.ts';
-import type { ExportSource } from './exported-from.ts';
+import type { ExportSource } from './export-source.ts';
 
 interface Flags extends PeriodFlags {
   readonly all?: true;

@@ -4,18 +4,18 @@ import { FEED_NAME_CHARS_MAX } from '../../../server/core/limits.ts';
 import { misuseOnError } from '../../../tools/terminal/exit.ts';
 import { withProgress } from '../../../tools/terminal/progress.ts';
 import { type WitnessStatus, witnessMetrics } from '../../../tools/witness/metrics.ts';
-import { isRefusal, type Witness } from '../../../tools/witness/protocol.ts';
-import { type Round, witnessOnce } from '../../../tools/witness/round.ts';
-import { StateFile } from '../../../tools/witness/state.ts';
-import { startingOver } from '../../cluster/audit-pieces.ts';
+import { isWitnessRefusal, type Witness } from '../../../tools/witness/protocol.ts';
+import { type WitnessRound, witnessOnce } from '../../../tools/witness/round.ts';
+import { WitnessStateFile } from '../../../tools/witness/state.ts';
+import { withRestarts } from '../../cluster/audit-chunks.ts';
 import { type ConnectionFlags, withClient } from '../../cluster/connect.ts';
 import { errorJson, errorText } from '../../exit-with.ts';
-import { type ExportSource, runningCluster } from '../export/exported-from.ts';
+import { type ExportSource, runningCluster } from '../export/export-source.ts';
 
 /** Submits a running cluster's audit log checkpoints to one external witness for cosigning. */
-export class Job {
+export class WitnessJob {
   readonly #witness: Witness;
-  readonly #file: StateFile;
+  readonly #file: WitnessStateFile;
   readonly #flags: ConnectionFlags;
   readonly #source: ExportSource;
 
@@ -23,28 +23,31 @@ export class Job {
     this.#witness = witness;
     this.#flags = flags;
     this.#source = runningCluster(flags);
-    this.#file = misuseOnError(`--state ${folder}`, () => new StateFile(folder, witness.url));
+    this.#file = misuseOnError(
+      `--state ${folder}`,
+      () => new WitnessStateFile(folder, witness.url),
+    );
   }
 
   /**
    * Runs one round: has the cluster seal everything booked so far, and the witness cosign the
    * checkpoints. `bundled` is an audit bundle's checkpoint, to be proved consistent with them.
    */
-  once(bundled?: string): Promise<Round> {
+  once(bundled?: string): Promise<WitnessRound> {
     const { url, signal } = this.#witness;
     const beganNs = BigInt(Date.now()) * 1_000_000n;
     let to: { epoch: number } | null = null;
     const exported = async (since: readonly string[]): Promise<Map<string, string>> => {
       const files = new Map<string, Buffer>();
       const request = { scope: { kind: 'consistency' }, from: null, to, since } as const;
-      for await (const { path, bytes } of this.#source.pieces(request, signal))
+      for await (const { path, bytes } of this.#source.chunks(request, signal))
         files.set(path, Buffer.concat([files.get(path) ?? Buffer.alloc(0), bytes]));
       // Later exports of this round reuse the epoch, so that only one seal is taken.
       to = { epoch: JSON.parse(files.get('bundle.json')!.toString()).toEpoch };
       return new Map(Array.from(files, ([path, bytes]) => [path, bytes.toString()]));
     };
     const consistency = (since: readonly string[]): Promise<Map<string, string>> =>
-      withProgress((progress) => startingOver(progress, () => exported(since)));
+      withProgress((progress) => withRestarts(progress, () => exported(since)));
     return withClient(this.#flags, async (client) => {
       const { clusterId } = await client.topology({ signal });
       const round = await witnessOnce(
@@ -64,7 +67,7 @@ export class Job {
     });
   }
 
-  print({ epoch, notContinued }: Round): void {
+  print({ epoch, notContinued }: WitnessRound): void {
     const { url } = this.#witness;
     for (const cluster of notContinued)
       console.error(
@@ -89,7 +92,7 @@ export class Job {
         this.print(await this.once());
         Object.assign(status, { cosignedMs: Date.now(), isRefused: false });
       } catch (error) {
-        status.isRefused ||= isRefusal(error);
+        status.isRefused ||= isWitnessRefusal(error);
         if (!signal.aborted) console.error(this.#flags.json ? errorJson(error) : errorText(error));
       }
       await next;

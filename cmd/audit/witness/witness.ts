@@ -3,12 +3,12 @@ import { basename, dirname, join, resolve, sep } from 'node:path';
 import { type Command, Option } from 'commander';
 import { parseKey } from '../../../ledger/audit/bundle/verify.mjs';
 import { KEY_TYPE, parseVerifierKey, type VerifierKey } from '../../../ledger/audit/key.ts';
-import { writeWhole } from '../../../server/system/files/whole-file.ts';
+import { writeAtomic } from '../../../server/system/files/atomic-file.ts';
 import { MisuseError, misuseOnError } from '../../../tools/terminal/exit.ts';
 import { interruptible } from '../../../tools/terminal/interrupt.ts';
 import { checkListen, parseDuration } from '../../../tools/terminal/parse.ts';
 import { type ConnectionFlags, withConnection } from '../../cluster/connect.ts';
-import { readCheckpoint, WAIT_SECONDS } from '../export/export-flags.ts';
+import { EXPORT_WAIT_SECONDS, readCheckpoint } from '../export/export-flags.ts';
 
 interface Flags extends ConnectionFlags {
   readonly state: string;
@@ -39,7 +39,7 @@ export function register(audit: Command): void {
       ).conflicts('every'),
     )
     .option('-o, --output <file>', 'with --bundle: the file for that proof');
-  withConnection(command, WAIT_SECONDS).action(run);
+  withConnection(command, EXPORT_WAIT_SECONDS).action(run);
 }
 
 async function run(address: string, flags: Flags): Promise<void> {
@@ -50,13 +50,13 @@ async function run(address: string, flags: Flags): Promise<void> {
     intervalOf(flags),
     bundledOf(flags),
   ];
-  const { Job } = await import('./job.ts');
+  const { WitnessJob } = await import('./job.ts');
   await interruptible(async (signal) => {
-    const job = new Job({ url, key, signal, timeoutMs: flags.wait.ms }, flags.state, flags);
+    const job = new WitnessJob({ url, key, signal, timeoutMs: flags.wait.ms }, flags.state, flags);
     if (everyMs !== null) return job.repeat(everyMs, metricsListen);
     const round = await job.once(bundled);
     if (output !== undefined)
-      writeWhole(dirname(output), basename(output), { version: 1, logs: round.logs });
+      writeAtomic(dirname(output), basename(output), { version: 1, logs: round.logs });
     job.print(round);
   });
 }

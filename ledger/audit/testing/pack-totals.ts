@@ -1,6 +1,6 @@
 import {
+  SEAL_CHUNK_WORDS,
   SEAL_HEADER_WORDS,
-  SEAL_PART_WORDS,
   SealWord,
   TOTAL_ROW_WORDS,
   TotalRowWord,
@@ -20,7 +20,7 @@ export function packTotals(
     groups.set(key, [...(groups.get(key) ?? []), account]);
   }
   const length = SEAL_HEADER_WORDS + groups.size * TOTAL_ROW_WORDS;
-  const content = new Uint32Array(Math.ceil(length / SEAL_PART_WORDS) * SEAL_PART_WORDS);
+  const content = new Uint32Array(Math.ceil(length / SEAL_CHUNK_WORDS) * SEAL_CHUNK_WORDS);
   content[SealWord.epoch] = epoch;
   content[SealWord.after] = after;
   content[SealWord.totalCount] = groups.size;

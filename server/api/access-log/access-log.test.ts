@@ -39,7 +39,7 @@ it('counts the same refusal into one line a second', async () => {
   vi.useFakeTimers();
   const { log, folder } = openLog();
   for (let ms = 0; ms < 1_500; ms += 1) {
-    log.note(record());
+    log.countRefusal(record());
     vi.advanceTimersByTime(1);
   }
   await log.close();
@@ -48,8 +48,8 @@ it('counts the same refusal into one line a second', async () => {
 
 it("still records other callers during one caller's flood", async () => {
   const { log, folder } = openLog();
-  for (let i = 0; i < 1_000; i += 1) log.note(record({ call: `Call${i}` }));
-  log.note(record({ who: 'cert:bob' }));
+  for (let i = 0; i < 1_000; i += 1) log.countRefusal(record({ call: `Call${i}` }));
+  log.countRefusal(record({ who: 'cert:bob' }));
   await log.close();
   expect((await stored(folder, 'refusals')).slice(24)).toMatchObject([
     { call: 'Call24', count: 1 },
@@ -60,7 +60,7 @@ it("still records other callers during one caller's flood", async () => {
 
 it('says how many it left out of a flood of callers', async () => {
   const { log, folder } = openLog();
-  for (let i = 0; i < 1_000; i += 1) log.note(record({ who: `token:${i}` }));
+  for (let i = 0; i < 1_000; i += 1) log.countRefusal(record({ who: `token:${i}` }));
   await log.close();
   expect((await stored(folder, 'refusals')).slice(99)).toMatchObject([
     { who: 'token:99' },
@@ -72,11 +72,11 @@ it('refuses writes while it fails, and recovers without being asked', async () =
   vi.useFakeTimers();
   const { log, folder, told } = openLog();
   writeFileSync(join(folder, 'access-log'), 'in the way');
-  log.note(record());
+  log.countRefusal(record());
   await expect(log.write(record())).rejects.toMatchObject(FAILED);
   vi.advanceTimersByTime(1_000);
   await expect(log.write(record())).rejects.toMatchObject(FAILED);
-  log.note(record());
+  log.countRefusal(record());
   expect(log.problem).toContain('ENOTDIR');
   expect(told).toHaveLength(2);
   rmSync(join(folder, 'access-log'));

@@ -1,21 +1,21 @@
 import { join } from 'node:path';
 import { EvenkeelError } from '../../core/error.ts';
 import type { LogLine } from '../../core/log-line.ts';
-import { Places } from '../../system/net/places.ts';
+import { FairSlots } from '../../system/net/fair-slots.ts';
 import { shortText } from '../../system/text/plain-text.ts';
-import { Chain } from './chain.ts';
 import { DiskQueue } from './disk-queue.ts';
 import {
   ACCESS_LOG_FOLDER,
+  type ChainEntry,
+  type ChainHead,
   type ChainName,
   EMPTY_HEAD,
-  type Entry,
   encodeLines,
-  type Head,
   RECORD_CHAINS,
   type RecordChain,
   type RecordEntry,
 } from './format.ts';
+import { HashChain } from './hash-chain.ts';
 import {
   DETAIL_CHARS_MAX,
   FIELD_CHARS_MAX,
@@ -26,9 +26,9 @@ import {
   TALLY_MS,
   WRITES_WAITING_MAX,
 } from './limits.ts';
-import { type FinishedFile, type Page, readPage } from './segments.ts';
-import { LogShares } from './shares.ts';
-import { leftOut, Tally } from './tally.ts';
+import { LogQuotas } from './quotas.ts';
+import { type FinishedFile, type LinesPage, readPage } from './segments.ts';
+import { leftOut, RecordTally } from './tally.ts';
 
 /**
  * One event for the access log. No field may contain an amount or a token. Any text is safe, and
@@ -46,7 +46,7 @@ export interface AccessRecord {
   readonly outcome: string;
 }
 
-export type Heads = Readonly<Record<RecordChain, Head>>;
+export type ChainHeads = Readonly<Record<RecordChain, ChainHead>>;
 
 /** Records that are written together with one sync (group commit). */
 interface Batch {
@@ -65,20 +65,20 @@ export class AccessLog {
   readonly #folder: string;
   readonly #log: LogLine;
   readonly #disk = new DiskQueue();
-  readonly #chains = new Map<ChainName, Chain>();
+  readonly #chains = new Map<ChainName, HashChain>();
   readonly #problems = new Map<ChainName, string>();
   /**
    * Counts waiting to be written: of refusals, and under `calls` of the records that `write` failed
    * to store.
    */
-  readonly #tallies = { calls: new Tally(), refusals: new Tally() };
+  readonly #tallies = { calls: new RecordTally(), refusals: new RecordTally() };
   readonly #measureTimer = setInterval(() => void this.#measure(), MEASURE_MS).unref();
-  readonly #shares = new LogShares();
-  readonly #reads = new Places<object>(READS_WAITING_MAX, READS_RESERVE);
+  readonly #quotas = new LogQuotas();
+  readonly #reads = new FairSlots<object>(READS_WAITING_MAX, READS_RESERVE);
   #tallyTimer: NodeJS.Timeout | null = null;
   #nextBatch: Batch | null = null;
   #lastBatchEnded: Promise<void> = Promise.resolve();
-  #heads: Promise<Heads> | null = null;
+  #heads: Promise<ChainHeads> | null = null;
   #isClosed = false;
 
   constructor(dataFolder: string, log: LogLine, archivers: readonly string[] = []) {
@@ -98,7 +98,7 @@ export class AccessLog {
    * refused.
    */
   get usedRatio(): number {
-    return this.#shares.usedRatio;
+    return this.#quotas.usedRatio;
   }
 
   /**
@@ -107,7 +107,7 @@ export class AccessLog {
    */
   refusalOf(name: string, isStaff: boolean): EvenkeelError | null {
     if (isStaff && this.archivers.includes(name)) return null;
-    const why = this.#shares.refusalOf(name, isStaff);
+    const why = this.#quotas.refusalOf(name, isStaff);
     return why === null
       ? null
       : failed('written', new Error(`${why}: run 'evenkeel backup --access-log'`));
@@ -117,7 +117,7 @@ export class AccessLog {
    * Counts a refusal, to be written within a second. Never waits or throws. A flood of refusals may
    * displace such lines, so use `write` for the outcome of an administrative call.
    */
-  note(record: AccessRecord): void {
+  countRefusal(record: AccessRecord): void {
     this.#tallies.refusals.add(entryOf(record));
     this.#writeTalliesSoon();
   }
@@ -139,7 +139,7 @@ export class AccessLog {
       linesByName.set(record.who, lines + 1);
       entries.push(entry);
       await durable;
-      this.#shares.add(record.who, encodeLines(EMPTY_HEAD, [entry]).bytes.length);
+      this.#quotas.add(record.who, encodeLines(EMPTY_HEAD, [entry]).bytes.length);
     } catch (error) {
       // Retrying the write of this count is also how the log detects that it has recovered.
       this.#tallies.calls.add(leftOut(entry, entry.who, entry.from));
@@ -152,7 +152,7 @@ export class AccessLog {
    * Records the head (newest line and hash) that another server reported for one of its hash
    * chains.
    */
-  async keepHead(chain: RecordChain, server: number, head: Head): Promise<void> {
+  async recordHead(chain: RecordChain, server: number, head: ChainHead): Promise<void> {
     this.#checkOpen();
     await this.#append(`noted-${chain}`, [{ time: new Date().toISOString(), server, head }]);
   }
@@ -161,7 +161,7 @@ export class AccessLog {
    * Returns the newest durable line of each hash chain. It bypasses the limit on readers, so that
    * they can't crowd out the peers that witness these heads.
    */
-  heads(): Promise<Heads> {
+  heads(): Promise<ChainHeads> {
     this.#heads ??= this.#read(async () => ({
       calls: await this.#chain('calls').head(),
       refusals: await this.#chain('refusals').head(),
@@ -175,8 +175,8 @@ export class AccessLog {
    * Reads one page of a hash chain's lines. Throws `overloaded` if the caller named `reader` has
    * too many reads in progress.
    */
-  async page(chain: ChainName, pageToken: string, fromMs = 0, reader = ''): Promise<Page> {
-    if (!this.#reads.hasOneFor(reader))
+  async page(chain: ChainName, pageToken: string, fromMs = 0, reader = ''): Promise<LinesPage> {
+    if (!this.#reads.canTake(reader))
       throw new EvenkeelError(
         'overloaded',
         'overloaded: too many callers are reading the access log; ask again',
@@ -186,7 +186,7 @@ export class AccessLog {
     try {
       return await this.#read(() => readPage(join(this.#folder, chain), pageToken, fromMs));
     } finally {
-      this.#reads.giveBack(reader, read);
+      this.#reads.release(reader, read);
     }
   }
 
@@ -214,7 +214,7 @@ export class AccessLog {
   async #measure(): Promise<void> {
     const measured = this.#disk.run(() => this.#chain('calls').bytes());
     await measured.then(
-      (bytes) => this.#shares.measured(bytes),
+      (bytes) => this.#quotas.setUsedBytes(bytes),
       () => {},
     );
   }
@@ -251,7 +251,7 @@ export class AccessLog {
     );
   }
 
-  async #append(chain: ChainName, entries: readonly Entry[]): Promise<void> {
+  async #append(chain: ChainName, entries: readonly ChainEntry[]): Promise<void> {
     try {
       await this.#disk.run(() => this.#chain(chain).append(entries));
     } catch (error) {
@@ -273,9 +273,9 @@ export class AccessLog {
     }
   }
 
-  #chain(name: ChainName): Chain {
+  #chain(name: ChainName): HashChain {
     const chain =
-      this.#chains.get(name) ?? new Chain(join(this.#folder, name), RETENTION[name], this.#log);
+      this.#chains.get(name) ?? new HashChain(join(this.#folder, name), RETENTION[name], this.#log);
     this.#chains.set(name, chain);
     return chain;
   }

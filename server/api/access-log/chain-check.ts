@@ -1,14 +1,14 @@
-import { EMPTY_HEAD, type Head, hashOf, type Link } from './format.ts';
+import { type ChainHead, type ChainLink, EMPTY_HEAD, hashOf } from './format.ts';
 import { FINDINGS_PER_CHAIN_MAX } from './limits.ts';
 
 /** The head of a hash chain as the peer `by` recorded it at `time`. */
-export interface Note extends Head {
+export interface WitnessedHead extends ChainHead {
   readonly by: number;
   readonly time: string;
 }
 
 /** One sign of corruption or tampering in a hash chain of the access log. */
-export interface Finding {
+export interface ChainFinding {
   readonly code:
     | 'line_damaged'
     | 'line_changed'
@@ -33,7 +33,7 @@ export interface CheckedChain {
    * none.
    */
   readonly unnotedSince: string | null;
-  readonly findings: readonly Finding[];
+  readonly findings: readonly ChainFinding[];
 }
 
 /**
@@ -41,23 +41,23 @@ export interface CheckedChain {
  * recorded. It continues after a finding, so that old corruption can't hide new tampering.
  */
 export class ChainCheck {
-  readonly #notes = new Map<number, Note[]>();
-  readonly #furthestNote: Note | null = null;
-  readonly #findings: Finding[] = [];
+  readonly #witnessed = new Map<number, WitnessedHead[]>();
+  readonly #newestWitnessed: WitnessedHead | null = null;
+  readonly #findings: ChainFinding[] = [];
   #head = EMPTY_HEAD;
   #firstLine = 0;
   #notedLine = 0;
   #unnotedSince: string | null = null;
   #bytes = 0;
-  #wasDamaged = false;
+  #wasCorrupt = false;
   #differs = false;
 
-  constructor(notes: readonly Note[]) {
-    for (const note of notes) {
-      const same = this.#notes.get(note.line);
-      if (same === undefined) this.#notes.set(note.line, [note]);
-      else same.push(note);
-      if (note.line > (this.#furthestNote?.line ?? 0)) this.#furthestNote = note;
+  constructor(heads: readonly WitnessedHead[]) {
+    for (const seen of heads) {
+      const same = this.#witnessed.get(seen.line);
+      if (same === undefined) this.#witnessed.set(seen.line, [seen]);
+      else same.push(seen);
+      if (seen.line > (this.#newestWitnessed?.line ?? 0)) this.#newestWitnessed = seen;
     }
   }
 
@@ -65,16 +65,16 @@ export class ChainCheck {
    * Checks the next line. `link` is its parsed number, time and previous hash, or null if it is
    * unparsable.
    */
-  add(bytes: Buffer, link: Link | null): void {
+  add(bytes: Buffer, link: ChainLink | null): void {
     const line = link?.line ?? this.#head.line + 1;
     if (link === null) this.#found('line_damaged', line, `line ${line} is damaged`);
     else if (this.#firstLine !== 0 || line === 1) this.#checkLink(link);
-    this.#wasDamaged = link === null;
+    this.#wasCorrupt = link === null;
     this.#firstLine ||= line;
     this.#bytes += bytes.length + 1;
     this.#head = { line, hash: hashOf(bytes) };
     this.#unnotedSince ??= link?.time ?? null;
-    this.#checkNotes();
+    this.#checkWitnessed();
   }
 
   /**
@@ -84,9 +84,9 @@ export class ChainCheck {
   end(keepBytes: number): CheckedChain {
     if (this.#firstLine > 1 && this.#bytes < keepBytes) this.#missing(1, this.#firstLine - 1);
     const lastLine = this.#head.line;
-    const note = this.#furthestNote;
-    if (note !== null && note.line > lastLine) {
-      const but = `but server ${note.by} noted line ${note.line} at ${note.time}`;
+    const seen = this.#newestWitnessed;
+    if (seen !== null && seen.line > lastLine) {
+      const but = `but server ${seen.by} noted line ${seen.line} at ${seen.time}`;
       if (lastLine === 0) this.#found('log_deleted', 1, `there are no lines, ${but}`);
       else this.#found('tail_cut', lastLine + 1, `the last line is ${lastLine}, ${but}`);
     }
@@ -99,22 +99,22 @@ export class ChainCheck {
     };
   }
 
-  #checkLink({ line, previous }: Link): void {
+  #checkLink({ line, previous }: ChainLink): void {
     const before = this.#head.line;
     if (line > before + 1) this.#missing(before + 1, line - 1);
     else if (line <= before)
       this.#found('lines_out_of_order', line, `line ${line} comes after line ${before}`);
-    else if (previous !== this.#head.hash && !this.#wasDamaged) {
+    else if (previous !== this.#head.hash && !this.#wasCorrupt) {
       const text = `line ${line} holds another hash than that of the line before it`;
       this.#found('line_changed', Math.max(before, 1), `${text}: one of them was changed`);
     }
   }
 
-  #checkNotes(): void {
+  #checkWitnessed(): void {
     const { line, hash } = this.#head;
-    const notes = this.#notes.get(line);
-    if (notes === undefined) return;
-    const other = notes.find((note) => note.hash !== hash);
+    const heads = this.#witnessed.get(line);
+    if (heads === undefined) return;
+    const other = heads.find((seen) => seen.hash !== hash);
     if (other === undefined) {
       this.#notedLine = line;
       this.#unnotedSince = null;
@@ -130,7 +130,7 @@ export class ChainCheck {
     this.#found('lines_missing', first, `it lacks ${linesText(first, last)}`);
   }
 
-  #found(code: Finding['code'], line: number, message: string): void {
+  #found(code: ChainFinding['code'], line: number, message: string): void {
     if (this.#findings.length < FINDINGS_PER_CHAIN_MAX)
       this.#findings.push({ code, line, message });
   }

@@ -21,15 +21,15 @@ const sha256 = z.string().regex(/^[0-9a-f]{64}$/);
 
 export const headSchema = z.object({ line: z.int().min(0), hash: sha256 });
 /** The number and hash of a hash chain's newest line. The hash commits to all earlier lines. */
-export type Head = z.output<typeof headSchema>;
-export const EMPTY_HEAD: Head = { line: 0, hash: '0'.repeat(64) };
+export type ChainHead = z.output<typeof headSchema>;
+export const EMPTY_HEAD: ChainHead = { line: 0, hash: '0'.repeat(64) };
 
 export const linkSchema = z.object({
   line: z.int().min(1),
   time: z.iso.datetime({ precision: 3 }),
   previous: sha256,
 });
-export type Link = z.output<typeof linkSchema>;
+export type ChainLink = z.output<typeof linkSchema>;
 
 export const recordSchema = linkSchema.extend({
   who: z.string(),
@@ -41,26 +41,29 @@ export const recordSchema = linkSchema.extend({
 });
 export type RecordLine = z.output<typeof recordSchema>;
 
-export const noteSchema = linkSchema.extend({ server: z.int().min(1), head: headSchema });
-export type NoteLine = z.output<typeof noteSchema>;
+export const witnessSchema = linkSchema.extend({ server: z.int().min(1), head: headSchema });
+export type WitnessLine = z.output<typeof witnessSchema>;
 
 /**
  * An access-log record before it is appended, when it gets its line number and the previous line's
  * hash.
  */
 export type RecordEntry = Omit<RecordLine, 'line' | 'previous'>;
-export type Entry = RecordEntry | Omit<NoteLine, 'line' | 'previous'>;
+export type ChainEntry = RecordEntry | Omit<WitnessLine, 'line' | 'previous'>;
 
 /**
  * Encodes the entries as hash-chained lines that follow `head`. Returns their bytes and the new
  * head.
  */
-export function encodeLines(head: Head, entries: readonly Entry[]): { bytes: Buffer; head: Head } {
+export function encodeLines(
+  head: ChainHead,
+  entries: readonly ChainEntry[],
+): { bytes: Buffer; head: ChainHead } {
   let newest = head;
   let lines = '';
   for (const entry of entries) {
     const line = newest.line + 1;
-    const text = visible(JSON.stringify({ line, ...entry, previous: newest.hash }));
+    const text = escaped(JSON.stringify({ line, ...entry, previous: newest.hash }));
     newest = { line, hash: hashOf(text) };
     lines += `${text}\n`;
   }
@@ -94,7 +97,7 @@ export function* splitLines(bytes: Buffer): Generator<Buffer> {
  * Escapes, as JSON does, terminal control characters, line separators, bidirectional overrides and
  * invisible characters. JSON.stringify leaves most of them unescaped.
  */
-export function visible(text: string): string {
+export function escaped(text: string): string {
   return text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{DI}]/gu, (character) =>
     character.replace(/./gs, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`),
   );

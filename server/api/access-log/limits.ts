@@ -3,7 +3,7 @@ import type { ChainName } from './format.ts';
 const MIB = 2 ** 20;
 
 /** The disk limits of one hash chain of the access log. */
-export interface Retention {
+export interface ChainRetention {
   /** Size at which a segment file is finished and a new one begins. */
   readonly segmentBytes: number;
   /**
@@ -30,14 +30,14 @@ export const STAFF_RESERVE_BYTES = 128 * MIB;
  */
 const ARCHIVERS_BYTES = 64 * MIB;
 /** Minimum quota of access-log bytes per caller name, however little space is free. */
-export const SHARE_BYTES_MIN = MIB;
+export const QUOTA_BYTES_MIN = MIB;
 /**
  * Interval at which the access log's size is remeasured, because operators archive files while the
  * server runs.
  */
 export const MEASURE_MS = 60_000;
 
-export const RETENTION: Readonly<Record<ChainName, Retention>> = {
+export const RETENTION: Readonly<Record<ChainName, ChainRetention>> = {
   // If new calls displaced old ones, an operator could erase a call by making many more.
   calls: {
     segmentBytes: 4 * MIB,
@@ -83,12 +83,12 @@ export const READS_WAITING_MAX = 16;
 export const READS_RESERVE = 8;
 
 /** Interval at which a server records the heads of its peers' access logs. */
-export const NOTE_HEADS_MS = 60_000;
+export const WITNESS_MS = 60_000;
 /**
  * Delay before a server first records the heads of its peers' access logs. It is short, so that a
  * server that restarts often still does so.
  */
-export const FIRST_NOTE_HEADS_MS = 5_000;
+export const FIRST_WITNESS_MS = 5_000;
 
 /** Maximum findings that `access log --verify` lists for one hash chain. */
 export const FINDINGS_PER_CHAIN_MAX = 20;

@@ -5,7 +5,7 @@ import {
   type RecordLine,
   recordSchema,
 } from './format.ts';
-import { linesOf, NoAccessLog, type Source } from './source.ts';
+import { type LogSource, linesOf, NoAccessLog } from './source.ts';
 
 export interface RecordFilter {
   /** Start of the time range, in ms since 1970. Both `fromMs` and `toMs` are inclusive. */
@@ -28,43 +28,43 @@ type OnUnread = (server: number, error: Error) => void;
  * memory.
  */
 export async function* readRecords(
-  sources: readonly Source[],
+  sources: readonly LogSource[],
   filter: RecordFilter,
   onUnread: OnUnread,
 ): AsyncGenerator<ServerRecord> {
   const readers = sources.flatMap((source) =>
     RECORD_CHAINS.map((chain) => recordsOf(source, chain, filter, onUnread)),
   );
-  const fronts = await Promise.all(readers.map(async (reader) => (await reader.next()).value));
+  const heads = await Promise.all(readers.map(async (reader) => (await reader.next()).value));
   for (;;) {
     let oldest: ServerRecord | undefined;
-    for (const front of fronts)
-      if (front !== undefined && (oldest === undefined || front.time < oldest.time)) oldest = front;
+    for (const head of heads)
+      if (head !== undefined && (oldest === undefined || head.time < oldest.time)) oldest = head;
     if (oldest === undefined) return;
     yield oldest;
-    const i = fronts.indexOf(oldest);
-    fronts[i] = (await readers[i]!.next()).value;
+    const i = heads.indexOf(oldest);
+    heads[i] = (await readers[i]!.next()).value;
   }
 }
 
 async function* recordsOf(
-  source: Source,
+  source: LogSource,
   chain: RecordChain,
   filter: RecordFilter,
   onUnread: OnUnread,
 ): AsyncGenerator<ServerRecord, undefined> {
   const { server } = source;
-  let damaged = 0;
+  let corrupt = 0;
   try {
     for await (const bytes of linesOf(source, chain, filter.fromMs)) {
       const line = parseLine(recordSchema, bytes);
-      if (line === null) damaged += 1;
+      if (line === null) corrupt += 1;
       else if (passes(line, filter)) yield { server, chain, ...line };
     }
   } catch (error) {
     if (!(error instanceof NoAccessLog)) onUnread(server, error as Error);
   }
-  if (damaged > 0) onUnread(server, new Error(`damaged lines among its ${chain}: ${damaged}`));
+  if (corrupt > 0) onUnread(server, new Error(`damaged lines among its ${chain}: ${corrupt}`));
 }
 
 function passes({ time, who }: RecordLine, { fromMs, toMs, names }: RecordFilter): boolean {

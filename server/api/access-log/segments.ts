@@ -16,7 +16,7 @@ const FILE_TIME_SLACK_MS = 3_600_000;
  */
 const NAMING_BYTES = 4_096;
 
-export interface Page {
+export interface LinesPage {
   readonly lines: Uint8Array;
   /** Token for the next page, or '' on the last page. */
   readonly nextPageToken: string;
@@ -52,8 +52,8 @@ export interface FinishedFile {
 export async function finishedFiles(folder: string): Promise<FinishedFile[]> {
   return Array.fromAsync((await listSegments(folder)).slice(0, -1), async (segment) => {
     const path = segmentPath(folder, segment);
-    const mark = hashOf(await readAt(path, 0, NAMING_BYTES)).slice(0, 16);
-    const name = basename(path).replace('.', `-${mark}.`);
+    const digest = hashOf(await readAt(path, 0, NAMING_BYTES)).slice(0, 16);
+    const name = basename(path).replace('.', `-${digest}.`);
     return { name, pageToken: `${segment}:0`, sizeBytes: BigInt((await stat(path)).size) };
   });
 }
@@ -62,7 +62,7 @@ export async function finishedFiles(folder: string): Promise<FinishedFile[]> {
  * Reads one page of whole lines from a chain's folder, without modifying it. Skips segments last
  * written well before `fromMs`.
  */
-export async function readPage(folder: string, pageToken: string, fromMs = 0): Promise<Page> {
+export async function readPage(folder: string, pageToken: string, fromMs = 0): Promise<LinesPage> {
   const start = parseToken(pageToken);
   const segments = (await listSegments(folder)).filter((segment) => segment >= start.segment);
   if (pageToken !== '' && segments[0] !== start.segment) {

@@ -1,16 +1,16 @@
 import { join } from 'node:path';
 import { type ServiceError, status } from '@grpc/grpc-js';
 import { AccessLog } from '../../../proto/evenkeel/v1/access_log_pb.ts';
-import type { Calls } from '../../system/net/server-calls.ts';
+import type { GrpcCalls } from '../../system/net/server-calls.ts';
 import { ACCESS_LOG_FOLDER, type ChainName, splitLines } from './format.ts';
 import { PAGE_MS_MAX } from './limits.ts';
-import { type Page, readPage } from './segments.ts';
+import { type LinesPage, readPage } from './segments.ts';
 
 /** Read access to one server's access log, either over gRPC or from its data folder. */
-export interface Source {
+export interface LogSource {
   readonly server: number;
   /** Reads one page of a hash chain. Lines older than `fromMs` may be omitted. */
-  page(chain: ChainName, pageToken: string, fromMs: number): Promise<Page>;
+  page(chain: ChainName, pageToken: string, fromMs: number): Promise<LinesPage>;
 }
 
 /** Thrown for a server whose release has no access log. */
@@ -19,7 +19,7 @@ export class NoAccessLog extends Error {
   override readonly message = 'its release keeps no access log';
 }
 
-export function serverSource(server: number, address: string, calls: Calls): Source {
+export function serverSource(server: number, address: string, calls: GrpcCalls): LogSource {
   const { readAccessLog, listNotedHeads } = AccessLog.method;
   return {
     server,
@@ -39,7 +39,7 @@ export function serverSource(server: number, address: string, calls: Calls): Sou
   };
 }
 
-export function folderSource(server: number, dataFolder: string): Source {
+export function folderSource(server: number, dataFolder: string): LogSource {
   return {
     server,
     page: (chain, pageToken, fromMs) =>
@@ -48,7 +48,7 @@ export function folderSource(server: number, dataFolder: string): Source {
 }
 
 export async function* linesOf(
-  source: Source,
+  source: LogSource,
   chain: ChainName,
   fromMs = 0,
 ): AsyncGenerator<Buffer> {

@@ -14,7 +14,7 @@ export function leftOut({ time, count }: RecordEntry, who = '', from = ''): Reco
  * Aggregates equal access-log records into a bounded number of entries with counts. Overflow goes
  * into `left_out` entries, so the total count is always exact.
  */
-export class Tally {
+export class RecordTally {
   readonly #entries = new Map<string, RecordEntry>();
   readonly #linesByCaller = new Map<string, number>();
 
@@ -23,13 +23,13 @@ export class Tally {
   }
 
   add(entry: RecordEntry): void {
-    if (this.#countAgain(entry)) return;
+    if (this.#merge(entry)) return;
     const caller = JSON.stringify([entry.who, entry.from]);
     const lines = this.#linesByCaller.get(caller) ?? 0;
     const own = lines < TALLY_LINES_PER_CALLER_MAX ? entry : leftOut(entry, entry.who, entry.from);
-    if (this.#countAgain(own)) return;
+    if (this.#merge(own)) return;
     const kept = this.#entries.size < TALLY_LINES_MAX ? own : leftOut(entry);
-    if (this.#countAgain(kept)) return;
+    if (this.#merge(kept)) return;
     this.#entries.set(keyOf(kept), { ...kept });
     this.#linesByCaller.set(caller, lines + 1);
   }
@@ -47,10 +47,10 @@ export class Tally {
     for (const entry of [...entries, ...this.take()]) this.add(entry);
   }
 
-  #countAgain(entry: RecordEntry): boolean {
-    const known = this.#entries.get(keyOf(entry));
-    if (known !== undefined) known.count += entry.count;
-    return known !== undefined;
+  #merge(entry: RecordEntry): boolean {
+    const existing = this.#entries.get(keyOf(entry));
+    if (existing !== undefined) existing.count += entry.count;
+    return existing !== undefined;
   }
 }
 

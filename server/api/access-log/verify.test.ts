@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { folderSource, NoAccessLog, type Source } from './source.ts';
+import { folderSource, type LogSource, NoAccessLog } from './source.ts';
 import { editLines, firstFile, openLog, record, relinked } from './testing/logs.ts';
 import { verifyAccessLogs } from './verify.ts';
 
@@ -10,7 +10,7 @@ async function twoServers() {
   const [one, two] = [openLog(), openLog()];
   for (let line = 1; line <= 7; line += 1) {
     await one.log.write(record());
-    if (line % 2 === 0) await two.log.keepHead('calls', 1, (await one.log.heads()).calls);
+    if (line % 2 === 0) await two.log.recordHead('calls', 1, (await one.log.heads()).calls);
   }
   const sources = [folderSource(1, one.folder), folderSource(2, two.folder)] as const;
   const found = async () => {
@@ -25,14 +25,14 @@ async function twoServers() {
 }
 
 const changeThird = (lines: string[]) => lines.with(2, lines[2]!.replace('ann', 'bob'));
-const failing = (server: number, error: Error): Source => ({
+const failing = (server: number, error: Error): LogSource => ({
   server,
   page: () => Promise.reject(error),
 });
 
 it('reports what no peer has witnessed, whatever a server records of itself', async () => {
   const { one, sources } = await twoServers();
-  await one.log.keepHead('calls', 1, (await one.log.heads()).calls);
+  await one.log.recordHead('calls', 1, (await one.log.heads()).calls);
   const { sound, chains } = await verifyAccessLogs(sources);
   expect(sound).toBe(true);
   expect(chains.find(({ chain }) => chain === 'calls')).toMatchObject({
@@ -65,7 +65,7 @@ it('finds a deleted log, also after a new one has outgrown it and was witnessed'
   expect(await found()).toEqual(['log_deleted 1']);
   const { log } = openLog(one.folder);
   await Promise.all(Array.from({ length: 9 }, () => log.write(record({ who: 'cert:bob' }))));
-  await two.log.keepHead('calls', 1, (await log.heads()).calls);
+  await two.log.recordHead('calls', 1, (await log.heads()).calls);
   expect(await found()).toEqual(['chain_rewritten 1']);
 });
 
@@ -77,7 +77,7 @@ it('finds that a witnessed head was removed', async () => {
 
 it('excuses an older release only if no log of it was ever witnessed', async () => {
   const { sources } = await twoServers();
-  const withWitness = (source: Source) => verifyAccessLogs([sources[1], source]);
+  const withWitness = (source: LogSource) => verifyAccessLogs([sources[1], source]);
   expect(await withWitness(failing(3, new NoAccessLog()))).toMatchObject({
     sound: true,
     withoutLog: [3],

@@ -1,21 +1,21 @@
-import { ChainCheck, type CheckedChain, type Note } from './chain-check.ts';
+import { ChainCheck, type CheckedChain, type WitnessedHead } from './chain-check.ts';
 import {
   type ChainName,
-  noteSchema,
   parseLine,
   RECORD_CHAINS,
   type RecordChain,
   recordSchema,
+  witnessSchema,
 } from './format.ts';
 import { RETENTION } from './limits.ts';
-import { linesOf, NoAccessLog, type Source } from './source.ts';
+import { type LogSource, linesOf, NoAccessLog } from './source.ts';
 
 export interface ChainVerdict extends CheckedChain {
   readonly server: number;
   readonly chain: ChainName;
 }
 
-export interface Verdict {
+export interface AccessLogVerdict {
   /** Whether all logs were read and no corruption or tampering was found. */
   readonly sound: boolean;
   readonly chains: readonly ChainVerdict[];
@@ -26,17 +26,17 @@ export interface Verdict {
   readonly notAsked: readonly number[];
 }
 
-type NotesByServer = Map<number, Note[]>;
+type HeadsByServer = Map<number, WitnessedHead[]>;
 
 /**
  * Verifies each server's access log: its hash chains, and the heads that the other servers recorded
  * of them.
  */
-export async function verifyAccessLogs(sources: readonly Source[]): Promise<Verdict> {
+export async function verifyAccessLogs(sources: readonly LogSource[]): Promise<AccessLogVerdict> {
   const chains: ChainVerdict[] = [];
   const errors = new Map<number, Error>();
-  const noted = new Set<number>();
-  const checkEach = async (chain: ChainName, read: (source: Source) => Promise<ChainCheck>) => {
+  const witnessed = new Set<number>();
+  const checkEach = async (chain: ChainName, read: (source: LogSource) => Promise<ChainCheck>) => {
     for (const source of sources.filter(({ server }) => !errors.has(server))) {
       try {
         const checked = (await read(source)).end(RETENTION[chain].keepBytes);
@@ -49,49 +49,49 @@ export async function verifyAccessLogs(sources: readonly Source[]): Promise<Verd
   for (const chain of RECORD_CHAINS) {
     // Read the witnessed heads first. One recorded after its log was read would look like a
     // truncation.
-    const notes: NotesByServer = new Map();
-    await checkEach(`noted-${chain}`, (source) => readNotes(source, chain, notes));
-    await checkEach(chain, (source) => checkRecords(source, chain, notes.get(source.server) ?? []));
-    for (const server of notes.keys()) noted.add(server);
+    const heads: HeadsByServer = new Map();
+    await checkEach(`noted-${chain}`, (source) => readWitnessed(source, chain, heads));
+    await checkEach(chain, (source) => checkRecords(source, chain, heads.get(source.server) ?? []));
+    for (const server of heads.keys()) witnessed.add(server);
   }
   const withoutLog = [...errors.keys()].filter(
-    (server) => errors.get(server) instanceof NoAccessLog && !noted.has(server),
+    (server) => errors.get(server) instanceof NoAccessLog && !witnessed.has(server),
   );
   for (const server of withoutLog) errors.delete(server);
-  for (const { server } of sources) noted.delete(server);
+  for (const { server } of sources) witnessed.delete(server);
   return {
     sound: errors.size === 0 && chains.every(({ findings }) => findings.length === 0),
     chains: chains.sort((a, b) => a.server - b.server),
     unread: [...errors].map(([server, error]) => ({ server, error })),
     withoutLog,
-    notAsked: [...noted].sort((a, b) => a - b),
+    notAsked: [...witnessed].sort((a, b) => a - b),
   };
 }
 
-async function readNotes(
-  source: Source,
+async function readWitnessed(
+  source: LogSource,
   chain: RecordChain,
-  into: NotesByServer,
+  into: HeadsByServer,
 ): Promise<ChainCheck> {
   const check = new ChainCheck([]);
   for await (const bytes of linesOf(source, `noted-${chain}`)) {
-    const line = parseLine(noteSchema, bytes);
+    const line = parseLine(witnessSchema, bytes);
     check.add(bytes, line);
     // A server can't witness its own log.
     if (line === null || line.server === source.server) continue;
-    const notes = into.get(line.server) ?? [];
-    notes.push({ ...line.head, by: source.server, time: line.time });
-    into.set(line.server, notes);
+    const heads = into.get(line.server) ?? [];
+    heads.push({ ...line.head, by: source.server, time: line.time });
+    into.set(line.server, heads);
   }
   return check;
 }
 
 async function checkRecords(
-  source: Source,
+  source: LogSource,
   chain: RecordChain,
-  notes: readonly Note[],
+  heads: readonly WitnessedHead[],
 ): Promise<ChainCheck> {
-  const check = new ChainCheck(notes);
+  const check = new ChainCheck(heads);
   for await (const bytes of linesOf(source, chain))
     check.add(bytes, parseLine(recordSchema, bytes));
   return check;

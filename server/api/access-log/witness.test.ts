@@ -4,15 +4,15 @@ import { status } from '@grpc/grpc-js';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { GetAccessLogHeadResponseSchema } from '../../../proto/evenkeel/v1/access_log_pb.ts';
 import { openLog, stored } from './testing/logs.ts';
-import { type OtherServer, Witness } from './witness.ts';
+import { LogWitness, type WitnessedPeer } from './witness.ts';
 
-function witnessOf(askHeads: OtherServer['askHeads']) {
+function witnessOf(askHeads: WitnessedPeer['fetchHeads']) {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const { log, folder, told } = openLog();
-  const witness = new Witness(
+  const witness = new LogWitness(
     log,
-    () => [{ id: 2, askHeads }],
+    () => [{ id: 2, fetchHeads: askHeads }],
     (_level, text) => told.push(text),
   );
   return { witness, folder, told };

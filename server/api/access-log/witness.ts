@@ -3,38 +3,38 @@ import type { GetAccessLogHeadResponse } from '../../../proto/evenkeel/v1/access
 import type { LogLine } from '../../core/log-line.ts';
 import type { AccessLog } from './access-log.ts';
 import { headSchema, RECORD_CHAINS } from './format.ts';
-import { FIRST_NOTE_HEADS_MS, NOTE_HEADS_MS } from './limits.ts';
+import { FIRST_WITNESS_MS, WITNESS_MS } from './limits.ts';
 
-export interface OtherServer {
+export interface WitnessedPeer {
   readonly id: number;
   /** Fetches the newest hashes of the peer's access log (GetAccessLogHead), with a deadline. */
-  askHeads(): Promise<GetAccessLogHeadResponse>;
+  fetchHeads(): Promise<GetAccessLogHeadResponse>;
 }
 
 /**
  * Records the newest hashes of the peers' access logs every minute, so that a rewritten log is
  * detectable. Records are only appended, because only those made before a forgery expose it.
  */
-export class Witness {
+export class LogWitness {
   readonly #accessLog: AccessLog;
-  readonly #others: () => readonly OtherServer[];
+  readonly #others: () => readonly WitnessedPeer[];
   readonly #log: LogLine;
   readonly #lastHashes = new Map<string, string>();
   readonly #failing = new Set<number>();
   #timer: NodeJS.Timeout;
   #isClosed = false;
 
-  constructor(accessLog: AccessLog, others: () => readonly OtherServer[], log: LogLine) {
+  constructor(accessLog: AccessLog, others: () => readonly WitnessedPeer[], log: LogLine) {
     this.#accessLog = accessLog;
     this.#others = others;
     this.#log = log;
-    this.#timer = this.#roundIn(FIRST_NOTE_HEADS_MS);
+    this.#timer = this.#roundIn(FIRST_WITNESS_MS);
   }
 
   async round(): Promise<void> {
     await Promise.all(
       this.#others().map((other) =>
-        this.#note(other).catch((error: Error) => this.#tellOnce(other.id, error)),
+        this.#record(other).catch((error: Error) => this.#warnOnce(other.id, error)),
       ),
     );
   }
@@ -46,27 +46,27 @@ export class Witness {
 
   #roundIn(delayMs: number): NodeJS.Timeout {
     return setTimeout(() => {
-      this.#timer = this.#roundIn(NOTE_HEADS_MS);
+      this.#timer = this.#roundIn(WITNESS_MS);
       void this.round();
     }, delayMs).unref();
   }
 
-  async #note(other: OtherServer): Promise<void> {
-    const answer = await other.askHeads();
-    if (answer.serverId !== other.id)
-      throw new Error(`server ${answer.serverId} answers at its address`);
+  async #record(other: WitnessedPeer): Promise<void> {
+    const response = await other.fetchHeads();
+    if (response.serverId !== other.id)
+      throw new Error(`server ${response.serverId} answers at its address`);
     for (const chain of RECORD_CHAINS) {
-      const told = answer[chain];
-      const head = headSchema.parse({ line: Number(told?.line), hash: told?.hash });
+      const reported = response[chain];
+      const head = headSchema.parse({ line: Number(reported?.line), hash: reported?.hash });
       const key = `${other.id} ${chain}`;
       if (head.line === 0 || this.#lastHashes.get(key) === head.hash) continue;
-      await this.#accessLog.keepHead(chain, other.id, head);
+      await this.#accessLog.recordHead(chain, other.id, head);
       this.#lastHashes.set(key, head.hash);
     }
     this.#failing.delete(other.id);
   }
 
-  #tellOnce(peer: number, error: Error): void {
+  #warnOnce(peer: number, error: Error): void {
     const isOlderRelease = (error as ServiceError).code === status.UNIMPLEMENTED;
     if (isOlderRelease || this.#isClosed || this.#failing.has(peer)) return;
     this.#failing.add(peer);

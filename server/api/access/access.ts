@@ -8,13 +8,13 @@ import { withReconnect } from '../../system/net/reconnect.ts';
 import type { ServerCalls } from '../../system/net/server-calls.ts';
 import { peersMaySpeakPlaintext, type ServerTls } from '../../system/tls/server-tls.ts';
 import { AccessLog } from '../access-log/access-log.ts';
-import { Witness } from '../access-log/witness.ts';
+import { LogWitness } from '../access-log/witness.ts';
 import { Administration } from './administration.ts';
 import { Authority } from './authority.ts';
-import type { CallRecordDeps } from './call-record.ts';
+import type { CallLoggerDeps } from './call-logger.ts';
 import type { CallerDeps } from './caller.ts';
 import type { Issuers } from './issuers.ts';
-import { heardFrom, type Readiness, readinessOf } from './readiness.ts';
+import { type AccessReadiness, readinessOf, replyFrom } from './readiness.ts';
 
 export interface AccessOptions {
   readonly config: ServerConfig;
@@ -32,21 +32,21 @@ export interface AccessOptions {
 /**
  * What the API services need to authorize calls, record them in the access log and change rights.
  */
-export interface AccessParts extends CallerDeps, CallRecordDeps {
+export interface AccessDeps extends CallerDeps, CallLoggerDeps {
   readonly accessLog: AccessLog;
   readonly administration: Administration;
-  readonly readiness: Readiness;
+  readonly readiness: AccessReadiness;
 }
 
 /** A running server's authentication, authorization and access log. */
-export interface Access extends AccessParts {
+export interface AccessControl extends AccessDeps {
   /** Returns one message for each access-control problem that operators must fix. */
-  troubles(): string[];
+  problems(): string[];
   close(): Promise<void>;
 }
 
 /** Sets up a server's access control, and starts polling token keys and peers' access logs. */
-export function openAccess(options: AccessOptions): Access {
+export function openAccess(options: AccessOptions): AccessControl {
   const { config, core, tls, issuers, calls, log } = options;
   const { administrators } = config.access;
   const authority = new Authority(core.registry, administrators, tls !== null);
@@ -57,17 +57,17 @@ export function openAccess(options: AccessOptions): Access {
   const witnessed = () =>
     others().map(({ id, address }) => ({
       id,
-      askHeads: () => calls.call(address, AccessLogService.method.getAccessLogHead, {}),
+      fetchHeads: () => calls.call(address, AccessLogService.method.getAccessLogHead, {}),
     }));
-  const witness = new Witness(accessLog, witnessed, log);
+  const witness = new LogWitness(accessLog, witnessed, log);
   const askServers = async () => {
-    const asked = others().map(({ id, address }) =>
-      heardFrom(
+    const replies = others().map(({ id, address }) =>
+      replyFrom(
         id,
         withReconnect(() => calls.call(address, AccessService.method.getReadiness, {})),
       ),
     );
-    return [readiness, ...(await Promise.all(asked))].sort((a, b) => a.serverId - b.serverId);
+    return [readiness, ...(await Promise.all(replies))].sort((a, b) => a.serverId - b.serverId);
   };
   const keys = issuers?.all.map((one) => one.keys) ?? [];
   for (const one of keys) one.watch();
@@ -86,11 +86,11 @@ export function openAccess(options: AccessOptions): Access {
     peersMaySpeakPlaintext: peersMaySpeakPlaintext(tls),
     gateway: core.gateway,
     isInside: core.isInside,
-    troubles: () =>
+    problems: () =>
       [
         ...keys.map(({ problem }) => problem),
         accessLog.problem,
-        gapOf(authority, readiness),
+        securityGapOf(authority, readiness),
       ].filter(Boolean),
     close: () => {
       for (const one of keys) one.close();
@@ -104,7 +104,7 @@ export function openAccess(options: AccessOptions): Access {
 /**
  * Returns a warning if this server is less protected than its configuration suggests, or else ''.
  */
-function gapOf({ state, isKnown }: Authority, readiness: Readiness): string {
+function securityGapOf({ state, isKnown }: Authority, readiness: AccessReadiness): string {
   if (state.isInForce) {
     return readiness.speaksPlaintextBeyondLoopback
       ? 'it accepts plaintext from anybody who claims to be a server: set tls, with plaintext off or loopback'

@@ -4,8 +4,8 @@ import { Access, AccessRole } from '../../../proto/evenkeel/v1/access_pb.ts';
 import { Audit } from '../../../proto/evenkeel/v1/audit_pb.ts';
 import { Cluster, Survives } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
-import { Use } from '../../system/tls/certificate.ts';
-import { issue, type Subject, validFor } from '../../system/tls/issue.ts';
+import { KeyUse } from '../../system/tls/certificate.ts';
+import { type CertSubject, issueCert, validFor } from '../../system/tls/issue.ts';
 import { ACCESS_LOG_FOLDER } from '../access-log/format.ts';
 import { GuardedCluster, type Limits, ROOT, u128 } from './testing/cluster.ts';
 import type { TestUser } from './testing/user.ts';
@@ -34,13 +34,13 @@ describe('a cluster that began without rights', () => {
     );
   });
 
-  it.each<[string, Partial<Subject>]>([
+  it.each<[string, Partial<CertSubject>]>([
     ['uri:spiffe://bank.example/any', { uris: ['spiffe://bank.example/any'] }],
     ['dns:any.bank.example', { hosts: ['any.bank.example'] }],
     ['dn:CN=any,CN=Users', { commonNames: ['Users', 'any'] }],
   ])('lets %s in only while it has a role', async (name, subject) => {
-    const all = { commonNames: [], hosts: [], uses: [Use.client], ...subject };
-    const pair = issue(all, cluster.pki.ca, validFor(1));
+    const all = { commonNames: [], hosts: [], uses: [KeyUse.client], ...subject };
+    const pair = issueCert(all, cluster.pki.ca, validFor(1));
     const user = cluster.connect({ pair });
     const refused = `UNAUTHENTICATED unauthenticated: ${name} has no role`;
     await expect(read(user)).rejects.toThrow(refused);

@@ -4,21 +4,25 @@ import { EvenkeelError } from '../../core/error.ts';
 import type { ClusterChanges } from '../../core/gateway/cluster-changes.ts';
 import {
   type AccessChange,
-  describe,
+  describeRequest,
+  type GuardedOperation,
   isLayoutOperation,
-  type Operation,
   type RightsChange,
   roleFor,
 } from '../../core/registry/access-change.ts';
-import { type AccessOutcome, noSuchRequest, UNTOUCHED } from '../../core/registry/access-state.ts';
+import {
+  type AccessOutcome,
+  INITIAL_ACCESS,
+  noSuchRequest,
+} from '../../core/registry/access-state.ts';
 import { changeProblem } from '../../core/registry/cluster-change.ts';
 import { isLoopback } from '../../system/config/checks.ts';
 import { certNameOf, type ServerRow } from '../../system/config/servers.ts';
 import type { Authority } from './authority.ts';
 import type { Caller } from './caller.ts';
-import { assertReady, type Readiness } from './readiness.ts';
+import { type AccessReadiness, assertReady } from './readiness.ts';
 import { refusal } from './refusals.ts';
-import { Tries } from './tries.ts';
+import { SingleFlight } from './single-flight.ts';
 
 export interface AdministrationDeps {
   readonly authority: Authority;
@@ -27,7 +31,7 @@ export interface AdministrationDeps {
    * Fetches every server's security settings. Rejects unless all servers answer, which proves that
    * their releases can read log entries about rights.
    */
-  askServers(): Promise<readonly Readiness[]>;
+  askServers(): Promise<readonly AccessReadiness[]>;
   /** Returns the cluster's servers, to compare their certificate names. Empty without TLS. */
   readonly namedServers: () => readonly ServerRow[];
 }
@@ -38,7 +42,7 @@ export interface AdministrationDeps {
  */
 export class Administration {
   /** The slow administrative operations in progress, which a client's retry can join. */
-  readonly tries = new Tries();
+  readonly inFlight = new SingleFlight();
   readonly #deps: AdministrationDeps;
 
   constructor(deps: AdministrationDeps) {
@@ -49,15 +53,15 @@ export class Administration {
    * Makes a change of rights, and returns whether anything changed. `signal` cancels it when the
    * caller disconnects, so that it is not applied after the caller's next change on another server.
    */
-  async changeRights(caller: Caller, change: RightsChange, left: AbortSignal): Promise<boolean> {
+  async changeRights(caller: Caller, change: RightsChange, signal: AbortSignal): Promise<boolean> {
     const { authority } = this.#deps;
-    await this.#judgeAnew(caller);
+    await this.#reauthorize(caller);
     if (change.change === 'enable') await this.#assertMayEnable(change.fourEyes);
-    else if (authority.state === UNTOUCHED) await this.#deps.askServers();
+    else if (authority.state === INITIAL_ACCESS) await this.#deps.askServers();
     if (change.change === 'revoke' && change.role === 'administrator') {
       this.#assertNotConfigured(change.name);
     }
-    const outcome = await this.#send(caller, change, left);
+    const outcome = await this.#send(caller, change, signal);
     return outcome.outcome === 'done' && outcome.changed;
   }
 
@@ -65,10 +69,10 @@ export class Administration {
    * Resolves if the operation needs no second person. Otherwise it files a request for approval,
    * and rejects with `approval_needed`.
    */
-  async assertMayDoAlone(caller: Caller, operation: Operation): Promise<void> {
+  async assertMayDoAlone(caller: Caller, operation: GuardedOperation): Promise<void> {
     const { authority } = this.#deps;
-    if (authority.state.isInForce) await this.#judgeAnew(caller);
-    this.#assertOwnCertName(operation);
+    if (authority.state.isInForce) await this.#reauthorize(caller);
+    this.#assertUniqueCertName(operation);
     const { fourEyes, isStrict } = authority.state;
     // Until the four-eyes rule is strict, an older server may exist that can't read a request to
     // change the layout.
@@ -84,21 +88,21 @@ export class Administration {
   async approve(
     caller: Caller,
     number: number,
-    left: AbortSignal,
-    carryOut: (operation: Operation, left: AbortSignal) => Promise<unknown>,
-  ): Promise<RightsChange | Operation> {
-    const asked = await this.#toDecide(caller, number);
+    signal: AbortSignal,
+    carryOut: (operation: GuardedOperation, signal: AbortSignal) => Promise<unknown>,
+  ): Promise<RightsChange | GuardedOperation> {
+    const asked = await this.#requestToDecide(caller, number);
     const outcome = await this.#send(caller, { change: 'approve', number });
     if (outcome.outcome === 'approved') {
-      this.#assertOwnCertName(outcome.operation);
+      this.#assertUniqueCertName(outcome.operation);
       // The registry closes a request itself when the servers or the layout change. Other
       // operations must be closed explicitly, even if the approver has disconnected by then.
       if (['rotateKeys', 'eraseNotes'].includes(outcome.operation.change)) {
-        await this.tries.join(['approve', number], left, async (ended) => {
+        await this.inFlight.join(['approve', number], signal, async (ended) => {
           await carryOut(outcome.operation, ended);
           await this.#send(caller, { change: 'close', number });
         });
-      } else await carryOut(outcome.operation, left);
+      } else await carryOut(outcome.operation, signal);
       // The response lists the units' target placements, read from this server's replica.
       if (isLayoutOperation(outcome.operation)) await this.#deps.authority.catchUp();
     }
@@ -106,8 +110,8 @@ export class Administration {
   }
 
   /** Rejects the waiting four-eyes request with this number, and returns what it requested. */
-  async reject(caller: Caller, number: number): Promise<RightsChange | Operation> {
-    const asked = await this.#toDecide(caller, number);
+  async reject(caller: Caller, number: number): Promise<RightsChange | GuardedOperation> {
+    const asked = await this.#requestToDecide(caller, number);
     await this.#send(caller, { change: 'reject', number });
     return asked;
   }
@@ -116,7 +120,7 @@ export class Administration {
    * Rechecks the caller against the latest rights, and throws if it is refused. Otherwise a caller
    * could restore its revoked role through a lagging server.
    */
-  async #judgeAnew(caller: Caller): Promise<void> {
+  async #reauthorize(caller: Caller): Promise<void> {
     await this.#deps.authority.catchUp();
     caller.rights();
   }
@@ -125,8 +129,8 @@ export class Administration {
    * Returns what a four-eyes request asks for. Throws unless the caller may decide on it, as an
    * administrator or with the role (and ledgers) needed to make that request.
    */
-  async #toDecide(caller: Caller, number: number): Promise<RightsChange | Operation> {
-    await this.#judgeAnew(caller);
+  async #requestToDecide(caller: Caller, number: number): Promise<RightsChange | GuardedOperation> {
+    await this.#reauthorize(caller);
     const approval = this.#deps.authority.state.approvals.find((one) => one.number === number);
     if (approval === undefined) {
       throw new EvenkeelError('request_unknown', `request_unknown: ${noSuchRequest(number)}`);
@@ -136,7 +140,7 @@ export class Administration {
     const hasLedgers =
       asked.change !== 'eraseNotes' || asked.ledgers.every((ledger) => complies.touches(ledger));
     if (roles.has('administrator') || (roles.has(roleFor(asked)) && hasLedgers)) {
-      caller.subject = `request ${number} of ${approval.askedBy}: ${describe(approval.asked)}`;
+      caller.subject = `request ${number} of ${approval.askedBy}: ${describeRequest(approval.asked)}`;
       return approval.asked;
     }
     const text = `${caller.name} may not decide on request ${number}: ask an administrator`;
@@ -159,7 +163,7 @@ export class Administration {
    * then impersonate the other. The registry can't check this: the founding servers' names are only
    * in their configurations.
    */
-  #assertOwnCertName(operation: Operation): void {
+  #assertUniqueCertName(operation: GuardedOperation): void {
     if (operation.change !== 'addServer' || changeProblem(operation) !== null) return;
     const { authority, namedServers } = this.#deps;
     const added = operation.server as ServerRow;
@@ -184,15 +188,15 @@ export class Administration {
   async #send(
     { name: by }: Caller,
     change: AccessChange,
-    left?: AbortSignal,
+    signal?: AbortSignal,
   ): Promise<AccessOutcome> {
     const request = { id: randomUUID(), by, atMs: Date.now(), change };
     const outcome = await new Promise<AccessOutcome>((resolve, reject) => {
-      left?.throwIfAborted();
-      const handle = this.#deps.changes.changeAccess(request, (error, answer) =>
-        error === null ? resolve(answer!) : reject(error),
+      signal?.throwIfAborted();
+      const handle = this.#deps.changes.changeAccess(request, (error, result) =>
+        error === null ? resolve(result!) : reject(error),
       );
-      left?.addEventListener('abort', () => handle.cancel());
+      signal?.addEventListener('abort', () => handle.cancel());
     });
     // Catch up so that the caller's next call sees the change. If that fails, the change is still
     // made.

@@ -32,7 +32,7 @@ export class Authority {
     this.administrators = administrators;
     this.#registry = registry;
     this.#isKnown = !hasTls && administrators.length === 0 && !registry.hadRights;
-    this.#learn();
+    this.#awaitCurrent();
   }
 
   get state(): AccessState {
@@ -104,11 +104,11 @@ export class Authority {
    * Retries until the registry's leader confirms that this replica is current. Without a leader
    * each attempt fails in the next event-loop iteration, so this does not spin.
    */
-  #learn(): void {
+  #awaitCurrent(): void {
     if (this.#isKnown) return;
     this.#registry.confirmCurrent((isCurrent) => {
       this.#isKnown = isCurrent;
-      this.#learn();
+      this.#awaitCurrent();
     });
   }
 }

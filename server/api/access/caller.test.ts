@@ -11,8 +11,8 @@ import { until } from '../../../proto/testing/clock.ts';
 import { Trailer } from '../../../proto/trailers.ts';
 import { Exports } from '../../audit/export/exports.ts';
 import { UnitGateway } from '../../core/gateway/gateway.ts';
-import { Use } from '../../system/tls/certificate.ts';
-import { issue, issueClient, type Subject, validFor } from '../../system/tls/issue.ts';
+import { KeyUse } from '../../system/tls/certificate.ts';
+import { type CertSubject, issueCert, issueClient, validFor } from '../../system/tls/issue.ts';
 import { framed, RawClient } from '../services/testing/raw-client.ts';
 import { GuardedCluster, u128 } from './testing/cluster.ts';
 import { TestProvider, writeKeys } from './testing/provider.ts';
@@ -192,14 +192,14 @@ it('names a caller by its token before its certificate, and takes none over plai
   await expect(forged.call(Access.method.listGrants, {})).rejects.toThrow('UNAUTHENTICATED');
 });
 
-it.each<[string, Partial<Subject>]>([
+it.each<[string, Partial<CertSubject>]>([
   ['uri:spiffe://bank.example/bank', { uris: ['spiffe://bank.example/bank'] }],
   ['dns:bank', { hosts: ['bank'] }],
   ['dns:server-1', { hosts: ['server-1'] }],
   ['dn:CN=bank,CN=Users', { commonNames: ['Users', 'bank'] }],
 ])('gives %s the grants of that name, and no others', async (name, subject) => {
-  const all = { commonNames: [], hosts: [], uses: [Use.client], ...subject };
-  const user = cluster.connect({ pair: issue(all, cluster.pki.ca, validFor(1)) });
+  const all = { commonNames: [], hosts: [], uses: [KeyUse.client], ...subject };
+  const user = cluster.connect({ pair: issueCert(all, cluster.pki.ca, validFor(1)) });
   const lookUp = () => user.call(method.lookupAccounts, { ids: [u128(1)] });
   await expect(lookUp()).rejects.toThrow(`${name} may not call`);
   await cluster.grant(name, 'reader');

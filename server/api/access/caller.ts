@@ -1,6 +1,6 @@
-import { isOfFirstForms, LOCAL, type Role } from '../../core/access/grant.ts';
+import { isBasicName, LOCAL, type Role } from '../../core/access/grant.ts';
 import { ALL_RIGHTS, mayBeBarred, NO_RIGHTS, type Rights } from '../../core/access/rights.ts';
-import type { IsInside } from '../../core/access/scope.ts';
+import type { IsInScope } from '../../core/access/scope.ts';
 import type { EvenkeelError } from '../../core/error.ts';
 import type { LedgerGateway } from '../../core/gateway/api.ts';
 import { ScopedGateway } from '../../core/gateway/scoped-gateway.ts';
@@ -11,8 +11,8 @@ import type { TimedRequest } from '../latency/latency.ts';
 import { type Authority, rightsUnknown } from './authority.ts';
 import type { Issuers } from './issuers.ts';
 import { refusal } from './refusals.ts';
-import type { Rule } from './rules.ts';
-import { expired, type Token, type Tokens } from './tokens.ts';
+import type { CallRule } from './rules.ts';
+import { type JwtVerifier, tokenExpired, type VerifiedToken } from './tokens.ts';
 
 /** The server-wide state that a `Caller` is authenticated and authorized against. */
 export interface CallerDeps {
@@ -25,15 +25,15 @@ export interface CallerDeps {
    */
   readonly peersMaySpeakPlaintext: boolean;
   readonly gateway: LedgerGateway;
-  readonly isInside: IsInside;
+  readonly isInside: IsInScope;
 }
 
 /**
  * The identity and current rights of the client behind one call. A refusal is final for that call.
  */
 export class Caller {
-  readonly line: ConnectionInfo;
-  readonly rule: Rule;
+  readonly conn: ConnectionInfo;
+  readonly rule: CallRule;
   /** Ends the call if its caller is refused after it began. A handler may replace this callback. */
   onRefused: (error: EvenkeelError) => void = () => {};
   /**
@@ -56,24 +56,24 @@ export class Caller {
    * Records the size of a body or message before it is decoded. Throws `overloaded` if it is large
    * and too many of the caller's large requests were refused recently.
    */
-  willRead: (bytes: number) => void = () => {};
+  beforeRead: (bytes: number) => void = () => {};
   /** Records the latency of a unary call, or of one request within a stream. */
-  timed: (part: TimedRequest) => void = () => {};
+  recordLatency: (part: TimedRequest) => void = () => {};
   readonly #deps: CallerDeps;
   #name: string;
-  #token: Token | null = null;
+  #token: VerifiedToken | null = null;
   /** The verifier for the identity provider that signed `#token`. */
-  #issuer: Tokens | null = null;
-  #judgedBy: AccessState | null = null;
+  #issuer: JwtVerifier | null = null;
+  #checkedState: AccessState | null = null;
   #refusal: EvenkeelError | null = null;
   #rights = NO_RIGHTS;
   #gateway: LedgerGateway | null = null;
 
-  constructor(deps: CallerDeps, line: ConnectionInfo, rule: Rule) {
+  constructor(deps: CallerDeps, conn: ConnectionInfo, rule: CallRule) {
     this.#deps = deps;
-    this.line = line;
+    this.conn = conn;
     this.rule = rule;
-    this.#name = nameOf(line);
+    this.#name = nameOf(conn);
   }
 
   /** The authenticated name, such as `cert:ann` or `token:alice`. Empty for an anonymous caller. */
@@ -88,7 +88,7 @@ export class Caller {
   /** Whether the method is open to peers, and the caller counts as a server of this cluster. */
   get isServer(): boolean {
     if (!this.rule.who.includes('server')) return false;
-    if (this.line.isEncrypted) return this.line.proof().kind === 'server';
+    if (this.conn.isEncrypted) return this.conn.proof().kind === 'server';
     return this.#deps.peersMaySpeakPlaintext;
   }
 
@@ -102,7 +102,7 @@ export class Caller {
    * message of a stream.
    */
   rights(): Rights {
-    if (this.#judgedBy !== this.#deps.authority.state) this.judge();
+    if (this.#checkedState !== this.#deps.authority.state) this.authorize();
     if (this.#refusal !== null) throw this.#refusal;
     return this.#rights;
   }
@@ -115,11 +115,11 @@ export class Caller {
     const rights = this.rights();
     if (this.#gateway !== null) return this.#gateway;
     const { gateway, isInside } = this.#deps;
-    const isFree = [rights.reads, rights.writes, rights.complies, rights.overdraws].every(
+    const isUnscoped = [rights.reads, rights.writes, rights.complies, rights.overdraws].every(
       ({ isAll }) => isAll,
     );
     this.#gateway =
-      isFree && !mayBeBarred(rights)
+      isUnscoped && !mayBeBarred(rights)
         ? gateway
         : new ScopedGateway(gateway, isInside, this.name, rights);
     return this.#gateway;
@@ -129,16 +129,14 @@ export class Caller {
    * Verifies the bearer token in an `authorization` header. It does not reject: the next
    * `authorize` reports a failure.
    */
-  async showToken(header: string): Promise<void> {
+  async authenticate(header: string): Promise<void> {
     const { issuers, authority } = this.#deps;
     // A proxy in front of a cluster without access control may use the header for its own purposes.
     if (issuers === null && !authority.state.isInForce) return;
     const text = /^bearer +(\S+)$/i.exec(header)?.[1];
-    if (!this.line.isEncrypted)
-      this.#unnamed('a token is accepted only over TLS: connect with TLS');
-    else if (issuers === null)
-      this.#unnamed('this server has no access.tokenIssuer: send no token');
-    else if (text === undefined) this.#unnamed('the header must be "authorization: Bearer TOKEN"');
+    if (!this.conn.isEncrypted) this.#refuse('a token is accepted only over TLS: connect with TLS');
+    else if (issuers === null) this.#refuse('this server has no access.tokenIssuer: send no token');
+    else if (text === undefined) this.#refuse('the header must be "authorization: Bearer TOKEN"');
     else await this.#checkToken(issuers.of(text), text);
   }
 
@@ -146,13 +144,13 @@ export class Caller {
    * Rechecks the caller's certificate, token and grants. Returns the refusal, or null if the call
    * may go on.
    */
-  judge(): EvenkeelError | null {
+  authorize(): EvenkeelError | null {
     const { authority } = this.#deps;
     const { state } = authority;
     const rights = state.isInForce ? authority.rightsOf(this.#name, this.groups) : ALL_RIGHTS;
     if (rights !== this.#rights) this.#gateway = null;
     this.#rights = rights;
-    this.#judgedBy = state;
+    this.#checkedState = state;
     this.#refusal ??= this.#proofRefusal() ?? this.#ruleRefusal();
     // The token's signing key may have been withdrawn. The next `authorize` sees the result.
     if (this.#refusal === null && this.#token !== null && !this.#issuer!.isCurrent(this.#token)) {
@@ -161,9 +159,9 @@ export class Caller {
     return this.#refusal;
   }
 
-  async #checkToken(issuer: Tokens, text: string): Promise<void> {
+  async #checkToken(issuer: JwtVerifier, text: string): Promise<void> {
     try {
-      const { address, thumbprint } = this.line;
+      const { address, thumbprint } = this.conn;
       this.#token = await issuer.check(text, hostAndPort(address).host, thumbprint);
       this.#issuer = issuer;
       this.#name = this.#token.name;
@@ -173,30 +171,30 @@ export class Caller {
     }
   }
 
-  #unnamed(why: string): void {
+  #refuse(why: string): void {
     this.#refusal = refusal('unauthenticated', why);
   }
 
   #proofRefusal(): EvenkeelError | null {
-    const proof = this.line.proof();
+    const proof = this.conn.proof();
     if (proof.kind === 'refused') {
       if (!proof.hasLapsed) return refusal('unauthenticated', proof.why);
       return refusal('certificate_lapsed', `connect again, because ${proof.why}`);
     }
-    if (this.#token !== null && Date.now() >= this.#token.untilMs) return expired();
+    if (this.#token !== null && Date.now() >= this.#token.untilMs) return tokenExpired();
     const { authority } = this.#deps;
     const { state, isKnown } = authority;
     const givesAllRights = isKnown && !state.isInForce;
     // A company-wide CA for workloads or staff also signs for many who have no business with this
     // ledger.
-    if (givesAllRights && proof.kind === 'client' && !isOfFirstForms(proof.name)) {
+    if (givesAllRights && proof.kind === 'client' && !isBasicName(proof.name)) {
       const { roles } = authority.rightsOf(proof.name);
       if (roles.size === 0) return refusal('unauthenticated', `${proof.name} ${NO_ROLE}`);
     }
     // Until rights are enforced, accepting a token would give every user of the identity provider
     // full access.
     const tokenCounts = this.#token !== null && !givesAllRights;
-    if (proof.kind === 'none' && this.line.isEncrypted && !tokenCounts) {
+    if (proof.kind === 'none' && this.conn.isEncrypted && !tokenCounts) {
       const token =
         this.#token === null ? '' : '; a token is accepted only once rights are in force';
       return refusal('unauthenticated', `${NO_CERTIFICATE}${token}`);
@@ -230,9 +228,9 @@ const NO_NAME = 'plaintext from another machine is anonymous: connect with TLS';
  * Returns the caller name that a connection proves, or '' if none. No grant can match a server's
  * name.
  */
-function nameOf(line: ConnectionInfo): string {
-  const proof = line.proof();
+function nameOf(conn: ConnectionInfo): string {
+  const proof = conn.proof();
   if (proof.kind === 'server') return `server:${proof.id}`;
   if (proof.kind === 'client') return proof.name;
-  return proof.kind === 'none' && !line.isEncrypted && line.isLoopback ? LOCAL : '';
+  return proof.kind === 'none' && !conn.isEncrypted && conn.isLoopback ? LOCAL : '';
 }

@@ -9,7 +9,7 @@ import { GuardedCluster, numberOf, u128 } from './testing/cluster.ts';
 import { AUDIENCE, ISSUER } from './testing/provider.ts';
 import type { TestUser } from './testing/user.ts';
 import { TokenKeys } from './token-keys.ts';
-import { Tokens } from './tokens.ts';
+import { JwtVerifier } from './tokens.ts';
 
 let cluster: GuardedCluster;
 const member = async (name: string, groups: unknown) =>
@@ -54,7 +54,10 @@ it.each([
 
 it('keeps the groups of another provider apart, and reads the claim that is set', async () => {
   const keys = await TokenKeys.open(cluster.path('keys.json'), () => {});
-  const tokens = new Tokens(keys, ISSUER, AUDIENCE, { label: 'pods', tokenGroupsClaim: 'roles' });
+  const tokens = new JwtVerifier(keys, ISSUER, AUDIENCE, {
+    label: 'pods',
+    tokenGroupsClaim: 'roles',
+  });
   const text = await cluster.provider.sign('ann', { groups: ['choir'], roles: ['tellers'] });
   expect((await tokens.check(text, 'host')).groups).toEqual(['group.pods:tellers']);
 });

@@ -10,10 +10,10 @@ import { issueCa, issueServer } from '../../system/tls/issue.ts';
 import { pemOf } from '../../system/tls/pem.ts';
 import { TestPki } from '../../system/tls/testing/test-pki.ts';
 import { Issuers } from './issuers.ts';
-import { KEYS_BYTES_MAX, KEYS_FETCH_MS, KEYS_LOOK_MS } from './limits.ts';
+import { KEYS_BYTES_MAX, KEYS_FETCH_MS, KEYS_POLL_MS } from './limits.ts';
 import { UnknownKeyError } from './refusals.ts';
 import { AUDIENCE, ISSUER, keysText, TestProvider, writeKeys } from './testing/provider.ts';
-import type { Tokens } from './tokens.ts';
+import type { JwtVerifier } from './tokens.ts';
 
 const pki = new TestPki();
 const [provider, next] = [new TestProvider('one'), new TestProvider('two')];
@@ -47,13 +47,15 @@ afterAll(() => {
   pki.remove();
 });
 
-async function open(settings: IssuerSettings = { tokenKeysCaFile: pki.caFile }): Promise<Tokens> {
+async function open(
+  settings: IssuerSettings = { tokenKeysCaFile: pki.caFile },
+): Promise<JwtVerifier> {
   const [tokens] = (await Issuers.open({ ...USUAL, tokenKeysUrl, ...settings }, () => {}))!.all;
   onTestFinished(() => tokens!.keys.close());
   return tokens!;
 }
 
-const nameOf = async (tokens: Tokens, text: string) => (await tokens.check(text, 'host')).name;
+const nameOf = async (tokens: JwtVerifier, text: string) => (await tokens.check(text, 'host')).name;
 
 it('fetches for the first token of a new key, and once only for many unknown ones', async () => {
   const tokens = await open();
@@ -61,7 +63,7 @@ it('fetches for the first token of a new key, and once only for many unknown one
   serve(provider, next);
   await expect(nameOf(tokens, bob)).rejects.toBeInstanceOf(UnknownKeyError);
   expect(fetches).toBe(1);
-  vi.advanceTimersByTime(KEYS_LOOK_MS);
+  vi.advanceTimersByTime(KEYS_POLL_MS);
   const strangers = await Promise.all([1, 2, 3].map((i) => new TestProvider(`${i}`).sign('eve')));
   const ends = await Promise.allSettled([...strangers, bob].map((text) => nameOf(tokens, text)));
   expect(ends.map((end) => 'value' in end && end.value)).toEqual([
@@ -86,7 +88,7 @@ it.each([
 it('starts while the provider is down, tries again, and drops a withdrawn key in time', async () => {
   answer = (response) => response.writeHead(503).end();
   const tokens = await open();
-  const look = vi.spyOn(tokens.keys, 'look');
+  const look = vi.spyOn(tokens.keys, 'reload');
   const pass = async (ms: number) => {
     await vi.advanceTimersByTimeAsync(ms);
     await look.mock.results.at(-1)!.value;
@@ -95,13 +97,13 @@ it('starts while the provider is down, tries again, and drops a withdrawn key in
   await expect(nameOf(tokens, ann)).rejects.toBeInstanceOf(UnknownKeyError);
   expect(tokens.keys.problem).toMatch(/HTTP 503.*its tokens are refused/);
   serve(provider);
-  await pass(KEYS_LOOK_MS);
+  await pass(KEYS_POLL_MS);
   expect([tokens.keys.problem, fetches]).toEqual(['', 2]);
   const token = await tokens.check(ann, 'host');
   serve(next);
-  await pass(KEYS_FETCH_MS - KEYS_LOOK_MS);
+  await pass(KEYS_FETCH_MS - KEYS_POLL_MS);
   expect([tokens.isCurrent(token), fetches]).toEqual([true, 2]);
-  await pass(KEYS_LOOK_MS);
+  await pass(KEYS_POLL_MS);
   expect([tokens.isCurrent(token), fetches]).toEqual([false, 3]);
 });
 
@@ -113,17 +115,17 @@ it.each<[string, Answer]>([
   ['aborted', (response) => response.write('{', () => response.destroy())],
 ])('keeps its keys after %s', async (problem, failure) => {
   const tokens = await open();
-  await tokens.keys.look();
+  await tokens.keys.reload();
   answer = failure;
-  await tokens.keys.look();
+  await tokens.keys.reload();
   expect(tokens.keys.problem).toMatch(new RegExp(`${problem}.*keys from before stay in use`));
   expect(await nameOf(tokens, ann)).toBe('token:ann');
 });
 
 it.each(['', '{'])('checks other tokens while the provider hangs after "%s"', async (sent) => {
   const tokens = await open();
-  await tokens.keys.look();
-  vi.advanceTimersByTime(KEYS_LOOK_MS);
+  await tokens.keys.reload();
+  vi.advanceTimersByTime(KEYS_POLL_MS);
   const timeout = new AbortController();
   vi.spyOn(AbortSignal, 'timeout').mockReturnValue(timeout.signal);
   answer = (response) => sent !== '' && response.write(sent);

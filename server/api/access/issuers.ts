@@ -5,11 +5,11 @@ import type { ConfigFields } from '../../system/config/schema.ts';
 import { readCertificates } from '../../system/tls/pem.ts';
 import { keyUrl } from './key-source.ts';
 import { TokenKeys } from './token-keys.ts';
-import { Tokens } from './tokens.ts';
+import { JwtVerifier } from './tokens.ts';
 
 /** The identity providers whose tokens a server accepts. Each has its own keys and name prefix. */
 export class Issuers {
-  readonly all: readonly Tokens[];
+  readonly all: readonly JwtVerifier[];
 
   /**
    * Returns the configured providers, or null if there are none. Throws `bad_config` or
@@ -17,14 +17,14 @@ export class Issuers {
    * provider is down.
    */
   static async open(access: ConfigFields['access'], log: LogLine): Promise<Issuers | null> {
-    const all: Tokens[] = [];
+    const all: JwtVerifier[] = [];
     for (const one of issuersOf(access)) {
-      all.push(new Tokens(await keysOf(one, log), one.tokenIssuer!, one.tokenAudience!, one));
+      all.push(new JwtVerifier(await keysOf(one, log), one.tokenIssuer!, one.tokenAudience!, one));
     }
     return all.length === 0 ? null : new Issuers(all);
   }
 
-  private constructor(all: readonly Tokens[]) {
+  private constructor(all: readonly JwtVerifier[]) {
     this.all = all;
   }
 
@@ -32,7 +32,7 @@ export class Issuers {
    * Returns the verifier for the token's unverified `iss` claim. If none matches, it returns the
    * first verifier, which will refuse the token.
    */
-  of(text: string): Tokens {
+  of(text: string): JwtVerifier {
     const claimed = this.all.length > 1 ? claimedIssuer(text) : undefined;
     return this.all.find(({ issuer }) => issuer === claimed) ?? this.all[0]!;
   }

@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { Agent, get } from 'node:https';
 import { proxyEnv } from '../../system/net/proxy.ts';
-import { loadSmallFile, plainText } from '../../system/text/text-file.ts';
-import { Authorities } from '../../system/tls/authorities.ts';
+import { loadSmallFile, normalizeText } from '../../system/text/text-file.ts';
+import { TrustedCas } from '../../system/tls/authorities.ts';
 import { readCertificates } from '../../system/tls/pem.ts';
 import { KEYS_BYTES_MAX, KEYS_FETCH_TIMEOUT_MS } from './limits.ts';
 
@@ -19,7 +19,7 @@ export function keyFile(file: string): KeySource {
   return {
     name: `tokenKeysFile ${file}`,
     isRemote: false,
-    read: async () => plainText(await loadSmallFile(file)).toString(),
+    read: async () => normalizeText(await loadSmallFile(file)).toString(),
   };
 }
 
@@ -35,7 +35,7 @@ export function keyUrl(url: string, caFile?: string): KeySource {
     const request = get(url, {
       // A request that waits for a proxy's tunnel ignores the signal, hence the agent's timeout.
       agent: new Agent({ proxyEnv: proxyEnv(), timeout: KEYS_FETCH_TIMEOUT_MS }),
-      ...(ca && { ca: new Authorities(ca).pems }),
+      ...(ca && { ca: new TrustedCas(ca).pems }),
       // NODE_TLS_REJECT_UNAUTHORIZED must not let a man in the middle choose the keys.
       rejectUnauthorized: true,
       headers: { accept: 'application/jwk-set+json, application/json', 'user-agent': 'evenkeel' },
@@ -66,5 +66,5 @@ async function textOf(stream: AsyncIterable<Buffer>): Promise<string> {
     if (length > KEYS_BYTES_MAX) throw new Error(`it has more than ${KEYS_BYTES_MAX} bytes`);
     chunks.push(chunk);
   }
-  return plainText(Buffer.concat(chunks)).toString();
+  return normalizeText(Buffer.concat(chunks)).toString();
 }

@@ -7,7 +7,7 @@ import { RENEWALS } from '../../../bank/interest/deposit-term.ts';
 import { formatRate, parseRate } from '../../../bank/interest/rate.ts';
 import { TransferFlag, TransferWord } from '../../../ledger/layout.ts';
 import { NUMBERED_CODES, TransferCode } from '../../../proto/bank/codes.ts';
-import { endOf, isMarked, SPREAD_PARTY } from '../../../proto/bank/ids.ts';
+import { endOf, hasBankTag, SPREAD_PARTY } from '../../../proto/bank/ids.ts';
 import { isBanksTransfer } from '../../../proto/bank/transfers.ts';
 import { Bank } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { LIMIT_WORD } from '../../../proto/statement.ts';
@@ -16,7 +16,7 @@ import { invalid } from '../../core/codec/reader.ts';
 import { transferFieldsAt } from '../../core/gateway/bank-rights.ts';
 import { IMPORT_LOANS_MAX } from './limits.ts';
 
-const ORDER = ['ledger', 'borrower', 'loan', 'id'];
+const ORDER_FIELDS = ['ledger', 'borrower', 'loan', 'id'];
 /**
  * The methods of the service `Bank` that go into the access log, each with the request fields to
  * log.
@@ -26,17 +26,17 @@ const LOGGED_FIELDS = new Map<DescMethod, readonly string[]>([
   [Bank.method.closeAccount, ['ledger', 'customer', 'to']],
   [Bank.method.setOverdraft, ['ledger', 'customer', 'product', 'id']],
   [Bank.method.claimName, ['ledger', 'accountId']],
-  [Bank.method.openLoan, [...ORDER, 'product', 'margin', 'rate']],
-  [Bank.method.setLimit, ORDER],
-  [Bank.method.correct, [...ORDER, 'kind', 'day', 'payIn']],
-  [Bank.method.reverseRepayment, [...ORDER, 'repaymentId']],
-  [Bank.method.writeOff, ORDER],
-  [Bank.method.changeLoan, [...ORDER, 'terms', 'fromDay', 'margin', 'rate']],
-  [Bank.method.waive, [...ORDER, 'all']],
-  [Bank.method.refundFee, [...ORDER, 'all']],
-  [Bank.method.cancelLoan, ORDER],
-  [Bank.method.undoOrder, [...ORDER, 'orderId']],
-  [Bank.method.importLoan, [...ORDER, 'product', 'margin', 'rate', 'dryRun', 'asOfDay']],
+  [Bank.method.openLoan, [...ORDER_FIELDS, 'product', 'margin', 'rate']],
+  [Bank.method.setLimit, ORDER_FIELDS],
+  [Bank.method.correct, [...ORDER_FIELDS, 'kind', 'day', 'payIn']],
+  [Bank.method.reverseRepayment, [...ORDER_FIELDS, 'repaymentId']],
+  [Bank.method.writeOff, ORDER_FIELDS],
+  [Bank.method.changeLoan, [...ORDER_FIELDS, 'terms', 'fromDay', 'margin', 'rate']],
+  [Bank.method.waive, [...ORDER_FIELDS, 'all']],
+  [Bank.method.refundFee, [...ORDER_FIELDS, 'all']],
+  [Bank.method.cancelLoan, ORDER_FIELDS],
+  [Bank.method.undoOrder, [...ORDER_FIELDS, 'orderId']],
+  [Bank.method.importLoan, [...ORDER_FIELDS, 'product', 'margin', 'rate', 'dryRun', 'asOfDay']],
   [Bank.method.importLoans, ['borrower', 'loan', 'product', 'margin', 'rate', 'dryRun', 'asOfDay']],
   [
     Bank.method.importDeposits,
@@ -106,11 +106,11 @@ export function detailsOfBankCall(method: DescMethod, request: Buffer): string[]
   }
   const { ledger, loans, deposits, ...shared } = fields;
   const [list, items] = loans ? ['loans', loans] : ['deposits', deposits];
-  if (items === undefined) return [JSON.stringify(shown(fields, names))];
+  if (items === undefined) return [JSON.stringify(loggable(fields, names))];
   return Array.from({ length: Math.ceil(items.length / LOANS_PER_LINE) }, (_, i) => {
     const some = items.slice(i * LOANS_PER_LINE, (i + 1) * LOANS_PER_LINE);
-    const listed = some.map((item) => shown(item, names));
-    return JSON.stringify({ ledger, ...shown(shared, names), [list]: listed });
+    const listed = some.map((item) => loggable(item, names));
+    return JSON.stringify({ ledger, ...loggable(shared, names), [list]: listed });
   });
 }
 
@@ -133,14 +133,14 @@ function checkListLength({ input }: DescMethod, request: Buffer): void {
     );
 }
 
-function shown(fields: object, names: readonly string[]): object {
+function loggable(fields: object, names: readonly string[]): object {
   const kept = Object.entries(fields)
     .filter(([name]) => names.includes(name))
     .map(([name, value]) => {
-      if (typeof value === 'object') return [name, shown(value, names)];
+      if (typeof value === 'object') return [name, loggable(value, names)];
       if (typeof value !== 'string' || name === 'kind') return [name, value];
       if (name === 'renew') return [name, RENEWALS.find((one) => one === value) ?? '?'];
-      if (name === 'rate' || name === 'margin') return [name, rateShown(value)];
+      if (name === 'rate' || name === 'margin') return [name, loggableRate(value)];
       const text = name === 'day' ? value : value.replace(/^0+(?=\d)/, '');
       return [name, NUMBER_OR_DAY.test(text) ? text : '?'];
     });
@@ -151,7 +151,7 @@ function shown(fields: object, names: readonly string[]): object {
  * Normalizes a rate for the access log, or returns '?' if it is invalid. The bank accepts many
  * spellings, and none may hide a rate from the log.
  */
-function rateShown(text: string): string {
+function loggableRate(text: string): string {
   try {
     return formatRate(parseRate('rate', text));
   } catch {
@@ -169,8 +169,8 @@ export function detailOfLoanTransfer(
   rights: Rights,
 ): string | null {
   const { debitAccountId: debit, creditAccountId: credit, codeAndFlags } = TransferWord;
-  const isBanks = (word: number) => isMarked(word) || word === LIMIT_WORD;
-  if (!isMarked(records[at + debit]!) || !isBanks(records[at + credit]!)) return null;
+  const isBanks = (word: number) => hasBankTag(word) || word === LIMIT_WORD;
+  if (!hasBankTag(records[at + debit]!) || !isBanks(records[at + credit]!)) return null;
   const code = records[at + codeAndFlags]! & 0xffff;
   const what =
     DECISIONS.get(code) ??

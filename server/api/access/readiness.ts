@@ -3,20 +3,20 @@ import { addressesOf, isLoopback } from '../../system/config/checks.ts';
 import type { ServerConfig } from '../../system/config/config.ts';
 
 /** The security settings that each server reports before rights are first changed or enforced. */
-export interface Readiness {
+export interface AccessReadiness {
   readonly serverId: number;
   readonly speaksPlaintextBeyondLoopback: boolean;
   readonly administrators: string[];
 }
 
-export function readinessOf(config: ServerConfig): Readiness {
+export function readinessOf(config: ServerConfig): AccessReadiness {
   const { server, tls, access } = config;
-  const isReached = addressesOf(config).some(
+  const isExposed = addressesOf(config).some(
     ({ field, address }) => field !== 'metricsListen' && !isLoopback(address),
   );
   return {
     serverId: server,
-    speaksPlaintextBeyondLoopback: tls === undefined ? isReached : tls.plaintext === 'all',
+    speaksPlaintextBeyondLoopback: tls === undefined ? isExposed : tls.plaintext === 'all',
     administrators: access.administrators,
   };
 }
@@ -25,8 +25,11 @@ export function readinessOf(config: ServerConfig): Readiness {
  * Awaits a server's reply. Rejects with `servers_not_ready` if it fails or comes from another
  * server than `id`.
  */
-export async function heardFrom(id: number, asked: Promise<Readiness>): Promise<Readiness> {
-  const readiness = await asked.catch((error: Error) => {
+export async function replyFrom(
+  id: number,
+  reply: Promise<AccessReadiness>,
+): Promise<AccessReadiness> {
+  const readiness = await reply.catch((error: Error) => {
     throw notReady(`server ${id} doesn't answer (${error.message}): start it, or remove it`);
   });
   if (readiness.serverId === id) return readiness;
@@ -39,7 +42,7 @@ export async function heardFrom(id: number, asked: Promise<Readiness>): Promise<
  * Throws `servers_not_ready` if some server's settings would let callers bypass rights, or could
  * lock everybody out.
  */
-export function assertReady(servers: readonly Readiness[]): void {
+export function assertReady(servers: readonly AccessReadiness[]): void {
   const reasons = servers.flatMap(({ serverId, speaksPlaintextBeyondLoopback, administrators }) => [
     ...(speaksPlaintextBeyondLoopback
       ? [

@@ -27,7 +27,7 @@ export class UnknownKeyError extends EvenkeelError {
  * Whether the error is a failure of authentication, authorization or the access log. Clients treat
  * these alike.
  */
-export function isRefusal(error: unknown): error is EvenkeelError {
+export function isAccessError(error: unknown): error is EvenkeelError {
   if (!(error instanceof EvenkeelError)) return false;
   return error.code === 'access_log_failed' || CODES.some((code) => code === error.code);
 }

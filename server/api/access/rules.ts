@@ -11,14 +11,14 @@ import type { Role } from '../../core/access/grant.ts';
  * Who may call a method: holders of a role, `anybody` (no credential), any authenticated caller
  * (`named`), or a `server` of this cluster.
  */
-export type Who = Role | 'anybody' | 'named' | 'server';
+export type CallerKind = Role | 'anybody' | 'named' | 'server';
 
 /** Who may call one API method, and whether its calls go into the access log. */
-export interface Rule {
+export interface CallRule {
   /** The method's name in logs and messages, such as Cluster/AddServer. */
   readonly call: string;
   /** The callers that may use the method. One match suffices. */
-  readonly who: readonly Who[];
+  readonly who: readonly CallerKind[];
   /** The request's schema. Set only for Evenkeel's own services. */
   readonly input?: DescMessage;
   /**
@@ -37,8 +37,8 @@ export const ADMINISTRATIVE_ROLES: readonly Role[] = ['operator', 'auditor', 'ad
  */
 export const STAFF_ROLES: readonly Role[] = [...ADMINISTRATIVE_ROLES, 'compliance'];
 
-const RULES: ReadonlyMap<string, Rule> = new Map([
-  ...rows(Ledger, {
+const RULES: ReadonlyMap<string, CallRule> = new Map([
+  ...rulesOf(Ledger, {
     createAccounts: ['writer', 'compliance'],
     createTransfers: ['writer', 'compliance'],
     submitTransfers: ['writer', 'compliance'],
@@ -54,7 +54,7 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
   }),
   // A reader or writer must have all codes of the ledger, and a writer must be its reader too.
   // In a reserved ledger only a lender may make the calls that book.
-  ...rows(Bank, {
+  ...rulesOf(Bank, {
     openAccount: ['lender', 'writer'],
     setOverdraft: ['lender', 'writer'],
     closeAccount: ['lender', 'writer'],
@@ -98,7 +98,7 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
     getReport: ['lender', 'reader'],
     resolveNames: ['lender', 'reader', 'compliance'],
   }),
-  ...rows(Cluster, {
+  ...rulesOf(Cluster, {
     getTopology: ['named'],
     listLedgers: ['named'],
     createLedger: ['operator'],
@@ -121,7 +121,7 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
     listOpenCrossings: ['operator'],
     getTrialBalance: ['operator', 'auditor', 'writer'],
   }),
-  ...rows(Audit, {
+  ...rulesOf(Audit, {
     getCheckpoint: ['auditor', 'server'],
     getAuditKeys: ['auditor', 'administrator', 'server'],
     seal: ['auditor'],
@@ -134,7 +134,7 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
     getSealHeads: ['server'],
     keepCheckpoints: ['server'],
   }),
-  ...rows(Access, {
+  ...rulesOf(Access, {
     whoAmI: ['named'],
     listGrants: ['operator', 'auditor', 'administrator', 'compliance'],
     grantRole: ['administrator'],
@@ -145,7 +145,7 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
     reject: ['operator', 'administrator', 'compliance'],
     getReadiness: ['server'],
   }),
-  ...rows(AccessLog, {
+  ...rulesOf(AccessLog, {
     readAccessLog: ['auditor'],
     listNotedHeads: ['auditor'],
     trimAccessLog: ['auditor'],
@@ -159,22 +159,22 @@ const RULES: ReadonlyMap<string, Rule> = new Map([
 ]);
 
 /** The access rule for Prometheus scrapes. */
-export const SCRAPE_RULE: Rule = { call: 'GET /metrics', who: ['named'] };
+export const SCRAPE_RULE: CallRule = { call: 'GET /metrics', who: ['named'] };
 
 /**
  * The access rule for the OpenAPI document. It matches gRPC reflection, which reveals the same
  * information.
  */
-export const OPENAPI_RULE: Rule = { call: 'GET /openapi.json', who: ['named'] };
+export const OPENAPI_RULE: CallRule = { call: 'GET /openapi.json', who: ['named'] };
 
 /**
  * The access rule for the console's poll of live metrics, which reveals what `/metrics` and
  * GetTopology do.
  */
-export const FIGURES_RULE: Rule = { call: 'Console/GetFigures', who: ['named'] };
-export const HISTORY_RULE: Rule = { ...FIGURES_RULE, call: 'Console/GetHistory' };
+export const METRICS_POLL_RULE: CallRule = { call: 'Console/GetFigures', who: ['named'] };
+export const HISTORY_RULE: CallRule = { ...METRICS_POLL_RULE, call: 'Console/GetHistory' };
 /** The access rule for the console's poll of audit checkpoints. It mirrors Audit/GetCheckpoint. */
-export const CHECKPOINTS_RULE: Rule = {
+export const CHECKPOINTS_RULE: CallRule = {
   call: 'Console/GetCheckpoints',
   who: ['auditor'],
   logged: Audit.method.getCheckpoint.input,
@@ -183,7 +183,7 @@ export const CHECKPOINTS_RULE: Rule = {
 /**
  * Returns the access rule for a gRPC method path. A method without a rule is denied to everybody.
  */
-export function ruleOf(path: string): Rule {
+export function ruleOf(path: string): CallRule {
   return RULES.get(path) ?? { call: path, who: [] };
 }
 
@@ -192,10 +192,10 @@ export function callsOf(role: Role): string[] {
   return [...RULES.values()].filter(({ who }) => who.includes(role)).map(({ call }) => call);
 }
 
-function rows<Service extends DescService>(
+function rulesOf<Service extends DescService>(
   service: Service,
-  table: Readonly<Record<keyof Service['method'], readonly Who[]>>,
-): [string, Rule][] {
+  table: Readonly<Record<keyof Service['method'], readonly CallerKind[]>>,
+): [string, CallRule][] {
   return Object.entries(table).map(([method, who]) => {
     const { name, input } = service.method[method]!;
     const isLogged =
@@ -213,6 +213,6 @@ function rows<Service extends DescService>(
   });
 }
 
-function standard(call: string, who: Who): [string, Rule] {
+function standard(call: string, who: CallerKind): [string, CallRule] {
   return [`/${call}`, { call, who: [who] }];
 }

@@ -4,7 +4,7 @@ import { EvenkeelError } from '../../core/error.ts';
 import { parseJson } from '../../core/json-text.ts';
 import type { LogLine } from '../../core/log-line.ts';
 import { type KeySource, keyFile } from './key-source.ts';
-import { KEYS_FETCH_MS, KEYS_LOOK_MS } from './limits.ts';
+import { KEYS_FETCH_MS, KEYS_POLL_MS } from './limits.ts';
 
 /** Minimum RSA key length, from RFC 7518. */
 const RSA_BITS_MIN = 2_048;
@@ -17,9 +17,9 @@ export class TokenKeys {
   #text: string | null = null;
   #keys: JWTVerifyGetKey = createLocalJWKSet({ keys: [] });
   #problem = '';
-  #looking: Promise<void> | null = null;
+  #loading: Promise<void> | null = null;
   /** When the last read of the keys ended, by `performance.now()`. */
-  #lookedMs = Number.NEGATIVE_INFINITY;
+  #loadedMs = Number.NEGATIVE_INFINITY;
   #timer: NodeJS.Timeout | undefined;
 
   /** Loads the keys from a file. Throws `bad_config` if it contains no set of public keys. */
@@ -55,21 +55,21 @@ export class TokenKeys {
    * Rereads the keys. The previous keys stay in use if the source is missing, invalid or half
    * written.
    */
-  look(): Promise<void> {
-    this.#looking ??= this.#look().finally(() => {
-      this.#looking = null;
-      this.#lookedMs = performance.now();
+  reload(): Promise<void> {
+    this.#loading ??= this.#reload().finally(() => {
+      this.#loading = null;
+      this.#loadedMs = performance.now();
     });
-    return this.#looking;
+    return this.#loading;
   }
 
   /**
    * Refetches a remote key set after a token matched no key, because the provider may have rotated
    * its keys. Limited to one fetch per KEYS_POLL_MS, because anybody can send such tokens.
    */
-  async lookForNewKey(): Promise<void> {
-    const isAllowed = this.#looking !== null || this.#ageMs >= KEYS_LOOK_MS;
-    if (this.#source.isRemote && isAllowed) await this.look();
+  async reloadForNewKey(): Promise<void> {
+    const isAllowed = this.#loading !== null || this.#ageMs >= KEYS_POLL_MS;
+    if (this.#source.isRemote && isAllowed) await this.reload();
   }
 
   /**
@@ -78,9 +78,9 @@ export class TokenKeys {
   watch(): void {
     const tick = () => {
       const isFresh = this.#source.isRemote && this.#problem === '' && this.#ageMs < KEYS_FETCH_MS;
-      void (isFresh ? Promise.resolve() : this.look()).then(() => this.#timer?.refresh());
+      void (isFresh ? Promise.resolve() : this.reload()).then(() => this.#timer?.refresh());
     };
-    this.#timer = setTimeout(tick, KEYS_LOOK_MS).unref();
+    this.#timer = setTimeout(tick, KEYS_POLL_MS).unref();
     tick();
   }
 
@@ -91,10 +91,10 @@ export class TokenKeys {
   }
 
   get #ageMs(): number {
-    return performance.now() - this.#lookedMs;
+    return performance.now() - this.#loadedMs;
   }
 
-  async #look(): Promise<void> {
+  async #reload(): Promise<void> {
     try {
       await this.#read();
       this.#problem = '';
@@ -146,8 +146,8 @@ function keysOf(text: string): JWK[] {
 
 function isUsable(key: JWK): boolean {
   try {
-    const known = createPublicKey({ key: key as webcrypto.JsonWebKey, format: 'jwk' });
-    return (known.asymmetricKeyDetails?.modulusLength ?? RSA_BITS_MIN) >= RSA_BITS_MIN;
+    const parsed = createPublicKey({ key: key as webcrypto.JsonWebKey, format: 'jwk' });
+    return (parsed.asymmetricKeyDetails?.modulusLength ?? RSA_BITS_MIN) >= RSA_BITS_MIN;
   } catch {
     return false;
   }

@@ -21,8 +21,8 @@ export function kindProblem(
   }
   if ('events' in payload) return 'is a logout or security event token, not an access token';
   // Keycloak puts the kind in the claim `typ`, and Amazon Cognito in `token_use`.
-  const said = payload.typ ?? payload.token_use;
-  const kind = typeof said === 'string' ? said.toLowerCase() : '';
+  const claimed = payload.typ ?? payload.token_use;
+  const kind = typeof claimed === 'string' ? claimed.toLowerCase() : '';
   if (kind === 'refresh' || kind === 'offline') return 'is a refresh token, not an access token';
   const isId = kind === 'id' || 'at_hash' in payload || 'c_hash' in payload;
   return isId && allowIdTokens !== true ? 'is an ID token, not an access token' : null;

@@ -7,7 +7,7 @@ import type { IssuerSettings } from '../../system/config/issuers.ts';
 import { TOKEN_CHECKS_WAITING_MAX } from './limits.ts';
 import { AUDIENCE, ISSUER, TestProvider, writeKeys } from './testing/provider.ts';
 import { TokenKeys } from './token-keys.ts';
-import { Tokens } from './tokens.ts';
+import { JwtVerifier } from './tokens.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'evenkeel-tokens-'));
 const file = join(folder, 'keys.json');
@@ -16,12 +16,12 @@ const inSeconds = (seconds: number) => Date.now() / 1_000 + seconds;
 const claims = decodeJwt(await provider.sign('alice'));
 const publicPem = Buffer.from(provider.keys.publicKey.export({ type: 'spki', format: 'pem' }));
 let keys: TokenKeys;
-let tokens: Tokens;
+let tokens: JwtVerifier;
 const check = (text: string) => tokens.check(text, 'one host');
 
 beforeEach(async () => {
   keys = await TokenKeys.open(writeKeys(file, provider), () => {});
-  tokens = new Tokens(keys, ISSUER, AUDIENCE);
+  tokens = new JwtVerifier(keys, ISSUER, AUDIENCE);
 });
 afterAll(() => rmSync(folder, { recursive: true }));
 
@@ -68,7 +68,7 @@ it.each<[IssuerSettings, Record<string, unknown>, object, string]>([
   [{ tokenNameClaim: 'email' }, { email: 'a@b', email_verified: true }, {}, 'token:a@b'],
   [{ tokenNameClaim: 'email' }, { email: 'a@b', email_verified: false }, {}, 'not verified'],
 ])('with %j, claims %j and header %j give "%s"', async (settings, claims, header, outcome) => {
-  tokens = new Tokens(keys, ISSUER, AUDIENCE, settings);
+  tokens = new JwtVerifier(keys, ISSUER, AUDIENCE, settings);
   const checked = check(await provider.sign('alice', claims, header));
   expect(await checked.then(({ name }) => name, String)).toContain(outcome);
 });
@@ -81,7 +81,7 @@ it('skips the keys that it cannot use', async () => {
   ];
   const good = other.keys.publicKey.export({ format: 'jwk' });
   writeFileSync(file, JSON.stringify({ keys: [...odd, good] }));
-  tokens = new Tokens(await TokenKeys.open(file, () => {}), ISSUER, AUDIENCE);
+  tokens = new JwtVerifier(await TokenKeys.open(file, () => {}), ISSUER, AUDIENCE);
   expect((await check(await other.sign('bob'))).name).toBe('token:bob');
 });
 
@@ -93,12 +93,12 @@ it('allows for clock skew', async () => {
 it('follows a key rotation, and forgets the tokens of a withdrawn key', async () => {
   const [before, after] = [await provider.sign('alice'), await other.sign('bob')];
   writeKeys(file, provider, other);
-  await keys.look();
+  await keys.reload();
   const known = await check(before);
   expect((await check(after)).name).toBe('token:bob');
   writeKeys(file, other);
   writeFileSync(file, `\ufeff${readFileSync(file, 'utf8')}\r\n`);
-  await keys.look();
+  await keys.reload();
   expect(tokens.isCurrent(known)).toBe(false);
   await expect(check(before)).rejects.toThrow('is not signed by a key of');
 });
@@ -110,7 +110,7 @@ it.each([
   '{"keys": [{"kty": "oct", "k": "c2VjcmV0"}]}',
 ])('keeps its keys, and starts with none, if the file holds %s', async (text) => {
   writeFileSync(file, text);
-  await keys.look();
+  await keys.reload();
   expect(keys.problem).toContain(file);
   expect((await check(await provider.sign('alice'))).name).toBe('token:alice');
   await expect(TokenKeys.open(file, () => {})).rejects.toMatchObject({ code: 'bad_config' });

@@ -10,7 +10,7 @@ import { nameProblem } from '../../core/access/grant.ts';
 import type { EvenkeelError } from '../../core/error.ts';
 import { overloaded } from '../../core/gateway/admission.ts';
 import { type IssuerSettings, tokenPrefix } from '../../system/config/issuers.ts';
-import { TOKEN_CHECKS_WAITING_MAX, TOKEN_CLOCK_SECONDS, TOKENS_KEPT } from './limits.ts';
+import { CLOCK_SKEW_SECONDS, TOKEN_CACHE_MAX, TOKEN_CHECKS_WAITING_MAX } from './limits.ts';
 import { refusal, UnknownKeyError } from './refusals.ts';
 import type { TokenKeys } from './token-keys.ts';
 import { kindProblem } from './token-kind.ts';
@@ -25,7 +25,7 @@ const ALGORITHMS = [
 ];
 
 /** A JWT whose signature and claims have been verified. */
-export interface Token {
+export interface VerifiedToken {
   readonly text: string;
   readonly name: string;
   /** The token's groups as grants name them, such as `group:tellers`. */
@@ -48,13 +48,13 @@ interface HostQueue {
 }
 
 /** Verifies the JWTs of one identity provider, and caches the valid ones. */
-export class Tokens {
+export class JwtVerifier {
   readonly keys: TokenKeys;
   readonly issuer: string;
   readonly #settings: IssuerSettings;
   readonly #options: JWTVerifyOptions;
-  readonly #good = new Map<string, Token>();
-  readonly #waiting = new Map<string, Promise<Token>>();
+  readonly #cache = new Map<string, VerifiedToken>();
+  readonly #waiting = new Map<string, Promise<VerifiedToken>>();
   readonly #byHost = new Map<string, HostQueue>();
   /**
    * Tail of the verification queue. Signatures are checked one at a time, because the write-ahead
@@ -71,12 +71,12 @@ export class Tokens {
       audience,
       algorithms: ALGORITHMS,
       requiredClaims: ['exp'],
-      clockTolerance: TOKEN_CLOCK_SECONDS,
+      clockTolerance: CLOCK_SKEW_SECONDS,
     };
   }
 
   /** Whether the provider's keys are unchanged since the token was verified. */
-  isCurrent(token: Token): boolean {
+  isCurrent(token: VerifiedToken): boolean {
     return token.checkedBy === this.keys.current;
   }
 
@@ -85,12 +85,12 @@ export class Tokens {
    * Rejects with `unauthenticated`, `token_expired` or `overloaded`. A cached token may have
    * expired, so callers must check `untilMs`.
    */
-  async check(text: string, host: string, thumbprint?: string): Promise<Token> {
+  async check(text: string, host: string, thumbprint?: string): Promise<VerifiedToken> {
     const keys = this.keys.current;
     // The keys are refetched outside the queue, so that the wait delays no other token.
     const token = await this.#checked(text, host).catch(async (error: unknown) => {
       if (!(error instanceof UnknownKeyError)) throw error;
-      await this.keys.lookForNewKey();
+      await this.keys.reloadForNewKey();
       if (this.keys.current === keys) throw error;
       return this.#checked(text, host);
     });
@@ -101,9 +101,9 @@ export class Tokens {
     );
   }
 
-  async #checked(text: string, host: string): Promise<Token> {
-    const known = this.#good.get(text);
-    if (known !== undefined && this.isCurrent(known)) return known;
+  async #checked(text: string, host: string): Promise<VerifiedToken> {
+    const cached = this.#cache.get(text);
+    if (cached !== undefined && this.isCurrent(cached)) return cached;
     if (!this.#waiting.has(text)) this.#enqueue(text, host);
     return await this.#waiting.get(text)!;
   }
@@ -117,7 +117,7 @@ export class Tokens {
     const queue = this.#byHost.get(host) ?? { count: 0, last: Promise.resolve() };
     const free = TOKEN_CHECKS_WAITING_MAX - this.#waiting.size;
     if (queue.count > 0 && queue.count >= free) throw overloaded();
-    const checked = queue.last.then(() => this.#verifyInTurn(text));
+    const checked = queue.last.then(() => this.#verifySerially(text));
     this.#waiting.set(text, checked);
     this.#byHost.set(host, queue);
     queue.count += 1;
@@ -129,26 +129,26 @@ export class Tokens {
     queue.last = checked.then(leave, leave);
   }
 
-  #verifyInTurn(text: string): Promise<Token> {
+  #verifySerially(text: string): Promise<VerifiedToken> {
     const checked = this.#last.then(() => this.#verify(text));
     this.#last = checked.catch(() => {});
     return checked;
   }
 
-  async #verify(text: string): Promise<Token> {
+  async #verify(text: string): Promise<VerifiedToken> {
     const checkedBy = this.keys.current;
-    const result = await verified(text, checkedBy, this.#options).catch((error: unknown) => {
+    const result = await verifyJwt(text, checkedBy, this.#options).catch((error: unknown) => {
       throw this.#refusalOf(error);
     });
     const problem = kindProblem(result, this.#settings);
     if (problem !== null) throw bad(problem);
     const { payload } = result;
-    const untilMs = (payload.exp! + TOKEN_CLOCK_SECONDS) * 1_000;
+    const untilMs = (payload.exp! + CLOCK_SKEW_SECONDS) * 1_000;
     const name = this.#nameOf(payload);
     const groups = this.#groupsOf(payload);
     const token = { text, name, groups, untilMs, boundTo: bindingOf(payload), checkedBy };
-    if (this.#good.size >= TOKENS_KEPT) this.#good.delete(this.#good.keys().next().value!);
-    this.#good.set(text, token);
+    if (this.#cache.size >= TOKEN_CACHE_MAX) this.#cache.delete(this.#cache.keys().next().value!);
+    this.#cache.set(text, token);
     return token;
   }
 
@@ -182,7 +182,7 @@ export class Tokens {
   }
 
   #refusalOf(error: unknown): EvenkeelError {
-    if (error instanceof errors.JWTExpired) return expired();
+    if (error instanceof errors.JWTExpired) return tokenExpired();
     if (error instanceof errors.JOSEAlgNotAllowed) {
       return bad(`is not signed by one of ${ALGORITHMS.join(', ')}`);
     }
@@ -206,7 +206,7 @@ export class Tokens {
   }
 }
 
-export function expired(): EvenkeelError {
+export function tokenExpired(): EvenkeelError {
   return refusal('token_expired', 'the token has expired: get a new one');
 }
 
@@ -230,7 +230,7 @@ function bindingOf({ cnf }: JWTPayload): string | null {
  * Verifies a JWT against each matching key. Several match a token without a `kid`, for example
  * during a key rotation.
  */
-async function verified(
+async function verifyJwt(
   text: string,
   keys: JWTVerifyGetKey,
   options: JWTVerifyOptions,

@@ -11,7 +11,7 @@ import type { AccessLog } from '../access-log/access-log.ts';
 import { WRITES_WAITING_MAX } from '../access-log/limits.ts';
 import { openLog, stored } from '../access-log/testing/logs.ts';
 import type { Authority } from './authority.ts';
-import { CallRecord } from './call-record.ts';
+import { CallLogger } from './call-logger.ts';
 import type { Caller } from './caller.ts';
 import { ruleOf } from './rules.ts';
 import { withDecisionsLogged } from './transfer-log.ts';
@@ -24,19 +24,19 @@ const authority = {
 function decider(accessLog: AccessLog): Caller {
   const caller = {
     name: 'cert:ann',
-    line: { address: '127.0.0.1:1' },
+    conn: { address: '127.0.0.1:1' },
     rule: { call: 'Ledger/CreateTransfers' },
     lastRights: ALL_RIGHTS,
     writeLine: (detail: string, outcome: string) => record.writeLine(detail, outcome),
   } as unknown as Caller;
-  const record = new CallRecord({ accessLog, authority, hasTls: true }, caller);
+  const record = new CallLogger({ accessLog, authority, hasTls: true }, caller);
   return caller;
 }
 
-function recordOfGrant(accessLog: AccessLog): CallRecord {
+function recordOfGrant(accessLog: AccessLog): CallLogger {
   const rule = ruleOf('/evenkeel.v1.Access/GrantRole');
-  const caller = { name: 'cert:ann', line: { address: '127.0.0.1:1' }, rule } as unknown as Caller;
-  return new CallRecord({ accessLog, authority, hasTls: true }, caller);
+  const caller = { name: 'cert:ann', conn: { address: '127.0.0.1:1' }, rule } as unknown as Caller;
+  return new CallLogger({ accessLog, authority, hasTls: true }, caller);
 }
 
 function writeOff() {

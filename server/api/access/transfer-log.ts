@@ -34,7 +34,7 @@ export function withDecisionsLogged(
   const details: string[] = [];
   for (let i = 0, at = 0; i < count; i += 1, at += RECORD_WORDS) {
     const isBlock = mayBlock && isBlocking(records, at);
-    const detail = isBlock ? detailOf(records, at) : detailOfLoanTransfer(records, at, rights);
+    const detail = isBlock ? detailOfBlock(records, at) : detailOfLoanTransfer(records, at, rights);
     if (detail === null) continue;
     events.push(i);
     details.push(detail);
@@ -71,7 +71,7 @@ export function withDecisionsLogged(
   };
 }
 
-function detailOf(records: Uint32Array, at: number): string {
+function detailOfBlock(records: Uint32Array, at: number): string {
   const idAt = (word: number) => {
     const id = toBigInt(records, at + word);
     return id < 2n ** 64n ? `${id}` : `0x${id.toString(16)}`;

@@ -26,8 +26,8 @@ import { availableOf, formatId } from '../../../client/index.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import { dayIn } from './days.ts';
 import {
-  type Answerers,
-  type Context,
+  type BankContext,
+  type BankHandlers,
   numberIn,
   optionalNumberIn,
   pageRowsIn,
@@ -42,8 +42,8 @@ const DEPOSITS_AT_ONCE = 8;
  */
 export const CUSTOMER_CALLS = {
   async openAccount({ customer, name, reopen }, context) {
-    const asked = { party: partyIn('customer', customer), name: name || undefined, reopen };
-    const opened = await openAccount(await context.institution(), asked);
+    const params = { party: partyIn('customer', customer), name: name || undefined, reopen };
+    const opened = await openAccount(await context.institution(), params);
     return {
       status: statusOfWrite(opened),
       accountId: `${opened.accountId}`,
@@ -93,13 +93,13 @@ export const CUSTOMER_CALLS = {
   },
 
   async setOverdraft(request, context) {
-    const asked = {
+    const params = {
       party: partyIn('customer', request.customer),
       limit: numberIn('limit', request.limit),
       product: request.product || undefined,
       id: optionalNumberIn('id', request.id),
     };
-    const set = await setOverdraft(await context.institution(), asked);
+    const set = await setOverdraft(await context.institution(), params);
     return {
       status: statusOfWrite(set),
       accountId: `${set.accountId}`,
@@ -112,7 +112,7 @@ export const CUSTOMER_CALLS = {
 
   async openDeposit(request, context) {
     if (request.product === 0) throw invalid('product: missing; GetInstitution lists the products');
-    const asked = {
+    const params = {
       party: partyIn('customer', request.customer),
       number: request.deposit,
       product: request.product,
@@ -122,7 +122,7 @@ export const CUSTOMER_CALLS = {
       isVariable: request.variable,
       renew: (request.renew || undefined) as Renewal | undefined,
     };
-    const opened = await openDeposit(await context.institution(), asked);
+    const opened = await openDeposit(await context.institution(), params);
     return {
       status: statusOfWrite(opened),
       deposit: (await depositMessages(opened.deposit)).deposit,
@@ -150,7 +150,7 @@ export const CUSTOMER_CALLS = {
       throw invalid('account_id: give either this or a name');
     if (!/^\d{0,19}$/.test(request.pageToken) || BigInt(request.pageToken) >= 2n ** 63n - 1n)
       throw invalid('page_token: not one that this call has given; pass next_page_token unchanged');
-    const asked = {
+    const params = {
       from: dayIn('from_day', request.fromDay),
       to: dayIn('to_day', request.toDay),
       limit: pageRowsIn(request.limit),
@@ -160,7 +160,7 @@ export const CUSTOMER_CALLS = {
       request.name === ''
         ? numberIn('account_id', request.accountId)
         : await accountNamed(request.name, context);
-    const statement = await readStatement(await context.institution(), { ...asked, accountId });
+    const statement = await readStatement(await context.institution(), { ...params, accountId });
     return {
       accountId: `${accountId}`,
       name: statement.name ?? '',
@@ -189,7 +189,7 @@ export const CUSTOMER_CALLS = {
       nextPageToken: `${statement.next ?? ''}`,
     };
   },
-} satisfies Partial<Answerers>;
+} satisfies Partial<BankHandlers>;
 
 function amountIn(field: string, text: string): bigint {
   return text === '' ? 0n : numberIn(field, text);
@@ -201,7 +201,7 @@ function penaltyIn({ penalty }: { readonly penalty: string }): bigint | undefine
 
 async function accountNamed(
   name: string,
-  { institutions, ledgers: [ledger] }: Context,
+  { institutions, ledgers: [ledger] }: BankContext,
 ): Promise<bigint> {
   const [found] = await resolveNames(institutions.client, [parseName('name', name)], { ledger });
   if (found!.length > 0) return found![0]!.accountId;
@@ -213,7 +213,7 @@ async function accountNamed(
 
 async function depositIn(
   request: { readonly customer: string; readonly deposit: number },
-  context: Context,
+  context: BankContext,
 ): Promise<Deposit> {
   const party = partyIn('customer', request.customer);
   return Deposit.load(await context.institution(), party, request.deposit);

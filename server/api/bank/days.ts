@@ -33,7 +33,7 @@ import { ReportKind } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { ALL_LEDGERS } from '../../core/access/grant.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import { parseJson } from '../../core/json-text.ts';
-import { type Answerers, pageRowsIn, statusOfWrite } from './fields.ts';
+import { type BankHandlers, pageRowsIn, statusOfWrite } from './fields.ts';
 
 const DAYS_AT_ONCE = 8;
 /** The rate limiters of end-of-day processing, shared by all institutions on this server. */
@@ -138,10 +138,10 @@ export const DAY_CALLS = {
   },
 
   async getDay(request, context) {
-    const asked = dayIn('day', request.day);
+    const wanted = dayIn('day', request.day);
     const institution = await context.institution();
     const { open, unworked } = await progressOf(institution);
-    const day = asked ?? open;
+    const day = wanted ?? open;
     if (day === open) return { day: { day: formatDay(day) } };
     if (day >= institution.firstDay && day < open)
       return { day: withBalances(await institution.controlRecords.closed(day), unworked) };
@@ -239,7 +239,7 @@ export const DAY_CALLS = {
       },
     };
   },
-} satisfies Partial<Answerers>;
+} satisfies Partial<BankHandlers>;
 
 export function termsMessage({ from, rate, repayment, graceDays, deposit, late, ...terms }: Terms) {
   return {

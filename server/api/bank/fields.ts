@@ -8,7 +8,7 @@ import { invalid } from '../../core/codec/reader.ts';
 import type { Institutions } from './institutions.ts';
 
 /** What a handler of the Bank service needs besides its request. */
-export interface Context {
+export interface BankContext {
   readonly institutions: Institutions;
   /** The ledgers that the call is limited to, or all if the list contains `ALL_LEDGERS`. */
   readonly ledgers: readonly number[];
@@ -18,16 +18,16 @@ export interface Context {
   note(): Note | undefined;
 }
 
-export type Answerer<Request, Response = object> = (
+export type BankHandler<Request, Response = object> = (
   request: Request,
-  context: Context,
+  context: BankContext,
 ) => Promise<Response>;
 
 type Methods = typeof Bank.method;
 
 /** A handler for each RPC of the Bank service. A response that sets no status gets `OK`. */
-export type Answerers = {
-  readonly [Name in keyof Methods]: Answerer<
+export type BankHandlers = {
+  readonly [Name in keyof Methods]: BankHandler<
     MessageShape<Methods[Name]['input']>,
     MessageInitShape<Methods[Name]['output']>
   >;
@@ -76,14 +76,14 @@ export function statusOfWrite({ isNew }: { readonly isNew: boolean }): BankStatu
  * metadata key `__proto__`.
  */
 export function noteIn(schema: DescMessage, request: Uint8Array): Note | undefined {
-  const parts: Uint8Array[] = [];
+  const chunks: Uint8Array[] = [];
   for (const reader = new BinaryReader(request); reader.pos < reader.len; ) {
     const [field, wireType] = reader.tag();
-    if (field === schema.field.note!.number) parts.push(reader.bytes());
+    if (field === schema.field.note!.number) chunks.push(reader.bytes());
     else reader.skip(wireType, field);
   }
-  if (parts.length === 0) return undefined;
-  const bytes = Buffer.concat(parts);
+  if (chunks.length === 0) return undefined;
+  const bytes = Buffer.concat(chunks);
   const note = decodeNote(new BinaryReader(bytes), bytes.length);
   if (note.valueDay) throw invalid('note.value_day: the bank sets it; leave it out');
   const problem = noteProblem(note);

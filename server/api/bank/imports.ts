@@ -19,8 +19,8 @@ import {
 import { invalid } from '../../core/codec/reader.ts';
 import { dayIn } from './days.ts';
 import {
-  type Answerers,
-  type Context,
+  type BankContext,
+  type BankHandlers,
   numberIn,
   optionalNumberIn,
   partyIn,
@@ -51,14 +51,14 @@ export const IMPORT_CALLS = {
 
   async importDeposits({ deposits: requests, against, key, asOfDay, dryRun }, context) {
     if (requests.length === 0) throw invalid('deposits: missing; give at least one');
-    const placeOf = (i: number) => `deposits[${i}].`;
+    const prefixOf = (i: number) => `deposits[${i}].`;
     const asOf = dayIn('as_of_day', asOfDay);
-    const deposits = requests.map((one, i) => ({ ...runningDepositIn(one, placeOf(i)), asOf }));
-    assertOnce('deposit', deposits, placeOf);
+    const deposits = requests.map((one, i) => ({ ...runningDepositIn(one, prefixOf(i)), asOf }));
+    assertOnce('deposit', deposits, prefixOf);
     const institution = await context.institution();
     const run = async (isDryRun: boolean) => {
       const options = { against, key: key || undefined, isDryRun };
-      return withoutRefusal(await importDeposits(institution, deposits, options), placeOf);
+      return withoutRefusal(await importDeposits(institution, deposits, options), prefixOf);
     };
     const checked = await run(true);
     const results = (dryRun ? checked : await run(false)).map((one) => ({
@@ -67,7 +67,7 @@ export const IMPORT_CALLS = {
     }));
     return withStatus(results);
   },
-} satisfies Partial<Answerers>;
+} satisfies Partial<BankHandlers>;
 
 /**
  * Validates all loans of an import, and only then books any. `prefixOf` returns the prefix for a
@@ -75,15 +75,15 @@ export const IMPORT_CALLS = {
  */
 async function importAll(
   requests: readonly ImportLoanRequest[],
-  context: Context,
-  placeOf: (i: number) => string,
+  context: BankContext,
+  prefixOf: (i: number) => string,
   key?: string,
 ) {
-  const loans = requests.map((request, i) => runningLoanIn(request, placeOf(i)));
-  assertOnce('loan', loans, placeOf);
+  const loans = requests.map((request, i) => runningLoanIn(request, prefixOf(i)));
+  assertOnce('loan', loans, prefixOf);
   const { against, dryRun } = requests[0]!;
   const importing = await LoanImport.against(await context.institution(), against, key);
-  const plans = withoutRefusal(await importing.check(loans), placeOf);
+  const plans = withoutRefusal(await importing.check(loans), prefixOf);
   const booked = dryRun ? null : await importing.book(loans);
   return plans.map(({ count, nextDue, next, last }, i) => ({
     status: booked === null ? BankStatus.OK : statusOfWrite({ isNew: booked[i]! }),
@@ -97,21 +97,21 @@ async function importAll(
 function assertOnce(
   noun: string,
   contracts: readonly (RunningLoan | RunningDeposit)[],
-  placeOf: (i: number) => string,
+  prefixOf: (i: number) => string,
 ): void {
   const names = new Set<string>();
   const i = contracts.findIndex(
     ({ party, number }, i) => names.add(`${party}/${number}`).size <= i,
   );
-  if (i >= 0) throw invalid(`${placeOf(i)}${noun}: the call has this ${noun} twice; give it once`);
+  if (i >= 0) throw invalid(`${prefixOf(i)}${noun}: the call has this ${noun} twice; give it once`);
 }
 
 function withoutRefusal<Result>(
   results: readonly (Result | BankError)[],
-  placeOf: (i: number) => string,
+  prefixOf: (i: number) => string,
 ): Result[] {
   return results.map((one, i) => {
-    if (one instanceof BankError) throw renamed(one, (own) => placeOf(i) + requestField(own));
+    if (one instanceof BankError) throw renamed(one, (own) => prefixOf(i) + requestField(own));
     return one;
   });
 }
@@ -121,48 +121,48 @@ function withStatus<Result extends { readonly status: BankStatus }>(results: Res
   return { status, results };
 }
 
-function runningDepositIn(request: ImportDepositRequest, place: string): RunningDeposit {
+function runningDepositIn(request: ImportDepositRequest, prefix: string): RunningDeposit {
   return {
-    party: partyIn(`${place}customer`, request.customer),
+    party: partyIn(`${prefix}customer`, request.customer),
     number: request.deposit,
     product: request.product,
-    amount: numberIn(`${place}amount`, request.amount),
-    start: parseDay(`${place}start_day`, request.startDay),
-    maturity: dayIn(`${place}until`, request.until),
-    fixedRate: request.rate === '' ? undefined : parseRate(`${place}rate`, request.rate),
+    amount: numberIn(`${prefix}amount`, request.amount),
+    start: parseDay(`${prefix}start_day`, request.startDay),
+    maturity: dayIn(`${prefix}until`, request.until),
+    fixedRate: request.rate === '' ? undefined : parseRate(`${prefix}rate`, request.rate),
     isVariable: request.variable,
     renew: (request.renew || undefined) as Renewal | undefined,
-    accrued: optionalNumberIn(`${place}accrued`, request.accrued),
-    principal: optionalNumberIn(`${place}principal`, request.principal),
+    accrued: optionalNumberIn(`${prefix}accrued`, request.accrued),
+    principal: optionalNumberIn(`${prefix}principal`, request.principal),
   };
 }
 
-function runningLoanIn(request: ImportLoanRequest, place: string): RunningLoan {
+function runningLoanIn(request: ImportLoanRequest, prefix: string): RunningLoan {
   const { rate, margin, count, dueDay, interestFromDay, arrearsSinceDay, asOfDay } = request;
-  const amount = (field: string, text: string) => optionalNumberIn(place + field, text) ?? 0n;
+  const amount = (field: string, text: string) => optionalNumberIn(prefix + field, text) ?? 0n;
   return {
-    party: partyIn(`${place}borrower`, request.borrower),
+    party: partyIn(`${prefix}borrower`, request.borrower),
     number: request.loan,
     product: request.product,
-    principal: numberIn(`${place}principal`, request.principal),
-    nextDue: parseDay(`${place}next_due_day`, request.nextDueDay),
-    ...parseEvery(`${place}every`, request.every || '1m'),
+    principal: numberIn(`${prefix}principal`, request.principal),
+    nextDue: parseDay(`${prefix}next_due_day`, request.nextDueDay),
+    ...parseEvery(`${prefix}every`, request.every || '1m'),
     method: request.equalPrincipal ? 'equal-principal' : 'equal-instalments',
     instalment: amount('instalment', request.instalment),
     balloon: amount('balloon', request.balloon),
     ...(request.arrears !== '' && { arrears: amount('arrears', request.arrears) }),
     arrearsInterest: amount('arrears_interest', request.arrearsInterest),
     fees: amount('fees', request.fees),
-    ...(rate !== '' && { fixedRate: parseRate(`${place}rate`, rate) }),
-    ...(margin !== '' && { margin: parseRate(`${place}margin`, margin) }),
-    ...(asOfDay !== '' && { asOf: parseDay(`${place}as_of_day`, asOfDay) }),
+    ...(rate !== '' && { fixedRate: parseRate(`${prefix}rate`, rate) }),
+    ...(margin !== '' && { margin: parseRate(`${prefix}margin`, margin) }),
+    ...(asOfDay !== '' && { asOf: parseDay(`${prefix}as_of_day`, asOfDay) }),
     ...(count > 0 && { count }),
     ...(dueDay > 0 && { dayOfMonth: dueDay }),
     ...(interestFromDay !== '' && {
-      interestFrom: parseDay(`${place}interest_from_day`, interestFromDay),
+      interestFrom: parseDay(`${prefix}interest_from_day`, interestFromDay),
     }),
     ...(arrearsSinceDay !== '' && {
-      arrearsSince: parseDay(`${place}arrears_since_day`, arrearsSinceDay),
+      arrearsSince: parseDay(`${prefix}arrears_since_day`, arrearsSinceDay),
     }),
   };
 }

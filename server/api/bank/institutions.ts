@@ -7,7 +7,7 @@ import { EvenkeelError } from '../../core/error.ts';
  * Capacity of the institution cache. Each institution counts 1, plus 1 for each closed day that it
  * has in memory. The least recently used are evicted.
  */
-const DAYS_KEPT = 32_768;
+const CACHE_DAYS_MAX = 32_768;
 const LEDGERS_AT_ONCE = 32;
 
 /**
@@ -16,11 +16,11 @@ const LEDGERS_AT_ONCE = 32;
  */
 export class Institutions {
   readonly client: EvenkeelClient;
-  readonly #kept = new Map<number, { institution: Institution; days: number }>();
+  readonly #cache = new Map<number, { institution: Institution; days: number }>();
   readonly #daysMax: number;
   #days = 0;
 
-  constructor(client: EvenkeelClient, daysMax = DAYS_KEPT) {
+  constructor(client: EvenkeelClient, daysMax = CACHE_DAYS_MAX) {
     this.#daysMax = daysMax;
     this.client = client;
   }
@@ -29,10 +29,10 @@ export class Institutions {
    * Returns the institution of a ledger. Rejects with `institution_unknown`, which is not cached.
    */
   async get(number: number): Promise<Institution> {
-    const kept = this.#kept.get(number);
-    if (kept !== undefined) return this.#keep(kept.institution);
+    const cached = this.#cache.get(number);
+    if (cached !== undefined) return this.#touch(cached.institution);
     const ledger = (await this.client.ledgers()).find((one) => one.number === number);
-    if (ledger !== undefined) return this.#keep(await Institution.load(this.client, ledger));
+    if (ledger !== undefined) return this.#touch(await Institution.load(this.client, ledger));
     throw new BankError(
       'institution_unknown',
       `ledger: there is no ledger ${number}; ListInstitutions gives those of the institutions`,
@@ -56,10 +56,10 @@ export class Institutions {
       if (found >= count) return;
       try {
         const institution =
-          this.#kept.get(ledger.number)?.institution ??
+          this.#cache.get(ledger.number)?.institution ??
           (await Institution.find(this.client, ledger, units));
         if (institution === null) return;
-        rows[i] = await rowOf(this.#keep(institution), ledger);
+        rows[i] = await rowOf(this.#touch(institution), ledger);
         found += 1;
       } catch (error) {
         const isOfCall = error instanceof ClientError && error.code !== 'archived';
@@ -75,21 +75,21 @@ export class Institutions {
    * Caches an institution as the most recently used, and evicts others to fit. Closed days that a
    * call reads later are counted at the institution's next use.
    */
-  #keep(institution: Institution): Institution {
+  #touch(institution: Institution): Institution {
     const { number } = institution.ledger;
     const days = 1 + institution.controlRecords.keptDays;
     this.#drop(number);
-    for (const oldest of this.#kept.keys()) {
+    for (const oldest of this.#cache.keys()) {
       if (this.#days + days <= this.#daysMax) break;
       this.#drop(oldest);
     }
-    this.#kept.set(number, { institution, days });
+    this.#cache.set(number, { institution, days });
     this.#days += days;
     return institution;
   }
 
   #drop(number: number): void {
-    this.#days -= this.#kept.get(number)?.days ?? 0;
-    this.#kept.delete(number);
+    this.#days -= this.#cache.get(number)?.days ?? 0;
+    this.#cache.delete(number);
   }
 }

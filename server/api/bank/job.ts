@@ -11,10 +11,10 @@ import { Bank, BankStatus } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { decodeRequest, encodeMessage } from '../../core/codec/messages.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import { EvenkeelError } from '../../core/error.ts';
-import type { Ask } from '../jobs/serve.ts';
+import type { AskMain } from '../jobs/serve.ts';
 import { CUSTOMER_CALLS } from './customers.ts';
 import { DAY_CALLS } from './days.ts';
-import { type Answerer, type Answerers, noteIn } from './fields.ts';
+import { type BankHandler, type BankHandlers, noteIn } from './fields.ts';
 import { IMPORT_CALLS } from './imports.ts';
 import { Institutions } from './institutions.ts';
 import { LOAN_READS } from './loan-reads.ts';
@@ -24,7 +24,7 @@ import { NAME_CALLS } from './names.ts';
 import { SERVICING_CALLS } from './servicing.ts';
 
 interface RunningJob {
-  readonly ask: Ask<LedgerCall, LedgerAnswer>;
+  readonly ask: AskMain<LedgerCall, LedgerAnswer>;
   /**
    * The errors of this job's ledger calls, each with the number under which the main (logic) thread
    * keeps its full gRPC status.
@@ -38,7 +38,7 @@ interface RunningJob {
  */
 const VALUES_MAX = 512 * 48;
 
-const CALLS: Answerers = {
+const CALLS: BankHandlers = {
   ...CUSTOMER_CALLS,
   ...LOAN_CALLS,
   ...LOAN_READS,
@@ -55,9 +55,9 @@ const CALLS: Answerers = {
 const running = new AsyncLocalStorage<RunningJob>();
 const institutions = new Institutions(new RelayedClient(relay));
 
-export async function answerBank(job: BankJob, ask: RunningJob['ask']): Promise<BankResult> {
+export async function runBankJob(job: BankJob, ask: RunningJob['ask']): Promise<BankResult> {
   const { localName, input, output } = Bank.methods.find(({ name }) => name === job.method)!;
-  const answer = CALLS[localName as keyof Answerers] as Answerer<never>;
+  const answer = CALLS[localName as keyof BankHandlers] as BankHandler<never>;
   const failures: RunningJob['failures'] = new Map();
   const context = {
     institutions,

@@ -15,7 +15,7 @@ import {
   standingsOf,
 } from '../../../bank/index.ts';
 import { dayIn, termsMessage, tokenIn } from './days.ts';
-import { type Answerers, optionalNumberIn, pageRowsIn } from './fields.ts';
+import { type BankHandlers, optionalNumberIn, pageRowsIn } from './fields.ts';
 import { accountsMessage, borrowerIn, loanIn } from './loans.ts';
 import {
   instalmentMessage,
@@ -95,7 +95,7 @@ export const LOAN_READS = {
       claims: `${writtenOff.claims}`,
     };
   },
-} satisfies Partial<Answerers>;
+} satisfies Partial<BankHandlers>;
 
 function loanMessage(loan: Loan, standing: Standing) {
   const { contract } = loan;

@@ -17,7 +17,7 @@ import {
 } from '../../../bank/index.ts';
 import { CorrectionKind, type OpenLoanRequest } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { invalid } from '../../core/codec/reader.ts';
-import { type Answerers, type Context, numberIn, partyIn, statusOfWrite } from './fields.ts';
+import { type BankContext, type BankHandlers, numberIn, partyIn, statusOfWrite } from './fields.ts';
 import { scheduleIn, withFieldNames } from './schedules.ts';
 
 /**
@@ -97,14 +97,14 @@ export const LOAN_CALLS = {
     const receipt = await writeOff(await loanIn(request, context), order);
     return { ...receiptMessage(receipt), amount: `${receipt.amount}` };
   },
-} satisfies Partial<Answerers>;
+} satisfies Partial<BankHandlers>;
 
-async function openLine(request: OpenLoanRequest, context: Context) {
+async function openLine(request: OpenLoanRequest, context: BankContext) {
   const { product, margin, dueDay, loan: number } = request;
   if (dueDay > 31) throw invalid('due_day: must be 1 to 31');
   if (request.rate !== '')
     throw invalid('rate: only an instalment loan has a fixed one; give a schedule, or a margin');
-  const asked = {
+  const params = {
     party: borrowerIn(request),
     number,
     product,
@@ -112,14 +112,14 @@ async function openLine(request: OpenLoanRequest, context: Context) {
     margin: margin === '' ? 0 : parseRate('margin', margin),
     dueDate: dueDay || 1,
   };
-  return openLoan(await context.institution(), asked);
+  return openLoan(await context.institution(), params);
 }
 
-async function openWithSchedule(request: OpenLoanRequest, context: Context) {
+async function openWithSchedule(request: OpenLoanRequest, context: BankContext) {
   const { product, margin, rate, loan: number } = request;
   if (request.limit !== '') throw invalid('limit: a schedule has its principal; leave it out');
   if (request.dueDay !== 0) throw invalid('due_day: a schedule has its start_day; leave it out');
-  const asked = {
+  const params = {
     party: borrowerIn(request),
     number,
     product,
@@ -127,7 +127,7 @@ async function openWithSchedule(request: OpenLoanRequest, context: Context) {
     ...(margin !== '' && { margin: parseRate('margin', margin) }),
     ...(rate !== '' && { fixedRate: parseRate('rate', rate) }),
   };
-  return openInstalmentLoan(await context.institution(), asked).catch(withFieldNames);
+  return openInstalmentLoan(await context.institution(), params).catch(withFieldNames);
 }
 
 export function borrowerIn({ borrower }: { readonly borrower: string }): bigint {
@@ -136,17 +136,17 @@ export function borrowerIn({ borrower }: { readonly borrower: string }): bigint 
 
 export async function loanIn(
   request: { readonly borrower: string; readonly loan: number },
-  context: Context,
+  context: BankContext,
 ): Promise<Loan> {
   const party = borrowerIn(request);
   return Loan.load(await context.institution(), party, request.loan);
 }
 
-function orderIn({ id, amount }: Readonly<Record<'id' | 'amount', string>>, context: Context) {
+function orderIn({ id, amount }: Readonly<Record<'id' | 'amount', string>>, context: BankContext) {
   return { id: numberIn('id', id), amount: numberIn('amount', amount), ...noteOf(context) };
 }
 
-export function noteOf(context: Context) {
+export function noteOf(context: BankContext) {
   const note = context.note();
   return note === undefined ? {} : { note };
 }

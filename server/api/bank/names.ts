@@ -1,7 +1,7 @@
 import { inParallel } from '../../../bank/basics/in-parallel.ts';
 import { claimName, namesOf, parseName, resolveNames } from '../../../bank/index.ts';
 import { invalid } from '../../core/codec/reader.ts';
-import { type Answerers, numberIn, statusOfWrite } from './fields.ts';
+import { type BankHandlers, numberIn, statusOfWrite } from './fields.ts';
 
 const NAMES_MAX = 100;
 const ACCOUNTS_AT_ONCE = 16;
@@ -41,7 +41,7 @@ export const NAME_CALLS = {
       names: named,
     };
   },
-} satisfies Partial<Answerers>;
+} satisfies Partial<BankHandlers>;
 
 function listIn<Value>(
   field: string,

@@ -19,7 +19,7 @@ import {
   type WaiveRequest,
 } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { invalid } from '../../core/codec/reader.ts';
-import { type Answerers, type Context, numberIn, optionalNumberIn } from './fields.ts';
+import { type BankContext, type BankHandlers, numberIn, optionalNumberIn } from './fields.ts';
 import { loanIn, noteOf, receiptMessage } from './loans.ts';
 import { scheduleMessage, withNamesOf } from './schedules.ts';
 
@@ -73,9 +73,9 @@ export const SERVICING_CALLS = {
     const order = { id: numberIn('id', request.id), orderId, ...noteOf(context) };
     return receiptMessage(await undoOrder(await loanIn(request, context), order).catch(ofRequest));
   },
-} satisfies Partial<Answerers>;
+} satisfies Partial<BankHandlers>;
 
-function reliefIn(request: WaiveRequest | RefundFeeRequest, context: Context): FeeRefund {
+function reliefIn(request: WaiveRequest | RefundFeeRequest, context: BankContext): FeeRefund {
   if (request.all && request.amount !== '') throw invalid('amount: give either this or all');
   return {
     id: numberIn('id', request.id),

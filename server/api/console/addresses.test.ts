@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { consoleAddressOf, isOwnHost, isPlainAddress, originsOf } from './addresses.ts';
+import { consoleAddressOf, isOwnHost, isSafeAddress, originsOf } from './addresses.ts';
 
 const config = (consoleListen: string, address: string) => ({
   consoleListen,
@@ -32,7 +32,7 @@ it.each([
 it.each(['*:1', 'a;script-src:1', 'a"b:1', 'a:99999', ''])(
   '%j is kept out of the Content-Security-Policy',
   (address) => {
-    expect(isPlainAddress(address)).toBe(false);
+    expect(isSafeAddress(address)).toBe(false);
   },
 );
 

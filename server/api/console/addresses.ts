@@ -10,7 +10,7 @@ const ANY_HOST = ['0.0.0.0', '::'];
  * The only form of host:port that may go into a Content-Security-Policy header. It prevents header
  * injection.
  */
-const PLAIN_ADDRESS = /^(?:[\w.-]+|\[[\da-f:]+\]):\d{1,5}$/i;
+const SAFE_ADDRESS = /^(?:[\w.-]+|\[[\da-f:]+\]):\d{1,5}$/i;
 
 /**
  * Returns the host:port at which users reach this server's web console. Null if there is no
@@ -35,8 +35,8 @@ export function movedConsole(consoleListen: string, from: string, to: string): s
   return (keepsHost ? consoleListen : to).replace(/\d+$/, `${movedPort}`);
 }
 
-export function isPlainAddress(address: string): boolean {
-  return PLAIN_ADDRESS.test(address) && URL.canParse(`http://${address}`);
+export function isSafeAddress(address: string): boolean {
+  return SAFE_ADDRESS.test(address) && URL.canParse(`http://${address}`);
 }
 
 /**

@@ -2,8 +2,8 @@ import { hash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { status } from '@grpc/grpc-js';
 import type { ConnectionInfo } from '../../system/net/connection-info.ts';
-import type { Answer } from '../../system/net/http-port.ts';
-import type { Gate } from '../services/gate.ts';
+import type { HttpReply } from '../../system/net/http-port.ts';
+import type { Authorizer } from '../services/authorizer.ts';
 import { type CallStatus, HTTP_STATUSES } from '../services/status.ts';
 import type { ConsoleCall } from './calls.ts';
 import { LOGGED_POLLS_KEPT, POLL_LOGGED_MS, REQUEST_BYTES_MAX } from './limits.ts';
@@ -19,14 +19,14 @@ const JSON_TYPE = 'application/json';
  * Statuses after which the connection is closed, because only a new one can help: with another
  * certificate, or within a connection limit.
  */
-const CLOSING = [status.UNAUTHENTICATED, status.UNAVAILABLE, status.RESOURCE_EXHAUSTED];
+const CLOSING_STATUSES = [status.UNAUTHENTICATED, status.UNAVAILABLE, status.RESOURCE_EXHAUSTED];
 
 /**
  * Serves the web console's API calls. They pass the same authorization as gRPC calls, with the
  * browser's own credential.
  */
-export class Api {
-  readonly #gate: Gate;
+export class ConsoleApi {
+  readonly #auth: Authorizer;
   readonly #calls: ReadonlyMap<string, ConsoleCall>;
   /**
    * When each viewer's poll was last written to the access log, by a hash of call and credential.
@@ -34,51 +34,52 @@ export class Api {
    */
   readonly #loggedMs = new Map<string, number>();
 
-  constructor(gate: Gate, calls: ReadonlyMap<string, ConsoleCall>) {
-    this.#gate = gate;
+  constructor(auth: Authorizer, calls: ReadonlyMap<string, ConsoleCall>) {
+    this.#auth = auth;
     this.#calls = calls;
   }
 
-  async answer(name: string, request: IncomingMessage, line: ConnectionInfo): Promise<Answer> {
+  async answer(name: string, request: IncomingMessage, conn: ConnectionInfo): Promise<HttpReply> {
     const call = this.#calls.get(name);
     if (call === undefined) {
-      return refusal(404, 'unimplemented', 'the console only reads, and has no such call');
+      return httpError(404, 'unimplemented', 'the console only reads, and has no such call');
     }
     const { authorization, 'content-type': type, 'content-length': length } = request.headers;
-    if (request.method !== 'POST') return refusal(405, INVALID, 'POST only', { allow: 'POST' });
-    if (type !== PROTOBUF) return refusal(415, INVALID, `the content-type must be ${PROTOBUF}`);
+    if (request.method !== 'POST') return httpError(405, INVALID, 'POST only', { allow: 'POST' });
+    if (type !== PROTOBUF) return httpError(415, INVALID, `the content-type must be ${PROTOBUF}`);
     if (!(Number(length) <= REQUEST_BYTES_MAX)) {
-      return refusal(413, INVALID, `give a content-length of at most ${REQUEST_BYTES_MAX}`);
+      return httpError(413, INVALID, `give a content-length of at most ${REQUEST_BYTES_MAX}`);
     }
     const { socket } = request;
     const chunks = await request.toArray().catch(() => null);
-    if (chunks === null || socket.destroyed) return refusal(400, INVALID, 'the request broke off');
+    if (chunks === null || socket.destroyed)
+      return httpError(400, INVALID, 'the request broke off');
 
     // A proxy sends the polls of all its viewers over any of its connections.
-    const from = authorization === undefined ? line.address : socket.remoteAddress;
-    const poll = hash('sha256', `${name} ${from} ${line.thumbprint} ${authorization}`);
+    const from = authorization === undefined ? conn.address : socket.remoteAddress;
+    const poll = hash('sha256', `${name} ${from} ${conn.thumbprint} ${authorization}`);
     const isRepeat = performance.now() - (this.#loggedMs.get(poll) ?? -Infinity) < POLL_LOGGED_MS;
     const rule = isRepeat ? { ...call.rule, isRepeat } : call.rule;
-    const leaving = new AbortController();
-    const leave = () => leaving.abort();
+    const aborter = new AbortController();
+    const leave = () => aborter.abort();
     socket.once('close', leave);
     const whole = {
-      line,
+      conn,
       rule,
       authorization,
       request: async () => Buffer.concat(chunks),
       bytes: Number(length),
-      left: leaving.signal,
+      signal: aborter.signal,
     };
-    const outcome = await this.#gate.serve(whole, call.handler);
+    const outcome = await this.#auth.serve(whole, call.handler);
     socket.off('close', leave);
     if (!Buffer.isBuffer(outcome)) return failure(outcome);
-    if (call.isPolled && !isRepeat) this.#noteLogged(poll);
+    if (call.isPolled && !isRepeat) this.#markLogged(poll);
     const headers = { 'content-type': call.isPolled ? JSON_TYPE : PROTOBUF };
     return { status: 200, body: outcome, headers };
   }
 
-  #noteLogged(poll: string): void {
+  #markLogged(poll: string): void {
     const all = this.#loggedMs;
     all.delete(poll);
     all.set(poll, performance.now());
@@ -92,12 +93,12 @@ const INVALID = 'invalid_argument';
  * Builds a JSON error response. By default it closes the connection, because the request's body may
  * be unread.
  */
-export function refusal(
+export function httpError(
   httpStatus: number,
   code: string,
   message: string,
-  headers: Answer['headers'] = {},
-): Answer {
+  headers: HttpReply['headers'] = {},
+): HttpReply {
   return {
     status: httpStatus,
     body: JSON.stringify({ code, message }),
@@ -105,9 +106,9 @@ export function refusal(
   };
 }
 
-function failure({ code, details }: CallStatus): Answer {
-  return refusal(HTTP_STATUSES[code] ?? 500, status[code].toLowerCase(), details, {
-    connection: CLOSING.includes(code) ? 'close' : 'keep-alive',
+function failure({ code, details }: CallStatus): HttpReply {
+  return httpError(HTTP_STATUSES[code] ?? 500, status[code].toLowerCase(), details, {
+    connection: CLOSING_STATUSES.includes(code) ? 'close' : 'keep-alive',
     ...(code === status.UNAUTHENTICATED && { 'www-authenticate': 'Bearer' }),
   });
 }

@@ -3,23 +3,23 @@ import { Bank } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import type { Audit } from '../../audit/audit.ts';
-import type { CheckpointsAnswer, Figures, Viewer } from '../../console/wire/figures.ts';
+import type { CheckpointsResponse, ServerMetrics, Viewer } from '../../console/wire/metrics.ts';
 import { decodeRequest } from '../../core/codec/messages.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import { pathOf } from '../../system/net/server-calls.ts';
 import type { Caller } from '../access/caller.ts';
 import {
+  type CallRule,
   CHECKPOINTS_RULE,
-  FIGURES_RULE,
   HISTORY_RULE,
-  type Rule,
+  METRICS_POLL_RULE,
   ruleOf,
 } from '../access/rules.ts';
-import { callerOf } from '../services/gate.ts';
+import { callerOf } from '../services/authorizer.ts';
 import type { ServicesHandle } from '../services/register.ts';
-import { type Report, toReportedStatus } from '../services/unary.ts';
-import { CHECKPOINTS_KEPT_MS, FIGURES_KEPT_MS } from './limits.ts';
-import type { Recorder } from './recorder.ts';
+import { type OnDefect, toReportedStatus } from '../services/unary.ts';
+import { CHECKPOINTS_CACHE_MS, METRICS_CACHE_MS } from './limits.ts';
+import type { HistoryRecorder } from './recorder.ts';
 
 /** The allowlist of API methods that the web console may call. All are read-only. */
 const READS = [
@@ -47,7 +47,7 @@ const READS = [
 type Handler = handleUnaryCall<Buffer, Buffer>;
 
 export interface ConsoleCall {
-  readonly rule: Rule;
+  readonly rule: CallRule;
   readonly handler: Handler;
   /**
    * Whether the console page polls this call while it is open. The response is then JSON, not
@@ -56,16 +56,16 @@ export interface ConsoleCall {
   readonly isPolled: boolean;
 }
 
-export interface CallsDeps {
+export interface ConsoleCallDeps {
   readonly services: Pick<ServicesHandle, 'handlerOf'>;
   readonly audit: Audit | null;
-  readonly figures: () => Figures;
-  readonly recorder: Recorder;
-  readonly onDefect: Report;
+  readonly figures: () => ServerMetrics;
+  readonly recorder: HistoryRecorder;
+  readonly onDefect: OnDefect;
 }
 
 /** Returns all calls of the web console by name, such as Ledger/LookupAccounts. */
-export function consoleCalls(deps: CallsDeps): ReadonlyMap<string, ConsoleCall> {
+export function consoleCalls(deps: ConsoleCallDeps): ReadonlyMap<string, ConsoleCall> {
   const reads = READS.map((method): ConsoleCall => {
     const handler = deps.services.handlerOf(method);
     const isTrialBalance = method === Cluster.method.getTrialBalance;
@@ -75,12 +75,12 @@ export function consoleCalls(deps: CallsDeps): ReadonlyMap<string, ConsoleCall> 
       isPolled: false,
     };
   });
-  const figures = kept(FIGURES_KEPT_MS, async () => JSON.stringify(deps.figures()));
-  const checkpoints = kept(CHECKPOINTS_KEPT_MS, async () =>
+  const figures = cached(METRICS_CACHE_MS, async () => JSON.stringify(deps.figures()));
+  const checkpoints = cached(CHECKPOINTS_CACHE_MS, async () =>
     JSON.stringify(await checkpointsOf(deps.audit)),
   );
   const polled = (
-    rule: Rule,
+    rule: CallRule,
     json: (caller: Caller, request: Buffer) => Promise<string>,
   ): ConsoleCall => ({
     rule,
@@ -94,11 +94,11 @@ export function consoleCalls(deps: CallsDeps): ReadonlyMap<string, ConsoleCall> 
   const all = [
     ...reads,
     polled(
-      FIGURES_RULE,
+      METRICS_POLL_RULE,
       async (caller) =>
         `{"viewer":${JSON.stringify(viewerOf(caller))},"figures":${await figures()}}`,
     ),
-    polled(HISTORY_RULE, async (_, request) => deps.recorder.answer(timeOf(request))),
+    polled(HISTORY_RULE, async (_, request) => deps.recorder.toJson(timeOf(request))),
     polled(CHECKPOINTS_RULE, checkpoints),
   ];
   return new Map(all.map((call) => [call.rule.call, call]));
@@ -108,7 +108,7 @@ export function consoleCalls(deps: CallsDeps): ReadonlyMap<string, ConsoleCall> 
  * Wraps the trial balance handler to refuse epoch 0. That would take a new snapshot of all units
  * and drop their oldest one, and the console must only read.
  */
-function withoutNewEpoch(handler: Handler, report: Report): Handler {
+function withoutNewEpoch(handler: Handler, report: OnDefect): Handler {
   return (call, reply) => {
     try {
       if (decodeRequest(Cluster.method.getTrialBalance.input, call.request).epoch === 0) {
@@ -142,8 +142,8 @@ function viewerOf(caller: Caller): Viewer {
  * Collects the latest signed checkpoint of each audit log. It requests one at a time, so that the
  * audit thread's own work never queues behind hundreds.
  */
-async function checkpointsOf(audit: Audit | null): Promise<CheckpointsAnswer> {
-  const found: CheckpointsAnswer[number][] = [];
+async function checkpointsOf(audit: Audit | null): Promise<CheckpointsResponse> {
+  const found: CheckpointsResponse[number][] = [];
   for (const { log } of audit?.progress ?? []) {
     const note = await audit!.checkpoint(log);
     if (note !== null) found.push({ log, note });
@@ -155,7 +155,7 @@ async function checkpointsOf(audit: Audit | null): Promise<CheckpointsAnswer> {
  * Memoizes `make`: all callers share one result while it is being computed, and for `keptMs`
  * afterwards.
  */
-function kept(keptMs: number, make: () => Promise<string>): () => Promise<string> {
+function cached(keptMs: number, make: () => Promise<string>): () => Promise<string> {
   let text: Promise<string>;
   let untilMs = 0;
   return () => {

@@ -1,36 +1,36 @@
 import type { IncomingMessage } from 'node:http';
 import type { ServerConfig } from '../../system/config/config.ts';
-import type { ConnectionInfo, Member } from '../../system/net/connection-info.ts';
-import { type Answer, serveHttp } from '../../system/net/http-port.ts';
+import type { ConnectionInfo, NamedMember } from '../../system/net/connection-info.ts';
+import { type HttpReply, serveHttp } from '../../system/net/http-port.ts';
 import type { ServerTls } from '../../system/tls/server-tls.ts';
-import type { AskTopology } from '../services/free-space.ts';
-import type { Gate } from '../services/gate.ts';
+import type { Authorizer } from '../services/authorizer.ts';
+import type { FetchTopology } from '../services/free-space.ts';
 import { consoleAddressOf, isOwnHost, originsOf } from './addresses.ts';
-import { Api, refusal } from './api.ts';
-import { type CallsDeps, consoleCalls } from './calls.ts';
-import { Directory } from './directory.ts';
-import { figuresOf, type Sources } from './figures.ts';
+import { ConsoleApi, httpError } from './api.ts';
+import { type ConsoleCallDeps, consoleCalls } from './calls.ts';
+import { ConsoleDirectory } from './directory.ts';
 import { PageFiles } from './files.ts';
-import { CONNECTIONS_MAX, SILENCE_MS_MAX, UNANSWERED_MAX } from './limits.ts';
-import { pageAnswer } from './page.ts';
-import { keepSampling, Recorder } from './recorder.ts';
+import { CONNECTIONS_MAX, IDLE_TIMEOUT_MS, UNANSWERED_MAX } from './limits.ts';
+import { type ConsoleSources, metricsOf } from './live-metrics.ts';
+import { pageResponse } from './page.ts';
+import { HistoryRecorder, keepSampling } from './recorder.ts';
 
-export interface ConsoleDeps extends Omit<CallsDeps, 'figures' | 'recorder'> {
+export interface ConsoleDeps extends Omit<ConsoleCallDeps, 'figures' | 'recorder'> {
   readonly config: ServerConfig;
   readonly tls: ServerTls | null;
-  readonly members: () => readonly (Member & { readonly address: string })[];
+  readonly members: () => readonly (NamedMember & { readonly address: string })[];
   /**
    * Fetches a peer's topology under this server's identity. Used only to learn the other consoles'
    * addresses.
    */
-  readonly askTopology: AskTopology;
-  readonly gate: Gate;
-  readonly sources: () => Sources;
+  readonly askTopology: FetchTopology;
+  readonly auth: Authorizer;
+  readonly sources: () => ConsoleSources;
 }
 
 const API = '/api/';
 
-const USUAL_HEADERS = {
+const DEFAULT_HEADERS = {
   'cache-control': 'no-store',
   'content-security-policy': "default-src 'none'; frame-ancestors 'none'",
   'cross-origin-resource-policy': 'same-origin',
@@ -38,7 +38,7 @@ const USUAL_HEADERS = {
   'x-content-type-options': 'nosniff',
 };
 
-const PREFLIGHT: Answer = {
+const PREFLIGHT: HttpReply = {
   status: 204,
   body: '',
   headers: {
@@ -51,25 +51,25 @@ const PREFLIGHT: Answer = {
 /** Starts the web console's HTTP server, for the page and its API calls. Throws `port_in_use`. */
 export async function serveConsole(address: string, deps: ConsoleDeps): Promise<{ close(): void }> {
   const { config, tls, members, onDefect } = deps;
-  const directory = new Directory(
+  const directory = new ConsoleDirectory(
     config.server,
     consoleAddressOf(config),
     members,
     deps.askTopology,
   );
-  const recorder = new Recorder();
-  const figures = () => ({
-    ...figuresOf(deps.sources(), (id) => directory.addressOf(id)),
+  const recorder = new HistoryRecorder();
+  const metrics = () => ({
+    ...metricsOf(deps.sources(), (id) => directory.addressOf(id)),
     historyMs: recorder.untilMs,
   });
-  const api = new Api(deps.gate, consoleCalls({ ...deps, figures, recorder }));
+  const api = new ConsoleApi(deps.auth, consoleCalls({ ...deps, figures: metrics, recorder }));
   const site = new Site(deps, directory, api);
   const port = await serveHttp(address, {
     tls,
     connectionsMax: CONNECTIONS_MAX,
-    silenceMsMax: SILENCE_MS_MAX,
+    idleTimeoutMs: IDLE_TIMEOUT_MS,
     unansweredMax: UNANSWERED_MAX,
-    answer: async (request) => withHeaders(await site.answer(request), USUAL_HEADERS),
+    answer: async (request) => withHeaders(await site.answer(request), DEFAULT_HEADERS),
     onDefect,
   }).catch((error: unknown) => {
     directory.close();
@@ -77,7 +77,7 @@ export async function serveConsole(address: string, deps: ConsoleDeps): Promise<
   });
   const sampling = keepSampling((nowMs) => {
     try {
-      recorder.sample(figures(), nowMs);
+      recorder.sample(metrics(), nowMs);
     } catch (error) {
       onDefect(error);
     }
@@ -97,39 +97,39 @@ export async function serveConsole(address: string, deps: ConsoleDeps): Promise<
  */
 class Site {
   readonly #deps: ConsoleDeps;
-  readonly #directory: Directory;
-  readonly #api: Api;
+  readonly #directory: ConsoleDirectory;
+  readonly #api: ConsoleApi;
   readonly #files = new PageFiles();
 
-  constructor(deps: ConsoleDeps, directory: Directory, api: Api) {
+  constructor(deps: ConsoleDeps, directory: ConsoleDirectory, api: ConsoleApi) {
     this.#deps = deps;
     this.#directory = directory;
     this.#api = api;
   }
 
-  async answer(request: IncomingMessage): Promise<Answer> {
-    const { tls, members, gate } = this.#deps;
-    const line = gate.otherLineOf(request.socket, tls === null ? null : { tls, members });
+  async answer(request: IncomingMessage): Promise<HttpReply> {
+    const { tls, members, auth } = this.#deps;
+    const conn = auth.httpConnOf(request.socket, tls === null ? null : { tls, members });
     const { host = '' } = request.headers;
-    if (!line.isEncrypted && !isOwnHost(host, this.#deps.config)) {
+    if (!conn.isEncrypted && !isOwnHost(host, this.#deps.config)) {
       return text(
         421,
         "this is not the console's host name: open it by the address of consoleListen",
       );
     }
     const [path] = request.url!.split('?') as [string];
-    if (path.startsWith(API)) return this.#call(path.slice(API.length), request, line);
+    if (path.startsWith(API)) return this.#call(path.slice(API.length), request, conn);
     if (request.method !== 'GET' && request.method !== 'HEAD') {
       return withHeaders(text(405, 'GET and HEAD only'), { allow: 'GET, HEAD' });
     }
-    const proof = line.proof();
+    const proof = conn.proof();
     // A page served in plaintext could be modified in transit.
-    if (proof.kind === 'refused' && !line.isEncrypted) return text(403, `${proof.why} (https://)`);
+    if (proof.kind === 'refused' && !conn.isEncrypted) return text(403, `${proof.why} (https://)`);
     if (path !== '/') return this.#file(path, request);
     await this.#directory.settled();
     // A browser never sends a token when it loads a page, so a proxy must have added it.
-    const isProxied = line.isEncrypted && /^bearer /i.test(request.headers.authorization ?? '');
-    return pageAnswer(schemeOf(line), this.#directory.addresses, isProxied);
+    const isProxied = conn.isEncrypted && /^bearer /i.test(request.headers.authorization ?? '');
+    return pageResponse(schemeOf(conn), this.#directory.addresses, isProxied);
   }
 
   /**
@@ -137,30 +137,34 @@ class Site {
    * check prevents CSRF: a browser presents its certificate, or counts as `local`, whichever site
    * makes it call.
    */
-  async #call(name: string, request: IncomingMessage, line: ConnectionInfo): Promise<Answer> {
+  async #call(name: string, request: IncomingMessage, conn: ConnectionInfo): Promise<HttpReply> {
     const { origin, host } = request.headers;
-    const scheme = schemeOf(line);
+    const scheme = schemeOf(conn);
     // A proxy may rewrite the header `host`, so trust `sec-fetch-site`, which no page can set.
-    const isOwnPage = line.isEncrypted && request.headers['sec-fetch-site'] === 'same-origin';
+    const isOwnPage = conn.isEncrypted && request.headers['sec-fetch-site'] === 'same-origin';
     if (isOwnPage || origin === undefined || origin === `${scheme}://${host}`) {
-      return this.#api.answer(name, request, line);
+      return this.#api.answer(name, request, conn);
     }
     const isKnown = () =>
       this.#directory.addresses.some((one) => originsOf(scheme, one).includes(origin));
     // A server that has just started may not have asked the others yet.
     if (!isKnown()) await this.#directory.settled();
     if (!isKnown()) {
-      return refusal(403, 'foreign_origin', 'only the consoles of this cluster may call this one');
+      return httpError(
+        403,
+        'foreign_origin',
+        'only the consoles of this cluster may call this one',
+      );
     }
     const isPreflight = request.method === 'OPTIONS';
-    return withHeaders(isPreflight ? PREFLIGHT : await this.#api.answer(name, request, line), {
+    return withHeaders(isPreflight ? PREFLIGHT : await this.#api.answer(name, request, conn), {
       'access-control-allow-origin': origin,
       'access-control-allow-credentials': 'true',
       vary: 'origin',
     });
   }
 
-  async #file(path: string, request: IncomingMessage): Promise<Answer> {
+  async #file(path: string, request: IncomingMessage): Promise<HttpReply> {
     const file = await this.#files.get(path);
     if (file === null) return text(404, 'the console has no such file');
     const headers = { 'content-type': file.type, 'cache-control': 'no-cache', etag: file.etag };
@@ -173,11 +177,11 @@ function schemeOf({ isEncrypted }: ConnectionInfo): string {
   return isEncrypted ? 'https' : 'http';
 }
 
-function text(status: number, sentence: string): Answer {
+function text(status: number, sentence: string): HttpReply {
   return { status, body: `${sentence}\n`, headers: { connection: 'close' } };
 }
 
 /** Adds default headers to a response. The response's own headers take precedence. */
-function withHeaders(answer: Answer, headers: Answer['headers']): Answer {
+function withHeaders(answer: HttpReply, headers: HttpReply['headers']): HttpReply {
   return { ...answer, headers: { ...headers, ...answer.headers } };
 }

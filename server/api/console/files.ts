@@ -8,7 +8,7 @@ import { CONSOLE_MAIN, CONSOLE_STYLE } from '../../../package/files.ts';
  * File extension of the console page's modules: `.ts` in a checkout, `.js` in the installed
  * package.
  */
-const ENDING = extname(CONSOLE_MAIN.pathname);
+const EXTENSION = extname(CONSOLE_MAIN.pathname);
 /**
  * The folders that contain `/console` and `/proto`. Both are served at the root, which works
  * because browsers drop a `..` that leads above it.
@@ -18,7 +18,7 @@ const PARENTS = {
   proto: new URL('../../', CONSOLE_MAIN),
 };
 
-export const MAIN_PATH = `/console/main${ENDING}`;
+export const MAIN_PATH = `/console/main${EXTENSION}`;
 export const STYLE_PATH = '/console/style.css';
 
 /** The console page's import map: the URL path of each library. */
@@ -49,8 +49,8 @@ export class PageFiles {
 
   /** Returns the file for a URL path, or null if the page has no such file. */
   async get(path: string): Promise<ServedFile | null> {
-    const known = this.#files.get(path);
-    if (known !== undefined) return known;
+    const cached = this.#files.get(path);
+    if (cached !== undefined) return cached;
     const url = urlOf(path);
     const source = url && (await readFile(url, 'utf8').catch(unlessMissing));
     if (source === null) return null;
@@ -64,7 +64,7 @@ export class PageFiles {
 
 function urlOf(path: string): URL | null {
   if (path === STYLE_PATH) return CONSOLE_STYLE;
-  if (OWN_MODULE.test(path) && path.endsWith(ENDING))
+  if (OWN_MODULE.test(path) && path.endsWith(EXTENSION))
     return new URL(`.${path}`, path.startsWith('/proto/') ? PARENTS.proto : PARENTS.console);
   const inProtobuf = PROTOBUF_MODULE.exec(path)?.[1];
   if (inProtobuf) return new URL(`.${inProtobuf}`, import.meta.resolve('@bufbuild/protobuf'));

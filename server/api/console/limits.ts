@@ -4,7 +4,7 @@
  */
 export const CONNECTIONS_MAX = 256;
 /** Idle timeout of a console connection. It also ends a call in progress. */
-export const SILENCE_MS_MAX = 30_000;
+export const IDLE_TIMEOUT_MS = 30_000;
 /** Maximum pipelined requests awaiting a response. A connection that exceeds it is closed. */
 export const UNANSWERED_MAX = 2;
 /** Maximum size of a console request. The longest is a page token with a few filters. */
@@ -20,14 +20,14 @@ export const LOGGED_POLLS_KEPT = 4_096;
  * How long the console's live metrics are cached, so that their cost doesn't grow with the number
  * of open pages.
  */
-export const FIGURES_KEPT_MS = 200;
+export const METRICS_CACHE_MS = 200;
 /**
  * How long the audit checkpoints are cached, so that their cost doesn't grow with the number of
  * open pages.
  */
-export const CHECKPOINTS_KEPT_MS = 1_000;
+export const CHECKPOINTS_CACHE_MS = 1_000;
 /** Maximum number of a server's problems that the console lists. The rest are only counted. */
-export const TROUBLES_MAX = 12;
+export const PROBLEMS_MAX = 12;
 
 /** Maximum bytes of cluster-view changes in the console's history. The oldest are dropped first. */
 export const CHANGES_BYTES_MAX = 512 << 10;

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import type { Answer } from '../../system/net/http-port.ts';
+import type { HttpReply } from '../../system/net/http-port.ts';
 import { IMPORTS, MAIN_PATH, STYLE_PATH } from './files.ts';
 
 const IMPORT_MAP = JSON.stringify({ imports: IMPORTS });
@@ -12,11 +12,11 @@ const ICON = encodeURIComponent(
  * and `consoles`, which must have passed `isSafeAddress`. With `isProxied`, the page calls them
  * through the proxy that signed its viewer in.
  */
-export function pageAnswer(
+export function pageResponse(
   scheme: string,
   consoles: readonly string[],
   isProxied: boolean,
-): Answer {
+): HttpReply {
   // A Content-Security-Policy can't name an IPv6 address.
   const named = consoles.filter((address) => !address.startsWith('['));
   const policy = [

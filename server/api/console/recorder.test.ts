@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { History, type Past } from '../../console/cluster/history.ts';
+import { type ClusterHistory, HistoryMerger } from '../../console/cluster/history.ts';
 import { BUCKETS } from '../../console/wire/buckets.ts';
-import type { Figures } from '../../console/wire/figures.ts';
-import type { HistoryAnswer } from '../../console/wire/history.ts';
+import type { HistoryResponse } from '../../console/wire/history.ts';
+import type { ServerMetrics } from '../../console/wire/metrics.ts';
 import { CHANGES_BYTES_MAX } from './limits.ts';
-import { Recorder } from './recorder.ts';
+import { HistoryRecorder } from './recorder.ts';
 
 const ALL = [1, 2, 3];
 const EPOCH_MS = 1_800_000_000_000;
@@ -19,8 +19,8 @@ interface Second {
 
 /** One process of one of three servers, each in a zone of its own with a replica of the one unit. */
 class Server {
-  readonly recorder = new Recorder();
-  figures!: Figures;
+  readonly recorder = new HistoryRecorder();
+  figures!: ServerMetrics;
   readonly #id: number;
   readonly #started: number;
   #led = 0;
@@ -52,26 +52,26 @@ class Server {
         ...{ registryLeader: leader, unitCount: 1, voters: [ALL], troubles: [] },
         writeTimes: [0, second],
         replicas: [{ unit: 1, leader, term, ...counts }],
-      } as unknown as Figures;
+      } as unknown as ServerMetrics;
       this.recorder.sample(this.figures, this.figures.historyMs!);
     }
     return this;
   }
 }
 
-function pastOf(servers: readonly Server[], history = new History()): Past {
+function pastOf(servers: readonly Server[], history = new HistoryMerger()): ClusterHistory {
   for (const { figures, recorder } of servers) {
     const request = history.requestFor(figures);
-    if (request !== null) history.take(figures, JSON.parse(recorder.answer(Number(request))));
+    if (request !== null) history.add(figures, JSON.parse(recorder.toJson(Number(request))));
   }
   return history.past(servers.map(({ figures }) => figures));
 }
 
 const secondOf = (ms: number) => (ms - EPOCH_MS) / 1_000;
-const newsIn = ({ news }: Past) =>
+const newsIn = ({ news }: ClusterHistory) =>
   news.filter(({ atMs }) => atMs > EPOCH_MS).map(({ atMs, text }) => `${secondOf(atMs)} ${text}`);
-const ratesIn = (samples: Past['hour']) => samples.map((one) => one.transfersPerSecond);
-const wholeOf = ({ recorder }: Server) => JSON.parse(recorder.answer(0)) as HistoryAnswer;
+const ratesIn = (samples: ClusterHistory['hour']) => samples.map((one) => one.transfersPerSecond);
+const wholeOf = ({ recorder }: Server) => JSON.parse(recorder.toJson(0)) as HistoryResponse;
 
 it('shows a new page a lost leader and its load, although that server has restarted', () => {
   const others = [2, 3].map((id) =>
@@ -129,7 +129,7 @@ it('does not believe what a server saw before it was stalled', () => {
 
 it('gives an open page only what is new, and the page ends up as a new one does', () => {
   const server = new Server(1);
-  const history = new History();
+  const history = new HistoryMerger();
   for (let second = 0; second < 40; second += 4) {
     pastOf(
       [server.run(second, second + 3, { transfers: second, hears: second % 8 ? ALL : [2] })],
@@ -138,13 +138,13 @@ it('gives an open page only what is new, and the page ends up as a new one does'
   }
   expect(pastOf([server], history)).toEqual(pastOf([server]));
   expect(history.requestFor(server.figures)).toBeNull();
-  const added = JSON.parse(server.recorder.answer(EPOCH_MS + 38_000)) as HistoryAnswer;
+  const added = JSON.parse(server.recorder.toJson(EPOCH_MS + 38_000)) as HistoryResponse;
   expect([added.recent.length, added.hour.length, added.changes.length]).toEqual([2, 1, 0]);
 });
 
 it('asks no server of an older release for a history', () => {
   const { historyMs: _, ...older } = new Server(1).run(0, 0).figures;
-  expect(new History().requestFor(older)).toBeNull();
+  expect(new HistoryMerger().requestFor(older)).toBeNull();
 });
 
 it('keeps one hour, and with it the view that the hour began with', () => {
@@ -174,7 +174,7 @@ it('stays within its limit while the cluster changes every second', () => {
 it('forgets what lies in the future when the clock is set back', () => {
   const server = new Server(1).run(0, 20).run(21, 30, { term: 2 });
   server.recorder.sample({ ...server.figures, uptimeMs: 31_000 }, EPOCH_MS + 5_000);
-  const answer = JSON.parse(server.recorder.answer(EPOCH_MS + 30_000)) as HistoryAnswer;
+  const answer = JSON.parse(server.recorder.toJson(EPOCH_MS + 30_000)) as HistoryResponse;
   expect(answer.continues).toBe(false);
   expect(answer.recent.map(({ atMs }) => secondOf(atMs))).toEqual([0, 1, 2, 3, 4]);
   expect(answer.changes.map(({ atMs }) => secondOf(atMs))).toEqual([0, 5]);

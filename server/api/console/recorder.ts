@@ -1,11 +1,17 @@
-import type { Figures, ReplicaFigures } from '../../console/wire/figures.ts';
-import { type Change, HOUR, RECENT, type Step, type View } from '../../console/wire/history.ts';
+import {
+  type ClusterView,
+  HOUR,
+  type LoadStep,
+  RECENT,
+  type ViewChange,
+} from '../../console/wire/history.ts';
+import type { ReplicaMetrics, ServerMetrics } from '../../console/wire/metrics.ts';
 import { CHANGES_BYTES_MAX, STALLED_MS } from './limits.ts';
 
-type Counts = Omit<Step, 'atMs'>;
+type Counts = Omit<LoadStep, 'atMs'>;
 
 /** A time series that sums counts into fixed-length steps, and drops steps older than `keptMs`. */
-class Steps {
+class TimeSeries {
   readonly #stepMs: number;
   readonly #countMax: number;
   /**
@@ -21,8 +27,9 @@ class Steps {
 
   add(timeMs: number, counts: Counts): void {
     const atMs = timeMs - (timeMs % this.#stepMs);
-    const earlier = this.#steps.at(-1)?.atMs === atMs ? this.#steps.pop() : undefined;
-    const sum = earlier === undefined ? counts : sumOf(JSON.parse(earlier.json) as Step, counts);
+    const previous = this.#steps.at(-1)?.atMs === atMs ? this.#steps.pop() : undefined;
+    const sum =
+      previous === undefined ? counts : sumOf(JSON.parse(previous.json) as LoadStep, counts);
     this.#steps.push({ atMs, json: JSON.stringify({ ...sum, atMs }) });
     while (this.#steps[0]!.atMs <= atMs - this.#countMax * this.#stepMs) this.#steps.shift();
   }
@@ -43,16 +50,16 @@ class Steps {
  * in its view of the cluster. It is sampled once a second, and the page merges all servers'
  * histories.
  */
-export class Recorder {
-  readonly #recent = new Steps(RECENT);
-  readonly #hour = new Steps(HOUR);
+export class HistoryRecorder {
+  readonly #recent = new TimeSeries(RECENT);
+  readonly #hour = new TimeSeries(HOUR);
   /**
    * Each change in the server's view of the cluster, oldest first. Views are stored as JSON, which
    * is cheap to compare, measure and send.
    */
   readonly #changes: { readonly atMs: number; readonly view: string }[] = [];
   #changesBytes = 0;
-  #last: Figures | null = null;
+  #last: ServerMetrics | null = null;
   #untilMs = 0;
 
   /** The time of the newest sample, or 0 before the first. */
@@ -60,18 +67,19 @@ export class Recorder {
     return this.#untilMs;
   }
 
-  sample(figures: Figures, nowMs: number): void {
+  sample(metrics: ServerMetrics, nowMs: number): void {
     // The counts belong to the second that has just ended.
     const middleMs = nowMs - RECENT.stepMs / 2;
     if (nowMs <= this.#untilMs) this.#dropFrom(middleMs);
     if (this.#last !== null) {
-      const counts = countsBetween(this.#last, figures);
+      const counts = countsBetween(this.#last, metrics);
       this.#recent.add(middleMs, counts);
       this.#hour.add(middleMs, counts);
-      if (counts.ms > STALLED_MS && this.#untilMs + 1 < nowMs) this.#note(this.#untilMs + 1, null);
+      if (counts.ms > STALLED_MS && this.#untilMs + 1 < nowMs)
+        this.#addView(this.#untilMs + 1, null);
     }
-    this.#note(nowMs, viewOf(figures));
-    this.#last = figures;
+    this.#addView(nowMs, viewOf(metrics));
+    this.#last = metrics;
     this.#untilMs = nowMs;
   }
 
@@ -79,9 +87,9 @@ export class Recorder {
    * Returns, as JSON, the history recorded after `sinceMs`, or all of it if `sinceMs` is 0 or in
    * the future.
    */
-  answer(askedMs: number): string {
-    const continues = askedMs > 0 && askedMs <= this.#untilMs;
-    const afterMs = continues ? askedMs : 0;
+  toJson(sinceMs: number): string {
+    const continues = sinceMs > 0 && sinceMs <= this.#untilMs;
+    const afterMs = continues ? sinceMs : 0;
     const head = JSON.stringify({
       startedMs: this.#last?.startedMs ?? 0,
       untilMs: this.#untilMs,
@@ -94,7 +102,7 @@ export class Recorder {
     return `${head.slice(0, -1)},${steps},"changes":[${changes.join()}]}`;
   }
 
-  #note(atMs: number, seen: Change['view']): void {
+  #addView(atMs: number, seen: ViewChange['view']): void {
     const changes = this.#changes;
     const view = JSON.stringify(seen);
     if (view !== changes.at(-1)?.view) {
@@ -120,7 +128,7 @@ export class Recorder {
   }
 }
 
-function viewOf({ zones, members, registryLeader, voters, replicas }: Figures): View {
+function viewOf({ zones, members, registryLeader, voters, replicas }: ServerMetrics): ClusterView {
   return {
     zones,
     members,
@@ -135,12 +143,12 @@ function viewOf({ zones, members, registryLeader, voters, replicas }: Figures): 
   };
 }
 
-function countsBetween(before: Figures, now: Figures): Counts {
-  const earlier = new Map(before.replicas.map((replica) => [replica.unit, replica]));
+function countsBetween(before: ServerMetrics, now: ServerMetrics): Counts {
+  const previous = new Map(before.replicas.map((replica) => [replica.unit, replica]));
   // The count of a replica that was removed and created again starts at 0.
-  const added = (of: (replica: ReplicaFigures) => number) =>
+  const added = (of: (replica: ReplicaMetrics) => number) =>
     now.replicas.reduce((sum, replica) => {
-      const was = earlier.get(replica.unit);
+      const was = previous.get(replica.unit);
       return sum + Math.max(0, of(replica) - (was === undefined ? 0 : of(was)));
     }, 0);
   const writeTimes: Record<number, number> = {};
@@ -158,7 +166,7 @@ function countsBetween(before: Figures, now: Figures): Counts {
   };
 }
 
-function followsAll({ replicas, unitCount }: Figures): boolean {
+function followsAll({ replicas, unitCount }: ServerMetrics): boolean {
   return replicas.length === unitCount && replicas.every(({ leader }) => leader !== 0);
 }
 

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import { PassThrough } from 'node:stream';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { Bodies } from './body.ts';
+import { BodyBuffers } from './body.ts';
 import { BODY_BYTES_MAX, BODY_MS_MAX, HELD_BYTES_MAX } from './limits.ts';
 
 const LARGE = Buffer.alloc(BODY_BYTES_MAX);
@@ -11,7 +11,7 @@ const whole = (body: Buffer) => new PassThrough().end(body) as unknown as Incomi
 it('refuses large bodies to a caller with too many incomplete ones, and ends those in time', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   onTestFinished(() => void vi.useRealTimers());
-  const bodies = new Bodies();
+  const bodies = new BodyBuffers();
   const stalled = Array.from({ length: HELD_BYTES_MAX / BODY_BYTES_MAX / 2 - 1 }, () => {
     const request = new PassThrough();
     request.write(LARGE);

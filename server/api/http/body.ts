@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import { EvenkeelError } from '../../core/error.ts';
-import { PIECE_BYTES } from '../services/limits.ts';
+import { CHUNK_OVERHEAD } from '../services/limits.ts';
 import {
   BODY_BYTES_MAX,
   BODY_MS_MAX,
@@ -10,7 +10,7 @@ import {
 } from './limits.ts';
 
 /** Reads HTTP request bodies, and bounds their memory in total and per caller. */
-export class Bodies {
+export class BodyBuffers {
   readonly #byCaller = new Map<string, number>();
   readonly #lastUses = new Map<string, Promise<unknown>>();
   #heldBytes = 0;
@@ -30,17 +30,17 @@ export class Bodies {
     let bytes = 0;
     let held = 0;
     try {
-      await each(request, (chunk) => {
+      await eachChunk(request, (chunk) => {
         chunks.push(chunk);
         bytes += chunk.length;
         onBytes(bytes);
-        held += chunk.length + PIECE_BYTES;
-        const own = this.#hold(caller, chunk.length + PIECE_BYTES);
+        held += chunk.length + CHUNK_OVERHEAD;
+        const own = this.#hold(caller, chunk.length + CHUNK_OVERHEAD);
         if (bytes > bytesMax) return tooLarge(bytesMax);
         return held > SMALL_BODY_BYTES && own > HELD_BYTES_MAX - this.#heldBytes ? tooMany() : null;
       });
       const useAll = (): Promise<T> => use(Buffer.concat(chunks.splice(0)));
-      return await (bytes > SMALL_BODY_BYTES ? this.#inTurn(caller, useAll) : useAll());
+      return await (bytes > SMALL_BODY_BYTES ? this.#serially(caller, useAll) : useAll());
     } finally {
       this.#hold(caller, -held);
     }
@@ -50,7 +50,7 @@ export class Bodies {
    * Processes one caller's large bodies serially, so that each refusal is charged before the next
    * body is checked against the caller's quota.
    */
-  #inTurn<T>(caller: string, use: () => Promise<T>): Promise<T> {
+  #serially<T>(caller: string, use: () => Promise<T>): Promise<T> {
     const used = (this.#lastUses.get(caller) ?? Promise.resolve()).then(use, use);
     this.#lastUses.set(caller, used);
     return used.finally(() => {
@@ -77,14 +77,14 @@ const discarded = new WeakMap<IncomingMessage, Promise<number>>();
  * Drains the rest of a refused request, up to DISCARDED_BYTES_MAX, and returns the bytes read.
  * Repeated calls share one result.
  */
-export function discard(request: IncomingMessage): Promise<number> {
+export function discardBody(request: IncomingMessage): Promise<number> {
   if (!discarded.has(request)) discarded.set(request, countRest(request));
   return discarded.get(request)!;
 }
 
 async function countRest(request: IncomingMessage): Promise<number> {
   let bytes = 0;
-  await each(request, ({ length }) => {
+  await eachChunk(request, ({ length }) => {
     bytes += length;
     return bytes > DISCARDED_BYTES_MAX ? tooLarge(DISCARDED_BYTES_MAX) : null;
   }).catch(() => {});
@@ -97,7 +97,7 @@ async function countRest(request: IncomingMessage): Promise<number> {
  * Passes each chunk of the body to `take`. Rejects if `take` returns an error, or the body is
  * incomplete after BODY_MS_MAX.
  */
-function each(request: IncomingMessage, take: (chunk: Buffer) => Error | null): Promise<void> {
+function eachChunk(request: IncomingMessage, take: (chunk: Buffer) => Error | null): Promise<void> {
   if (request.readableEnded) return Promise.resolve();
   if (request.destroyed) return Promise.reject(incomplete());
   const { promise, resolve, reject } = Promise.withResolvers<void>();

@@ -15,10 +15,10 @@ import { TransferFlag } from '../../../ledger/layout.ts';
  * digits, because most parsers round JSON numbers. A request may also write an `id` in hex or as a
  * UUID. `token` is opaque text.
  */
-export type Form = 'id' | 'u128' | 'token' | 'text' | 'bool' | Integer;
-export type Integer = 'uint32' | 'int32' | 'uint64' | 'int64' | 'fixed64';
+export type JsonForm = 'id' | 'u128' | 'token' | 'text' | 'bool' | IntegerForm;
+export type IntegerForm = 'uint32' | 'int32' | 'uint64' | 'int64' | 'fixed64';
 
-const FORMS: Readonly<Partial<Record<ScalarType, Form>>> = {
+const FORMS: Readonly<Partial<Record<ScalarType, JsonForm>>> = {
   [ScalarType.STRING]: 'text',
   [ScalarType.BOOL]: 'bool',
   [ScalarType.UINT32]: 'uint32',
@@ -111,7 +111,7 @@ export const SUCCESSES: readonly string[] = ['ok', 'created', 'exists'];
  * Returns the JSON representation of a scalar field, or of its elements. Throws for a message or
  * enum field.
  */
-export function formOf(field: DescField): Form {
+export function formOf(field: DescField): JsonForm {
   if (field.scalar === ScalarType.BYTES) {
     if (/(token|cursor)$/.test(field.name)) return 'token';
     return ID.test(field.name) ? 'id' : 'u128';
@@ -186,7 +186,7 @@ export function isIgnored(field: DescField): boolean {
 export function statusOf({ fields }: DescMessage): DescField | undefined {
   return fields.find(
     (field) =>
-      field.name === 'status' && field.enum?.values.some((one) => wordOf(one) === 'exists'),
+      field.name === 'status' && field.enum?.values.some((one) => enumName(one) === 'exists'),
   );
 }
 
@@ -194,7 +194,7 @@ export function statusOf({ fields }: DescMessage): DescField | undefined {
  * Returns an enum value's name in JSON: lower case and without its prefix, such as
  * `exceeds_credits`.
  */
-export function wordOf({ localName }: DescEnumValue): string {
+export function enumName({ localName }: DescEnumValue): string {
   return localName.toLowerCase();
 }
 

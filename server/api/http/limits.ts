@@ -21,7 +21,7 @@ export const SMALL_BODY_BYTES = 16 << 10;
 export const DISCARDED_BYTES_MAX = 16 << 20;
 
 /** Idle timeout of a JSON connection. It also ends a call in progress. */
-export const SILENCE_MS_MAX = 60_000;
+export const IDLE_TIMEOUT_MS = 60_000;
 /** Maximum pipelined requests awaiting a response. A connection that exceeds it is closed. */
 export const UNANSWERED_MAX = 2;
 /** The `Retry-After` header of responses with status 429 or 503, in seconds. */

@@ -5,15 +5,15 @@ import { BANK_PROTO, LEDGER_PROTO } from '../../../package/files.ts';
 import { ruleOf } from '../access/rules.ts';
 import { CALLS, SERVICES } from './calls.ts';
 import {
-  type Form,
+  enumName,
   fieldsOf,
   flagsOf,
   formOf,
+  type JsonForm,
   mayBeUuid,
   numberFormOf,
   requiredOf,
   statusOf,
-  wordOf,
 } from './forms.ts';
 import { isAlwaysSent } from './response.ts';
 
@@ -31,7 +31,7 @@ the outcome is unknown: send the same request, with the same ids, to any server.
 A cluster with TLS knows a caller by a client certificate or a bearer token. The descriptions below come
 from the .proto files, and name fields and errors as gRPC does.`;
 
-const FORMS: Readonly<Record<Form, Schema>> = {
+const FORMS: Readonly<Record<JsonForm, Schema>> = {
   id: {
     type: 'string',
     pattern:
@@ -205,7 +205,7 @@ class Components {
             ...exampleOf(field),
             ...(isInput && mayBeUuid(field) && { pattern: FORMS.id.pattern }),
           };
-    const names = isInput ? flagsOf(field)?.values.map(wordOf) : undefined;
+    const names = isInput ? flagsOf(field)?.values.map(enumName) : undefined;
     if (names !== undefined)
       return described(
         { oneOf: [value, { type: 'array', items: { type: 'string', enum: names } }] },
@@ -218,7 +218,7 @@ class Components {
 
   #enum({ name, typeName, values }: DescEnum): Schema {
     const description = `${this.commentOf(typeName)}\n\n${this.#valuesOf(typeName, false)}`.trim();
-    this.schemas[name] = { type: 'string', description, enum: values.map(wordOf) };
+    this.schemas[name] = { type: 'string', description, enum: values.map(enumName) };
     return refTo(name);
   }
 

@@ -5,40 +5,40 @@ import { ClusterHeader, Trailer } from '../../../proto/trailers.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { ServerConfig } from '../../system/config/config.ts';
 import type { ConnectionInfo, ConnectionRules } from '../../system/net/connection-info.ts';
-import { type Answer, serveHttp } from '../../system/net/http-port.ts';
+import { type HttpReply, serveHttp } from '../../system/net/http-port.ts';
 import { pathOf } from '../../system/net/server-calls.ts';
 import type { Caller } from '../access/caller.ts';
-import { OPENAPI_RULE, type Rule, ruleOf } from '../access/rules.ts';
+import { type CallRule, OPENAPI_RULE, ruleOf } from '../access/rules.ts';
 import { isOwnHost } from '../console/addresses.ts';
 import { JobThread } from '../jobs/thread.ts';
-import { askerOf } from '../services/admission-queues.ts';
+import { requesterOf } from '../services/admission-queues.ts';
+import type { Authorizer } from '../services/authorizer.ts';
 import { assertMayOpen, OPENING } from '../services/bank-agent.ts';
-import { judgeCluster, type Lineage } from '../services/cluster-check.ts';
-import type { Gate } from '../services/gate.ts';
+import { checkCluster, type Lineage } from '../services/cluster-check.ts';
 import { CONNECTIONS_MAX } from '../services/limits.ts';
 import type { ServicesHandle } from '../services/register.ts';
 import { type CallStatus, codeOf, HTTP_STATUSES, withTrailer } from '../services/status.ts';
-import { type Report, toReportedStatus } from '../services/unary.ts';
-import { Bodies, discard, refused, tooLarge } from './body.ts';
+import { type OnDefect, toReportedStatus } from '../services/unary.ts';
+import { BodyBuffers, discardBody, refused, tooLarge } from './body.ts';
 import { CALLS } from './calls.ts';
 import {
   BODY_BYTES_MAX,
+  IDLE_TIMEOUT_MS,
   OPENING_BODY_BYTES_MAX,
   RETRY_AFTER_S,
-  SILENCE_MS_MAX,
   SMALL_BODY_BYTES,
   UNANSWERED_MAX,
 } from './limits.ts';
-import type { Translation } from './translate.ts';
+import type { TranslationJob } from './translate.ts';
 
 export interface JsonPortDeps {
   readonly config: ServerConfig;
   readonly version: string;
-  readonly lineRules: ConnectionRules | null;
-  readonly gate: Gate;
+  readonly connRules: ConnectionRules | null;
+  readonly auth: Authorizer;
   readonly lineage: Lineage;
-  readonly services: Pick<ServicesHandle, 'handlerOf' | 'allowances'>;
-  readonly onDefect: Report;
+  readonly services: Pick<ServicesHandle, 'handlerOf' | 'rateLimits'>;
+  readonly onDefect: OnDefect;
 }
 
 export interface JsonPort {
@@ -56,14 +56,14 @@ type Threads = Readonly<Record<'small' | 'large', JobThread>>;
 const OPENAPI_PATHS = ['/openapi.json', '/v1/openapi.json'];
 const JSON_TYPE = /^application\/json *(; *charset="?utf-8"? *)?$/i;
 
-const USUAL_HEADERS: Headers = {
+const DEFAULT_HEADERS: Headers = {
   'content-type': 'application/json',
   'cache-control': 'no-store',
   'x-content-type-options': 'nosniff',
 };
 
 /** HTTP statuses, by error code, for the errors that have no matching gRPC status. */
-const OWN_STATUSES: Readonly<Record<string, number>> = {
+const HTTP_ONLY_STATUSES: Readonly<Record<string, number>> = {
   foreign_origin: 403,
   unknown_call: 404,
   wrong_method: 405,
@@ -88,9 +88,9 @@ export async function serveJson(address: string, deps: JsonPortDeps): Promise<Js
   const jobs = { small: thread(), large: thread() };
   const api = new JsonApi(address, deps, jobs);
   const port = await serveHttp(address, {
-    tls: deps.lineRules?.tls ?? null,
+    tls: deps.connRules?.tls ?? null,
     connectionsMax: CONNECTIONS_MAX,
-    silenceMsMax: SILENCE_MS_MAX,
+    idleTimeoutMs: IDLE_TIMEOUT_MS,
     unansweredMax: UNANSWERED_MAX,
     answer: (request) => api.answer(request),
     onDefect: deps.onDefect,
@@ -110,7 +110,7 @@ class JsonApi {
   readonly #address: string;
   readonly #deps: JsonPortDeps;
   readonly #jobs: Threads;
-  readonly #bodies = new Bodies();
+  readonly #bodies = new BodyBuffers();
   #document: Uint8Array | null = null;
   #unanswered = 0;
   #isDraining = false;
@@ -126,8 +126,8 @@ class JsonApi {
     return this.#unanswered === 0;
   }
 
-  async answer(request: IncomingMessage): Promise<Answer> {
-    const headers = { ...USUAL_HEADERS };
+  async answer(request: IncomingMessage): Promise<HttpReply> {
+    const headers = { ...DEFAULT_HEADERS };
     this.#unanswered += 1;
     try {
       const outcome = await this.#outcome(request, headers).catch((error) => this.#statusOf(error));
@@ -143,9 +143,9 @@ class JsonApi {
    * are sent in both cases.
    */
   async #outcome(request: IncomingMessage, headers: Headers): Promise<Uint8Array | CallStatus> {
-    const { gate, lineRules, lineage, services } = this.#deps;
-    const line = gate.otherLineOf(request.socket, lineRules);
-    this.#checkSource(request, line);
+    const { auth, connRules, lineage, services } = this.#deps;
+    const conn = auth.httpConnOf(request.socket, connRules);
+    this.#checkSource(request, conn);
     const [path] = request.url!.split('?') as [string];
     const method = CALLS.get(path);
     if (method === undefined && !OPENAPI_PATHS.includes(path)) {
@@ -157,25 +157,25 @@ class JsonApi {
       throw refused('wrong_method', `this path takes ${allowed.join(' and ')} only`);
     }
     if (this.#isDraining) throw refused('unavailable', 'this server is stopping; ask another one');
-    const told = judgeCluster(lineage, request.headers[ClusterHeader.cluster]);
-    if (told instanceof EvenkeelError) throw told;
-    Object.assign(headers, told);
-    if (method === undefined) return this.#describe(request, line);
+    const verdict = checkCluster(lineage, request.headers[ClusterHeader.cluster]);
+    if (verdict instanceof EvenkeelError) throw verdict;
+    Object.assign(headers, verdict);
+    if (method === undefined) return this.#openApi(request, conn);
 
     if (!JSON_TYPE.test(request.headers['content-type'] ?? '')) {
       throw refused('wrong_content_type', 'send the header "Content-Type: application/json"');
     }
     let name = '';
     const read = async (caller: Caller) => {
-      name = askerOf(caller).caller;
+      name = requesterOf(caller).caller;
       const bytesMax = bodyBytesMaxOf(caller);
       if (Number(request.headers['content-length']) > bytesMax) throw tooLarge(bytesMax);
       const { buffer, byteOffset, byteLength } = await this.#bodies.read(
         name,
         request,
         (bytes) => {
-          caller.willRead(bytes.length);
-          if (method.name === 'CreateTransfers') services.allowances.of(caller)?.check();
+          caller.beforeRead(bytes.length);
+          if (method.name === 'CreateTransfers') services.rateLimits.of(caller)?.check();
           return this.#translate({ kind: 'request', path, bytes }, name);
         },
         bytesMax,
@@ -186,7 +186,7 @@ class JsonApi {
       return Buffer.from(buffer, byteOffset, byteLength);
     };
     const rule = ruleOf(pathOf(method));
-    const outcome = await this.#serve(request, line, rule, read, services.handlerOf(method));
+    const outcome = await this.#serve(request, conn, rule, read, services.handlerOf(method));
     if (!Buffer.isBuffer(outcome)) return outcome;
     return this.#translate({ kind: 'response', path, bytes: outcome }, name).catch(
       (cause: unknown) => {
@@ -202,7 +202,7 @@ class JsonApi {
    * Runs a translation in a worker, charging its time to `caller`. Errors and the OpenAPI document,
    * which anybody can cause, share the default caller.
    */
-  #translate(job: Translation, caller = ''): Promise<Uint8Array> {
+  #translate(job: TranslationJob, caller = ''): Promise<Uint8Array> {
     // Copy the bytes, because posting a view would clone its whole buffer.
     const input = 'bytes' in job ? { ...job, bytes: new Uint8Array(job.bytes) } : job;
     const isLarge = 'bytes' in job && job.bytes.length > SMALL_BODY_BYTES;
@@ -214,12 +214,12 @@ class JsonApi {
    * rebinding). A browser presents its certificate, or counts as `local`, whichever site makes it
    * call.
    */
-  #checkSource({ headers }: IncomingMessage, line: ConnectionInfo): void {
+  #checkSource({ headers }: IncomingMessage, conn: ConnectionInfo): void {
     if (headers.origin !== undefined) {
       const text = 'the header Origin: web pages may not call this port; call it from your server';
       throw refused('foreign_origin', text);
     }
-    const isLocal = line.isLoopback && !line.isEncrypted;
+    const isLocal = conn.isLoopback && !conn.isEncrypted;
     if (isLocal && !isOwnHost(headers.host ?? '', this.#deps.config, this.#address)) {
       const text =
         "the header Host: not this server's name; use localhost or the address of httpListen";
@@ -227,14 +227,11 @@ class JsonApi {
     }
   }
 
-  async #describe(
-    request: IncomingMessage,
-    line: ConnectionInfo,
-  ): Promise<Uint8Array | CallStatus> {
+  async #openApi(request: IncomingMessage, conn: ConnectionInfo): Promise<Uint8Array | CallStatus> {
     const nothing = Buffer.alloc(0);
     const outcome = await this.#serve(
       request,
-      line,
+      conn,
       OPENAPI_RULE,
       async () => nothing,
       (_, reply) => reply(null, nothing),
@@ -249,34 +246,38 @@ class JsonApi {
    */
   async #serve(
     message: IncomingMessage,
-    line: ConnectionInfo,
-    rule: Rule,
+    conn: ConnectionInfo,
+    rule: CallRule,
     read: (caller: Caller) => Promise<Buffer>,
     handler: handleUnaryCall<Buffer, Buffer>,
   ): Promise<Buffer | CallStatus> {
     const { socket, headers } = message;
     const { authorization, traceparent, 'content-length': length } = headers;
-    const leaving = new AbortController();
-    const leave = () => leaving.abort();
+    const aborter = new AbortController();
+    const leave = () => aborter.abort();
     const request = (caller: Caller) => read(caller).catch((error) => this.#statusOf(error));
     socket.once('close', leave);
     const bytes = Number(length ?? 0);
-    const call = { line, rule, authorization, traceparent, request, bytes, left: leaving.signal };
-    const unannounced = length === undefined && { discard: () => discard(message) };
-    const outcome = await this.#deps.gate.serve({ ...call, ...unannounced }, handler);
+    const call = { conn, rule, authorization, traceparent, request, bytes, signal: aborter.signal };
+    const unannounced = length === undefined && { discard: () => discardBody(message) };
+    const outcome = await this.#deps.auth.serve({ ...call, ...unannounced }, handler);
     socket.off('close', leave);
     return outcome;
   }
 
   #statusOf(error: unknown): CallStatus {
-    if (!(error instanceof EvenkeelError && Object.hasOwn(OWN_STATUSES, error.code))) {
+    if (!(error instanceof EvenkeelError && Object.hasOwn(HTTP_ONLY_STATUSES, error.code))) {
       return toReportedStatus(error, this.#deps.onDefect);
     }
     const refusal = { code: status.INVALID_ARGUMENT, details: error.message };
     return withTrailer(refusal, Trailer.code, error.code);
   }
 
-  async #failure(failed: CallStatus, request: IncomingMessage, headers: Headers): Promise<Answer> {
+  async #failure(
+    failed: CallStatus,
+    request: IncomingMessage,
+    headers: Headers,
+  ): Promise<HttpReply> {
     const code = codeOf(failed);
     const has = (trailer: string) => failed.metadata?.get(trailer)[0] !== undefined;
     const nothingDone =
@@ -284,11 +285,11 @@ class JsonApi {
       has(Trailer.nothingDone);
     const horizon = failed.metadata?.get(Trailer.horizon)[0]?.toString();
     const problem = { code, message: failed.details, nothingDone, ...(horizon && { horizon }) };
-    if (code !== 'request_incomplete') await discard(request);
+    if (code !== 'request_incomplete') await discardBody(request);
     const isWhole = code !== 'request_incomplete' && request.complete;
     const body = await this.#translate({ kind: 'problem', problem }).catch(() => null);
     const httpStatus =
-      body === null ? 503 : (OWN_STATUSES[code] ?? HTTP_STATUSES[failed.code] ?? 500);
+      body === null ? 503 : (HTTP_ONLY_STATUSES[code] ?? HTTP_STATUSES[failed.code] ?? 500);
     if (httpStatus === 429 || httpStatus === 503) headers['retry-after'] = `${RETRY_AFTER_S}`;
     if (httpStatus === 401) headers['www-authenticate'] = 'Bearer';
     // Only a new connection can present another certificate.

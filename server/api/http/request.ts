@@ -7,10 +7,11 @@ import { TransferSchema } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import { endOfString } from '../../core/json-text.ts';
 import {
+  enumName,
   fieldsOf,
   flagsOf,
   formOf,
-  type Integer,
+  type IntegerForm,
   isIgnored,
   isOfBank,
   mayBeUuid,
@@ -18,7 +19,6 @@ import {
   numberFormOf,
   perMessage,
   requiredOf,
-  wordOf,
 } from './forms.ts';
 
 /**
@@ -30,7 +30,7 @@ const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
 const BASE64 = /^(?:[A-Za-z\d+/]{4})*(?:[A-Za-z\d+/]{2}==|[A-Za-z\d+/]{3}=)?$/;
 
 type Range = readonly [least: bigint, most: bigint, text: string];
-const RANGES: Readonly<Record<Integer | 'u128', Range>> = {
+const RANGES: Readonly<Record<IntegerForm | 'u128', Range>> = {
   uint32: [0n, 2n ** 32n - 1n, '0 to 2^32-1'],
   int32: [-(2n ** 31n), 2n ** 31n - 1n, '-2^31 to 2^31-1'],
   uint64: [0n, 2n ** 64n - 1n, '0 to 2^64-1'],
@@ -54,8 +54,8 @@ const fieldsByName = perMessage(
  * Translates a request from JSON to protobuf. Throws only `invalid_request`, naming the field and
  * the fix. No error quotes a value, because it may be personal data from a transfer note.
  */
-export function requestOf(schema: DescMessage, body: Uint8Array): Uint8Array {
-  return new Translation(checkedText(body)).whole(schema);
+export function jsonToProto(schema: DescMessage, body: Uint8Array): Uint8Array {
+  return new RequestTranslator(checkedText(body)).whole(schema);
 }
 
 function checkedText(body: Uint8Array): string {
@@ -77,7 +77,7 @@ function checkedText(body: Uint8Array): string {
  * Translates one JSON request to protobuf, token by token, because `JSON.parse` rounds numbers and
  * hides duplicate fields.
  */
-class Translation {
+class RequestTranslator {
   readonly #text: string;
   readonly #tokens = new RegExp(TOKEN);
   readonly #out = new BinaryWriter();
@@ -235,8 +235,8 @@ class Translation {
 
   #enum({ values }: DescEnum, token: string): number {
     const word = token.startsWith('"') ? unquoted(token) : null;
-    const value = values.find((one) => wordOf(one) === word || one.name === word);
-    return value?.number ?? this.#fail(`must be one of "${values.map(wordOf).join('", "')}"`);
+    const value = values.find((one) => enumName(one) === word || one.name === word);
+    return value?.number ?? this.#fail(`must be one of "${values.map(enumName).join('", "')}"`);
   }
 
   #string(token: string): string {

@@ -2,19 +2,19 @@ import type { DescField, DescMessage } from '@bufbuild/protobuf';
 import { BinaryReader, WireType } from '@bufbuild/protobuf/wire';
 import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt';
 import {
-  type Form,
+  enumName,
   fieldsOf,
   formOf,
+  type JsonForm,
   numberFormOf,
   perMessage,
   SUCCESSES,
   statusOf,
-  wordOf,
 } from './forms.ts';
 
 type Value = string | number | boolean | object;
 
-const DEFAULTS: Readonly<Record<Form, Value>> = {
+const DEFAULTS: Readonly<Record<JsonForm, Value>> = {
   id: '0',
   u128: '0',
   uint64: '0',
@@ -33,7 +33,7 @@ const layoutOf = perMessage((message) => ({
 }));
 
 /** Translates a response from protobuf to JSON. */
-export function responseOf(schema: DescMessage, bytes: Uint8Array): string {
+export function protoToJson(schema: DescMessage, bytes: Uint8Array): string {
   return JSON.stringify(messageOf(schema, bytes));
 }
 
@@ -69,13 +69,13 @@ function messageOf(schema: DescMessage, bytes: Uint8Array): object {
  * the collection.
  */
 function withValue(
-  earlier: Value | undefined,
+  previous: Value | undefined,
   field: DescField,
   reader: BinaryReader,
   wireType: WireType,
 ): Value {
   if (field.fieldKind !== 'list' && field.fieldKind !== 'map') return valueFrom(field, reader);
-  const all = earlier ?? defaultOf(field);
+  const all = previous ?? defaultOf(field);
   if (Array.isArray(all)) all.push(...valuesOf(field, reader, wireType));
   else {
     const [key, value] = entryOf(field, new BinaryReader(reader.bytes()));
@@ -97,7 +97,7 @@ function valuesOf(field: DescField, reader: BinaryReader, wireType: WireType): V
 }
 
 function entryOf(field: DescField, reader: BinaryReader): [string, Value] {
-  const entry: [string, Value] = ['', field.message ? {} : plainDefaultOf(field)];
+  const entry: [string, Value] = ['', field.message ? {} : scalarDefaultOf(field)];
   while (reader.pos < reader.len) {
     if (reader.tag()[0] === 1) entry[0] = bufferFrom(reader).toString();
     else entry[1] = valueFrom(field, reader);
@@ -111,7 +111,7 @@ function valueFrom(field: DescField, reader: BinaryReader): Value {
     const number = reader.int32();
     const value = field.enum.value[number];
     // A server of a newer release may have decided the result.
-    return value === undefined ? `status_${number >>> 0}` : wordOf(value);
+    return value === undefined ? `status_${number >>> 0}` : enumName(value);
   }
   const form = formOf(field);
   if (form === 'text') return bufferFrom(reader).toString();
@@ -124,13 +124,13 @@ function valueFrom(field: DescField, reader: BinaryReader): Value {
 function defaultOf(field: DescField): Value {
   if (field.fieldKind === 'list') return [];
   // A key is the user's text, and may be `__proto__`.
-  return field.fieldKind === 'map' ? (Object.create(null) as object) : plainDefaultOf(field);
+  return field.fieldKind === 'map' ? (Object.create(null) as object) : scalarDefaultOf(field);
 }
 
-function plainDefaultOf(field: DescField): Value {
+function scalarDefaultOf(field: DescField): Value {
   return field.enum === undefined
     ? DEFAULTS[numberFormOf(field) ?? formOf(field)]
-    : wordOf(field.enum.value[0]!);
+    : enumName(field.enum.value[0]!);
 }
 
 function bufferFrom(reader: BinaryReader): Buffer {

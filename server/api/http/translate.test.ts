@@ -20,14 +20,14 @@ import {
 import { decodeCreateTransfers } from '../../core/codec/requests.ts';
 import { CALLS } from './calls.ts';
 import { openApiDocument } from './openapi.ts';
-import { requestOf } from './request.ts';
-import { responseOf } from './response.ts';
+import { jsonToProto } from './request.ts';
+import { protoToJson } from './response.ts';
 import { misfitsOf } from './testing/document.ts';
 
 const read = <Schema extends DescMessage>(schema: Schema, json: string) =>
-  fromBinary(schema, requestOf(schema, Buffer.from(json)));
+  fromBinary(schema, jsonToProto(schema, Buffer.from(json)));
 const transfers = (fields: string | Buffer) =>
-  requestOf(
+  jsonToProto(
     CreateTransfersRequestSchema,
     Buffer.concat(
       ['{"transfers": [{"amount": "1"}, {', fields, '}]}'].map((part) => Buffer.from(part)),
@@ -150,7 +150,7 @@ describe('a response', () => {
     const schema = CreateTransfersResponseSchema;
     const results = statuses.map((status) => ({ status, timestamp: 2n ** 62n }));
     const timestamp = '4611686018427387904';
-    expect(JSON.parse(responseOf(schema, toBinary(schema, create(schema, { results }))))).toEqual({
+    expect(JSON.parse(protoToJson(schema, toBinary(schema, create(schema, { results }))))).toEqual({
       results: [
         { status: 'created', timestamp, ok: true },
         { status: 'exists', timestamp, ok: true },
@@ -170,7 +170,7 @@ describe('a response', () => {
             return [[localName, fieldKind === 'list' ? [hollow(message)] : hollow(message)]];
           }),
         );
-      const json = responseOf(output, toBinary(output, create(output, hollow(output))));
+      const json = protoToJson(output, toBinary(output, create(output, hollow(output))));
       expect(misfitsOf(path, 200, JSON.parse(json))).toEqual([]);
     },
   );
@@ -178,25 +178,25 @@ describe('a response', () => {
   it("keeps users' text as it is, and only the fields that a note has", () => {
     const note =
       '{"text":"\ufeff=1+1 <script> 房租\\n\\u001b","metadata":{"__proto__":"","k":"v"}}';
-    const bytes = requestOf(TransferSchema, Buffer.from(`{"amount": "1", "note": ${note}}`));
-    expect(responseOf(TransferSchema, bytes)).toContain(`"note":${note}`);
+    const bytes = jsonToProto(TransferSchema, Buffer.from(`{"amount": "1", "note": ${note}}`));
+    expect(protoToJson(TransferSchema, bytes)).toContain(`"note":${note}`);
   });
 
   it('has transfers and page tokens that a request takes back', () => {
     const schema = LookupTransfersResponseSchema;
     const id = new Uint8Array(16).fill(0xab);
     const held = { id, amount: id, pendingState: PendingState.PENDING, expiresTimestamp: 5n };
-    const json = responseOf(schema, toBinary(schema, create(schema, { transfers: [held] })));
+    const json = protoToJson(schema, toBinary(schema, create(schema, { transfers: [held] })));
     const digits = `${BigInt(`0x${'ab'.repeat(16)}`)}`;
     expect(JSON.parse(json).transfers).toMatchObject([
       { id: digits, amount: digits, pendingId: '0' },
     ]);
-    const again = requestOf(CreateTransfersRequestSchema, Buffer.from(json));
+    const again = jsonToProto(CreateTransfersRequestSchema, Buffer.from(json));
     expect(decodeCreateTransfers(again).records[0]).toBe(0xabababab);
 
     const pages = QueryTransfersResponseSchema;
     const nextPageToken = Uint8Array.of(0, 0xff, 0xfe, 7);
-    const page = JSON.parse(responseOf(pages, toBinary(pages, create(pages, { nextPageToken }))));
+    const page = JSON.parse(protoToJson(pages, toBinary(pages, create(pages, { nextPageToken }))));
     const next = read(QueryTransfersRequestSchema, `{"pageToken": "${page.nextPageToken}"}`);
     expect(next.pageToken).toEqual(nextPageToken);
   });

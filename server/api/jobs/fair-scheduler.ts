@@ -1,4 +1,4 @@
-interface Account {
+interface CallerUsage {
   /**
    * The caller's virtual time: the thread time that it has used, on a scale shared by all callers.
    */
@@ -12,12 +12,12 @@ interface Account {
  */
 export class FairScheduler {
   readonly #nowMs: () => number;
-  readonly #accounts = new Map<string, Account>();
+  readonly #callers = new Map<string, CallerUsage>();
   /**
    * The virtual time at which a new caller starts: the highest at which any step has started. It
    * keeps idle callers from saving up time.
    */
-  #levelMs = 0;
+  #virtualMs = 0;
   #isRunning = false;
 
   constructor(nowMs: () => number = () => performance.now()) {
@@ -26,21 +26,21 @@ export class FairScheduler {
 
   /** Resolves when the caller's next step may run. */
   take(caller: string): Promise<void> {
-    const account = this.#accounts.get(caller) ?? { usedMs: this.#levelMs, waiting: [] };
-    this.#accounts.set(caller, account);
+    const usage = this.#callers.get(caller) ?? { usedMs: this.#virtualMs, waiting: [] };
+    this.#callers.set(caller, usage);
     if (!this.#isRunning) setImmediate(() => this.#runNext());
     this.#isRunning = true;
-    return new Promise((resolve) => account.waiting.push(resolve));
+    return new Promise((resolve) => usage.waiting.push(resolve));
   }
 
   #runNext(): void {
     const next = this.#leastServed();
     if (next === undefined) {
-      this.#accounts.clear();
+      this.#callers.clear();
       this.#isRunning = false;
       return;
     }
-    this.#levelMs = Math.max(this.#levelMs, next.usedMs);
+    this.#virtualMs = Math.max(this.#virtualMs, next.usedMs);
     const startMs = this.#nowMs();
     next.waiting.shift()!();
     setImmediate(() => {
@@ -53,12 +53,12 @@ export class FairScheduler {
    * Returns the waiting caller that has used the least time. Also forgets idle callers that the
    * others have caught up with.
    */
-  #leastServed(): Account | undefined {
-    let least: Account | undefined;
-    for (const [caller, account] of this.#accounts) {
-      if (account.waiting.length > 0) {
-        if (least === undefined || account.usedMs < least.usedMs) least = account;
-      } else if (account.usedMs <= this.#levelMs) this.#accounts.delete(caller);
+  #leastServed(): CallerUsage | undefined {
+    let least: CallerUsage | undefined;
+    for (const [caller, usage] of this.#callers) {
+      if (usage.waiting.length > 0) {
+        if (least === undefined || usage.usedMs < least.usedMs) least = usage;
+      } else if (usage.usedMs <= this.#virtualMs) this.#callers.delete(caller);
     }
     return least;
   }

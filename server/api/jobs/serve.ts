@@ -7,11 +7,11 @@ import type { FromWorker, ToWorker } from './messages.ts';
  * Sends a request from a job to the main thread. Rejects with `unavailable` once the job has ended
  * or is cancelled.
  */
-export type Ask<Asked, Answer> = (asked: Asked) => Promise<Answer>;
+export type AskMain<Request, Response> = (asked: Request) => Promise<Response>;
 
-export type JobHandler = (input: never, ask: Ask<unknown, never>) => unknown;
+export type JobHandler = (input: never, ask: AskMain<unknown, never>) => unknown;
 
-type Questions = Map<number, PromiseWithResolvers<never>>;
+type OpenRequests = Map<number, PromiseWithResolvers<never>>;
 
 /**
  * The worker side of a `JobThread`: runs the jobs that it sends. The handler for each kind of job
@@ -20,9 +20,9 @@ type Questions = Map<number, PromiseWithResolvers<never>>;
 export function serveJobs(loaders: Readonly<Record<string, () => Promise<JobHandler>>>): void {
   const port = parentPort!;
   const handlers = new Map<string, Promise<JobHandler>>();
-  const running = new Map<number, Questions>();
-  const turns = new FairScheduler();
-  let lastQuestion = 0;
+  const running = new Map<number, OpenRequests>();
+  const scheduler = new FairScheduler();
+  let lastRequestId = 0;
 
   const send = (message: FromWorker) => port.postMessage(message);
   const end = (job: number) => {
@@ -30,14 +30,14 @@ export function serveJobs(loaders: Readonly<Record<string, () => Promise<JobHand
     running.delete(job);
   };
   const ask = async (job: number, caller: string, asked: unknown) => {
-    const questions = running.get(job);
-    if (questions === undefined) throw ended();
-    const question = ++lastQuestion;
+    const requests = running.get(job);
+    if (requests === undefined) throw ended();
+    const question = ++lastRequestId;
     send({ type: 'ask', job, question, asked });
-    questions.set(question, Promise.withResolvers());
-    return questions.get(question)!.promise.then(async (answer) => {
-      await turns.take(caller);
-      return answer;
+    requests.set(question, Promise.withResolvers());
+    return requests.get(question)!.promise.then(async (response) => {
+      await scheduler.take(caller);
+      return response;
     });
   };
   const run = async (job: number, caller: string, kind: string, input: unknown) => {
@@ -45,7 +45,7 @@ export function serveJobs(loaders: Readonly<Record<string, () => Promise<JobHand
     try {
       if (!handlers.has(kind)) handlers.set(kind, loaders[kind]!());
       const handle = await handlers.get(kind)!;
-      await turns.take(caller);
+      await scheduler.take(caller);
       if (!running.has(job)) return;
       const result = await handle(input as never, (one) => ask(job, caller, one));
       send({ type: 'done', job, result });
@@ -62,9 +62,9 @@ export function serveJobs(loaders: Readonly<Record<string, () => Promise<JobHand
     if (message.type === 'run') void run(message.job, message.caller, message.kind, message.input);
     else if (message.type === 'cancel') end(message.job);
     else {
-      const questions = running.get(message.job);
-      questions?.get(message.question)?.resolve(message.answer as never);
-      questions?.delete(message.question);
+      const requests = running.get(message.job);
+      requests?.get(message.question)?.resolve(message.answer as never);
+      requests?.delete(message.question);
     }
   });
 }

@@ -36,7 +36,7 @@ it('ends a cancelled job in the worker too', async () => {
     leaving.abort(new Error('left'));
     return never();
   };
-  await expect(thread.run('ask', 1, { left: leaving.signal, answer })).rejects.toThrow('left');
+  await expect(thread.run('ask', 1, { signal: leaving.signal, answer })).rejects.toThrow('left');
   expect((await state()).cancelled).toBe(1);
 });
 

@@ -7,16 +7,16 @@ export const RESTART_MS = 1_000;
 /** Heap limit of the job worker. A job that exceeds it kills the worker, not the server. */
 const HEAP_MIB_MAX = 1_024;
 
-export interface JobOptions<Asked> {
+export interface JobOptions<Request> {
   /**
    * The name to which the job's time is charged. Callers share the thread equally, however many
    * jobs each has.
    */
   readonly caller?: string;
   /** Cancels the job. `run` then rejects at once with the signal's reason. */
-  readonly left?: AbortSignal;
+  readonly signal?: AbortSignal;
   /** Handles the requests that the job sends to the main thread. It must not reject. */
-  readonly answer?: (asked: Asked) => Promise<unknown>;
+  readonly answer?: (request: Request) => Promise<unknown>;
 }
 
 interface Job extends JobOptions<never> {
@@ -51,34 +51,34 @@ export class JobThread {
    * with `outcome_unknown` if the worker dies meanwhile, or with `unavailable` until it can be
    * restarted.
    */
-  async run<Result, Asked = never>(
+  async run<Result, Request = never>(
     kind: string,
     input: unknown,
-    options: JobOptions<Asked> = {},
+    options: JobOptions<Request> = {},
   ): Promise<Result> {
-    const { caller = '', left } = options;
-    left?.throwIfAborted();
+    const { caller = '', signal } = options;
+    signal?.throwIfAborted();
     this.#worker ??= this.#start();
     const job = ++this.#lastJob;
     const { promise, resolve, reject } = Promise.withResolvers<Result>();
     const cancel = () => {
       this.#send({ type: 'cancel', job });
-      reject(left!.reason);
+      reject(signal!.reason);
     };
     this.#send({ type: 'run', job, caller, kind, input });
     this.#jobs.set(job, { ...options, resolve, reject });
-    left?.addEventListener('abort', cancel);
+    signal?.addEventListener('abort', cancel);
     try {
       return await promise;
     } finally {
       this.#jobs.delete(job);
-      left?.removeEventListener('abort', cancel);
+      signal?.removeEventListener('abort', cancel);
     }
   }
 
   async close(): Promise<void> {
     const worker = this.#worker;
-    this.#lose('this server is stopping', Number.POSITIVE_INFINITY);
+    this.#failAll('this server is stopping', Number.POSITIVE_INFINITY);
     await worker?.terminate();
   }
 
@@ -91,24 +91,24 @@ export class JobThread {
     const worker = new Worker(this.#entry, { name: 'jobs', resourceLimits });
     const died = (error: unknown) => {
       if (this.#worker !== worker) return;
-      this.#lose("this server's worker thread has ended", performance.now() + RESTART_MS);
+      this.#failAll("this server's worker thread has ended", performance.now() + RESTART_MS);
       this.#report(error);
     };
-    worker.on('message', (message: FromWorker) => this.#take(message));
+    worker.on('message', (message: FromWorker) => this.#onMessage(message));
     worker.on('error', died);
     worker.on('exit', (code) => died(new Error(`the thread for jobs exited with ${code}`)));
     worker.unref();
     return worker;
   }
 
-  #lose(why: string, mayStartMs: number): void {
+  #failAll(why: string, mayStartMs: number): void {
     this.#worker = null;
     this.#mayStartMs = mayStartMs;
     const error = new EvenkeelError('outcome_unknown', `${why}; send the same request again`);
     for (const { reject } of this.#jobs.values()) reject(error);
   }
 
-  #take(message: FromWorker): void {
+  #onMessage(message: FromWorker): void {
     const job = this.#jobs.get(message.job);
     if (job === undefined) return;
     if (message.type === 'done') job.resolve(message.result as never);

@@ -8,7 +8,7 @@ function watched(slowMs: number) {
   const latency = new Latency(slowMs, (_level, _text, fields) => void lines.push(fields!));
   const end = (nowMs: number, more: Partial<TimedRequest> = {}) => {
     const request = { arrivedMs: 0, begunMs: 300, count: 1, outcome: 'ok', firstId: () => '7' };
-    latency.ended('Bank/Draw', 'cert:ann', { ...request, traceparents: () => [], ...more }, nowMs);
+    latency.record('Bank/Draw', 'cert:ann', { ...request, traceparents: () => [], ...more }, nowMs);
   };
   return { lines, latency, end };
 }

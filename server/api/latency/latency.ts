@@ -48,7 +48,7 @@ export class Latency {
     this.#log = log;
   }
 
-  ended(method: string, caller: string, request: TimedRequest, nowMs = performance.now()): void {
+  record(method: string, caller: string, request: TimedRequest, nowMs = performance.now()): void {
     const { arrivedMs, begunMs, count, outcome } = request;
     let histogram = this.requests.get(method);
     if (histogram === undefined) {

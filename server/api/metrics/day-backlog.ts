@@ -12,7 +12,7 @@ const LIST = Bank.method.listInstitutions;
 
 type DaysBehind = Pick<InstitutionInfo, 'ledger' | 'overdueDays' | 'unworkedDays'>;
 
-export interface Backlog {
+export interface BacklogReport {
   readonly institutions: readonly DaysBehind[];
   /**
    * Ledgers whose control records can't be read, so that their backlog of business days is unknown.
@@ -21,10 +21,10 @@ export interface Backlog {
 }
 
 /** A caller with all rights, as which the server calls its own service Bank. */
-class OwnCaller extends Caller {
+class InternalCaller extends Caller {
   constructor(deps: CallerDeps, id: number) {
-    const line = { address: 'metrics', isLoopback: true, isEncrypted: true };
-    super(deps, { ...line, proof: () => ({ kind: 'server', id }) }, ruleOf(pathOf(LIST)));
+    const conn = { address: 'metrics', isLoopback: true, isEncrypted: true };
+    super(deps, { ...conn, proof: () => ({ kind: 'server', id }) }, ruleOf(pathOf(LIST)));
   }
 
   override rights(): Rights {
@@ -40,11 +40,11 @@ export class DayBacklog {
   readonly #caller: Caller;
   readonly #services: Pick<ServicesHandle, 'handlerOf'>;
   readonly #log: LogLine;
-  #known: Backlog | null = null;
+  #latest: BacklogReport | null = null;
   #dueMs = 0;
 
   constructor(access: CallerDeps, self: number, services: ServicesHandle, log: LogLine) {
-    this.#caller = new OwnCaller(access, self);
+    this.#caller = new InternalCaller(access, self);
     this.#services = services;
     this.#log = log;
   }
@@ -53,17 +53,17 @@ export class DayBacklog {
    * Returns the last result, or null before the first, and starts a background refresh if one is
    * due. A scrape never waits.
    */
-  look(): Backlog | null {
+  poll(): BacklogReport | null {
     if (performance.now() >= this.#dueMs) {
       this.#dueMs = performance.now() + BACKLOG_READ_MS;
       this.#read(AbortSignal.timeout(BACKLOG_READ_MS)).catch((error: Error) =>
         this.#log('warn', `the metrics of days are out of date: ${error.message}`),
       );
     }
-    return this.#known;
+    return this.#latest;
   }
 
-  async #read(late: AbortSignal): Promise<void> {
-    this.#known = await readInstitutions(readAs(this.#caller, this.#services.handlerOf, late));
+  async #read(signal: AbortSignal): Promise<void> {
+    this.#latest = await readInstitutions(readAs(this.#caller, this.#services.handlerOf, signal));
   }
 }

@@ -8,12 +8,12 @@ import { freePorts } from '../../../live/cluster/free-ports.ts';
 import { ServerProcess } from '../../node/process/server-process.ts';
 import { checkConfig } from '../../system/config/config.ts';
 import { TOLERANT } from '../../system/config/testing/stalls.ts';
-import { type Pages, serveEndpoint } from './endpoint.ts';
+import { type EndpointHandlers, serveEndpoint } from './endpoint.ts';
 import { CONNECTIONS_MAX, UNANSWERED_MAX } from './limits.ts';
 import { METRICS } from './metrics.ts';
 
 const SCRAPE = 'GET /metrics HTTP/1.1\r\nhost: ledger\r\n\r\n';
-const PAGES: Pages = {
+const PAGES: EndpointHandlers = {
   whyNotReady: () => null,
   scrape: async () => ({ status: 200, body: '' }),
   onDefect: () => {},
@@ -69,7 +69,7 @@ it('a server that is told to serves all metrics over HTTP, until it stops', asyn
   expect(fatal).toEqual([]);
 });
 
-async function serve(pages: Partial<Pages>): Promise<number> {
+async function serve(pages: Partial<EndpointHandlers>): Promise<number> {
   const [port] = await freePorts(1);
   const endpoint = await serveEndpoint(`127.0.0.1:${port}`, null, { ...PAGES, ...pages });
   onTestFinished(() => endpoint.close());

@@ -1,19 +1,19 @@
 import type { IncomingMessage } from 'node:http';
 import { isLoopback } from '../../system/config/checks.ts';
-import { type Answer, serveHttp } from '../../system/net/http-port.ts';
+import { type HttpReply, serveHttp } from '../../system/net/http-port.ts';
 import type { ServerTls } from '../../system/tls/server-tls.ts';
-import { CONNECTIONS_MAX, SILENCE_MS_MAX, UNANSWERED_MAX } from './limits.ts';
+import { CONNECTIONS_MAX, IDLE_TIMEOUT_MS, UNANSWERED_MAX } from './limits.ts';
 
-export interface Pages {
+export interface EndpointHandlers {
   /** Returns why the server is not ready for requests, or null if it is. */
   readonly whyNotReady: () => string | null;
   /** Answers a request for `/metrics`. */
-  readonly scrape: (request: IncomingMessage) => Promise<Answer>;
+  readonly scrape: (request: IncomingMessage) => Promise<HttpReply>;
   /** Receives unexpected errors, which the client sees only as status 500. */
   readonly onDefect: (error: unknown) => void;
 }
 
-const OK: Answer = { status: 200, body: 'ok\n' };
+const OK: HttpReply = { status: 200, body: 'ok\n' };
 
 /**
  * Whether a server with TLS requires HTTPS and authentication for metrics at this address. True
@@ -27,19 +27,19 @@ export function isGuarded(address: string): boolean {
 export function serveEndpoint(
   address: string,
   tls: ServerTls | null,
-  pages: Pages,
+  handlers: EndpointHandlers,
 ): Promise<{ close(): void }> {
   return serveHttp(address, {
     tls: isGuarded(address) ? tls : null,
     connectionsMax: CONNECTIONS_MAX,
-    silenceMsMax: SILENCE_MS_MAX,
+    idleTimeoutMs: IDLE_TIMEOUT_MS,
     unansweredMax: UNANSWERED_MAX,
-    answer: (request) => answerTo(request, pages),
-    onDefect: pages.onDefect,
+    answer: (request) => answerTo(request, handlers),
+    onDefect: handlers.onDefect,
   });
 }
 
-async function answerTo(request: IncomingMessage, pages: Pages): Promise<Answer> {
+async function answerTo(request: IncomingMessage, handlers: EndpointHandlers): Promise<HttpReply> {
   const [path] = request.url!.split('?');
   if (path !== '/livez' && path !== '/readyz' && path !== '/metrics') {
     return { status: 404, body: 'there are /livez, /readyz and /metrics only\n' };
@@ -47,11 +47,11 @@ async function answerTo(request: IncomingMessage, pages: Pages): Promise<Answer>
   if (request.method !== 'GET' && request.method !== 'HEAD') {
     return { status: 405, body: 'GET and HEAD only\n', headers: { allow: 'GET, HEAD' } };
   }
-  if (path === '/metrics') return pages.scrape(request);
-  const why = path === '/readyz' ? pages.whyNotReady() : null;
+  if (path === '/metrics') return handlers.scrape(request);
+  const why = path === '/readyz' ? handlers.whyNotReady() : null;
   return why === null ? OK : notReady(why);
 }
 
-export function notReady(why: string): Answer {
+export function notReady(why: string): HttpReply {
   return { status: 503, body: `not ready: ${why}\n` };
 }

@@ -4,7 +4,7 @@
  */
 export const CONNECTIONS_MAX = 256;
 /** Idle timeout of a connection to the metrics port. */
-export const SILENCE_MS_MAX = 10_000;
+export const IDLE_TIMEOUT_MS = 10_000;
 /** Maximum pipelined requests awaiting a response. A connection that exceeds it is closed. */
 export const UNANSWERED_MAX = 4;
 /**

@@ -11,7 +11,7 @@ import {
 } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { Latency } from '../latency/latency.ts';
 import { TOPOLOGY } from '../services/testing/harness.ts';
-import { type Figures, METRICS, metricsText } from './metrics.ts';
+import { METRICS, type MetricSources, metricsText } from './metrics.ts';
 
 const [UNIT] = TOPOLOGY.units;
 const peer = { isFit: true, rttMs: 1, clockOffsetMs: 0, logEnd: 0 };
@@ -24,9 +24,9 @@ const request = {
   firstId: () => '',
   traceparents: () => [],
 };
-latency.ended('Ledger/SubmitTransfers', '', request, 4);
+latency.record('Ledger/SubmitTransfers', '', request, 4);
 
-const FIGURES: Figures = {
+const FIGURES: MetricSources = {
   latency,
   accessLog: { problem: 'the disk is full', usedRatio: 0.25 },
   corruptions: { books: 2, audit: 0, log: 1 },

@@ -5,25 +5,25 @@ import {
   type Unit,
 } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import type { AuditView } from '../../audit/audit.ts';
-import type { RequestEnds } from '../../core/gateway/gateway.ts';
+import type { RequestOutcomes } from '../../core/gateway/gateway.ts';
 import type { HealthView } from '../../core/leadership/health.ts';
 import { HEARD_MS } from '../../core/limits.ts';
 import { criticalTime, warningTime } from '../../system/tls/expiry.ts';
 import type { Histogram } from '../latency/histogram.ts';
 import type { Latency } from '../latency/latency.ts';
-import type { Backlog } from './day-backlog.ts';
+import type { BacklogReport } from './day-backlog.ts';
 
 /**
  * The server state from which Prometheus metrics are computed. The server tracks all of it anyway.
  */
-export interface Figures {
+export interface MetricSources {
   readonly topology: GetTopologyResponse;
   readonly peers: HealthView['peers'];
   /**
    * The number and total size of the requests that the gateway has accepted and not yet answered.
    */
   readonly load: { readonly requests: number; readonly bytes: number };
-  readonly requestEnds: RequestEnds;
+  readonly requestEnds: RequestOutcomes;
   readonly reusedIds: number;
   readonly logFlushes: number;
   readonly erasuresPending: number;
@@ -33,7 +33,7 @@ export interface Figures {
   readonly checks: readonly { readonly unit: number; readonly checkedMs: number }[];
   readonly latency: Latency;
   /** The institutions' backlog of business days. Only the cluster registry's leader reports it. */
-  readonly backlog?: Backlog | null;
+  readonly backlog?: BacklogReport | null;
   /** The progress of each audit log. Empty if the server keeps none. */
   readonly audit: readonly AuditView[];
   readonly accessLog: { readonly problem: string; readonly usedRatio: number };
@@ -52,7 +52,7 @@ interface Metric {
    */
   readonly label?: string;
   readonly samples: (
-    figures: Figures,
+    sources: MetricSources,
   ) => readonly (readonly [value: number, of?: string | number])[];
 }
 
@@ -64,37 +64,37 @@ export const METRICS = {
   evenkeel_unit_leader: {
     type: 'gauge',
     help: '1 if this server leads the unit.',
-    ...ofUnits((unit) => Number(unit.role === Role.LEADER)),
+    ...perUnit((unit) => Number(unit.role === Role.LEADER)),
   },
   evenkeel_unit_term: {
     type: 'gauge',
     help: "The unit's Raft term, which rises with each election.",
-    ...ofUnits(({ term }) => term),
+    ...perUnit(({ term }) => term),
   },
   evenkeel_unit_commit_index: {
     type: 'gauge',
     help: 'Index of the last log entry that this server knows to be committed.',
-    ...ofUnits(({ commitIndex }) => commitIndex),
+    ...perUnit(({ commitIndex }) => commitIndex),
   },
   evenkeel_unit_applied_index: {
     type: 'gauge',
     help: 'Index of the last log entry that this replica has applied.',
-    ...ofUnits(({ appliedIndex }) => appliedIndex),
+    ...perUnit(({ appliedIndex }) => appliedIndex),
   },
   evenkeel_unit_books_index: {
     type: 'gauge',
     help: "Index of the last log entry that is in this replica's books on disk.",
-    ...ofUnits(({ booksIndex }) => booksIndex),
+    ...perUnit(({ booksIndex }) => booksIndex),
   },
   evenkeel_unit_books_differ: {
     type: 'gauge',
     help: '1 if this replica has computed different results from its leader.',
-    ...ofUnits(({ differsIndex }) => Number(differsIndex !== 0n)),
+    ...perUnit(({ differsIndex }) => Number(differsIndex !== 0n)),
   },
   evenkeel_unit_books_corrupt: {
     type: 'gauge',
     help: "1 from the moment that this replica's books are found corrupt until it has fetched them again.",
-    ...ofUnits(({ corruption }) => Number(corruption !== '')),
+    ...perUnit(({ corruption }) => Number(corruption !== '')),
   },
   evenkeel_corruptions_total: {
     type: 'counter',
@@ -113,7 +113,7 @@ export const METRICS = {
   evenkeel_unit_transfers_total: {
     type: 'counter',
     help: "Transfers that this server has applied as the unit's leader, including rejected ones.",
-    ...ofUnits(({ transfersLed }) => transfersLed),
+    ...perUnit(({ transfersLed }) => transfersLed),
   },
   evenkeel_unit_unanswered_requests: {
     type: 'gauge',
@@ -125,34 +125,34 @@ export const METRICS = {
   evenkeel_unit_moving: {
     type: 'gauge',
     help: '1 while a replica of the unit is moving to another server.',
-    ...ofUnits(({ placement }) => Number((placement?.before.length ?? 0) > 0)),
+    ...perUnit(({ placement }) => Number((placement?.before.length ?? 0) > 0)),
   },
   evenkeel_unit_books_bytes: {
     type: 'gauge',
     help: "Size of this replica's books on disk, without their free pages.",
-    ...ofUnits(({ booksBytes }) => booksBytes),
+    ...perUnit(({ booksBytes }) => booksBytes),
   },
   evenkeel_unit_open_crossings: {
     type: 'gauge',
     help: 'Transfers in flight from this unit to another. Reported by the leader only.',
-    ...ofUnits((unit) => (unit.role === Role.LEADER ? unit.openCrossings : null)),
+    ...perUnit((unit) => (unit.role === Role.LEADER ? unit.openCrossings : null)),
   },
   evenkeel_unit_oldest_crossing_age_seconds: {
     type: 'gauge',
     help: 'Age of the oldest transfer in flight from this unit to another, or 0 if there is none. Reported by the leader only.',
-    ...ofUnits((unit) =>
+    ...perUnit((unit) =>
       unit.role === Role.LEADER ? Number(unit.oldestCrossingAgeMs) / 1_000 : null,
     ),
   },
   evenkeel_unit_standstill: {
     type: 'gauge',
     help: '1 if this server accepts no new entries for the unit, because its disk is full or its audit log is too far behind.',
-    ...ofUnits(({ standstill }) => Number(standstill !== '')),
+    ...perUnit(({ standstill }) => Number(standstill !== '')),
   },
   evenkeel_unit_time_ahead_seconds: {
     type: 'gauge',
     help: "How far the unit's latest timestamp is ahead of this server's clock, or 0 if it is not.",
-    ...ofUnits(({ timeAheadMs }) => Number(timeAheadMs) / 1_000),
+    ...perUnit(({ timeAheadMs }) => Number(timeAheadMs) / 1_000),
   },
   evenkeel_requests_total: {
     type: 'counter',
@@ -224,22 +224,22 @@ export const METRICS = {
   evenkeel_audit_behind_transfers: {
     type: 'gauge',
     help: "Transfers that are in this server's books but not yet in its audit log.",
-    ...ofLogs(({ behind }) => behind),
+    ...perLog(({ behind }) => behind),
   },
   evenkeel_audit_unsigned_seconds: {
     type: 'gauge',
     help: 'How long the newest records of the audit log have been waiting for a signed checkpoint.',
-    ...ofLogs(({ unsignedMs }) => unsignedMs / 1_000),
+    ...perLog(({ unsignedMs }) => unsignedMs / 1_000),
   },
   evenkeel_audit_differs: {
     type: 'gauge',
     help: '1 if this server and another have derived different audit logs.',
-    ...ofLogs(({ differs }) => Number(differs)),
+    ...perLog(({ differs }) => Number(differs)),
   },
   evenkeel_audit_stopped: {
     type: 'gauge',
     help: "1 if the audit log has stopped on this server. The server's log says why.",
-    ...ofLogs(({ error }) => Number(error !== '')),
+    ...perLog(({ error }) => Number(error !== '')),
   },
   evenkeel_access_log_failing: {
     type: 'gauge',
@@ -380,7 +380,7 @@ export const HISTOGRAMS = {
 } as const satisfies Readonly<Record<string, Distribution>>;
 
 /** Renders all metrics in Prometheus' text format. */
-export async function metricsText(figures: Figures): Promise<string> {
+export async function metricsText(sources: MetricSources): Promise<string> {
   const registry = new Registry();
   for (const [name, metric] of Object.entries<Metric>(METRICS)) {
     const { type, help, label, samples } = metric;
@@ -388,7 +388,7 @@ export async function metricsText(figures: Figures): Promise<string> {
     const options = { name, help, labelNames, registers: [registry] };
     const gauge = type === 'gauge' ? new Gauge(options) : null;
     const counter = type === 'counter' ? new Counter(options) : null;
-    for (const [value, of] of samples(figures)) {
+    for (const [value, of] of samples(sources)) {
       const labels = label === undefined ? {} : { [label]: of };
       gauge?.set(labels, value);
       counter?.inc(labels, value);
@@ -399,7 +399,7 @@ export async function metricsText(figures: Figures): Promise<string> {
       '',
       `# HELP ${name} ${help}`,
       `# TYPE ${name} histogram`,
-      ...[...series(figures.latency)].flatMap(([of, one]) =>
+      ...[...series(sources.latency)].flatMap(([of, one]) =>
         one.lines(name, label ? `${label}="${of}"` : ''),
       ),
     ],
@@ -407,7 +407,7 @@ export async function metricsText(figures: Figures): Promise<string> {
   return `${await registry.metrics()}${histograms.join('\n')}\n`;
 }
 
-function ofLogs(value: (log: AuditView) => number): Pick<Metric, 'label' | 'samples'> {
+function perLog(value: (log: AuditView) => number): Pick<Metric, 'label' | 'samples'> {
   return { label: 'log', samples: ({ audit }) => audit.map((one) => [value(one), one.log]) };
 }
 
@@ -415,7 +415,7 @@ function ofLogs(value: (log: AuditView) => number): Pick<Metric, 'label' | 'samp
  * Builds a metric with one sample for each unit that has a replica on this server, except where
  * `value` returns null.
  */
-function ofUnits(value: (unit: Unit) => number | bigint | null): Pick<Metric, 'label' | 'samples'> {
+function perUnit(value: (unit: Unit) => number | bigint | null): Pick<Metric, 'label' | 'samples'> {
   return {
     label: 'unit',
     samples: ({ topology }) =>

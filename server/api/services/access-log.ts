@@ -3,22 +3,22 @@ import { ALL_RIGHTS } from '../../core/access/rights.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { refusal } from '../access/refusals.ts';
 import type { AccessLog } from '../access-log/access-log.ts';
-import { type Head, RECORD_CHAINS, type RecordChain } from '../access-log/format.ts';
+import { type ChainHead, RECORD_CHAINS, type RecordChain } from '../access-log/format.ts';
 import { asyncHandlers, methodHandler } from './method-handler.ts';
-import type { Report } from './unary.ts';
+import type { OnDefect } from './unary.ts';
 
-export function accessLogHandlers(log: AccessLog, serverId: number, report: Report) {
+export function accessLogHandlers(log: AccessLog, serverId: number, report: OnDefect) {
   const { method } = AccessLogService;
   return {
     ReadAccessLog: methodHandler(method.readAccessLog, report, (request, reply, { name }) => {
       const fromMs = Number(request.timestampMin / 1_000_000n);
-      const reading = log.page(chainOf(request.chain), request.pageToken, fromMs, name);
-      reading.then((page) => reply(null, () => page), reply);
+      const read = log.page(chainOf(request.chain), request.pageToken, fromMs, name);
+      read.then((page) => reply(null, () => page), reply);
       return null;
     }),
     ListNotedHeads: methodHandler(method.listNotedHeads, report, (request, reply, { name }) => {
-      const reading = log.page(`noted-${chainOf(request.chain)}`, request.pageToken, 0, name);
-      reading.then((page) => reply(null, () => page), reply);
+      const read = log.page(`noted-${chainOf(request.chain)}`, request.pageToken, 0, name);
+      read.then((page) => reply(null, () => page), reply);
       return null;
     }),
     TrimAccessLog: asyncHandlers(report)(method.trimAccessLog, async (request, caller) => {
@@ -46,6 +46,6 @@ function chainOf(name: string): RecordChain {
   throw new EvenkeelError('invalid_request', `chain: must be ${RECORD_CHAINS.join(' or ')}`);
 }
 
-function messageOf({ line, hash }: Head) {
+function messageOf({ line, hash }: ChainHead) {
   return { line: BigInt(line), hash };
 }

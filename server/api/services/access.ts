@@ -7,12 +7,12 @@ import {
 import { type Grant, ROLES, type Role } from '../../core/access/grant.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import { NAME_CHARS_MAX } from '../../core/limits.ts';
-import { aimOf } from '../../core/placement/planner.ts';
+import { targetOf } from '../../core/placement/planner.ts';
 import {
-  describe,
+  describeRequest,
+  type GuardedOperation,
   isLayoutOperation,
   layoutRequestId,
-  type Operation,
   type RightsChange,
 } from '../../core/registry/access-change.ts';
 import type { Topology } from '../../core/topology.ts';
@@ -32,14 +32,14 @@ const NAME_BYTES_MAX = 3 * NAME_CHARS_MAX;
 export function accessHandlers(deps: ServiceDeps & ReadAllDeps) {
   const { authority, administration, readiness } = deps.access;
   const { method } = Access;
-  const answer = asyncHandlers(deps.onDefect, NAME_BYTES_MAX);
+  const handle = asyncHandlers(deps.onDefect, NAME_BYTES_MAX);
   return {
-    WhoAmI: answer(method.whoAmI, async (_, { name, groups }) => {
+    WhoAmI: handle(method.whoAmI, async (_, { name, groups }) => {
       if (!authority.isKnown) await authority.catchUp();
       const grants = authority.rightsOf(name, groups).grants.map(grantMessage);
       return { name, inForce: authority.state.isInForce, grants };
     }),
-    ListGrants: answer(method.listGrants, async () => {
+    ListGrants: handle(method.listGrants, async () => {
       await authority.catchUp();
       const { isInForce, fourEyes, isStrict, grants, approvals } = authority.state;
       const waiting = approvals.filter(({ isDone, untilMs }) => !isDone && untilMs > Date.now());
@@ -51,13 +51,13 @@ export function accessHandlers(deps: ServiceDeps & ReadAllDeps) {
         configuredAdministrators: [...authority.administrators],
         waiting: waiting.map(({ number, asked, askedBy, untilMs }) => ({
           number,
-          text: describe(asked),
+          text: describeRequest(asked),
           askedBy,
           expiresTimestamp: BigInt(untilMs) * 1_000_000n,
         })),
       };
     }),
-    GrantRole: answer(method.grantRole, async (request, caller, left) => {
+    GrantRole: handle(method.grantRole, async (request, caller, signal) => {
       const { name, ledgers, transfersPerSecond, connections } = request;
       const codes = request.codes.map(({ first, last }) => ({ first, last }));
       const grants = {
@@ -69,36 +69,36 @@ export function accessHandlers(deps: ServiceDeps & ReadAllDeps) {
         connections,
       };
       return {
-        changed: await administration.changeRights(caller, { change: 'grant', ...grants }, left),
+        changed: await administration.changeRights(caller, { change: 'grant', ...grants }, signal),
       };
     }),
-    RevokeRole: answer(method.revokeRole, async (request, caller, left) => {
+    RevokeRole: handle(method.revokeRole, async (request, caller, signal) => {
       const held = { name: request.name, role: roleOf(request), ledgers: request.ledgers };
       return {
-        changed: await administration.changeRights(caller, { change: 'revoke', ...held }, left),
+        changed: await administration.changeRights(caller, { change: 'revoke', ...held }, signal),
       };
     }),
-    ReserveLedger: answer(method.reserveLedger, async ({ ledger, undo }, caller, left) => {
+    ReserveLedger: handle(method.reserveLedger, async ({ ledger, undo }, caller, signal) => {
       const change = { change: 'reserve', ledgers: [ledger], undo } as const;
-      return { changed: await administration.changeRights(caller, change, left) };
+      return { changed: await administration.changeRights(caller, change, signal) };
     }),
-    EnableRights: answer(method.enableRights, async ({ keepLocal, fourEyes }, caller, left) => ({
+    EnableRights: handle(method.enableRights, async ({ keepLocal, fourEyes }, caller, signal) => ({
       changed: await administration.changeRights(
         caller,
         { change: 'enable', keepLocal, fourEyes },
-        left,
+        signal,
       ),
     })),
-    Approve: answer(method.approve, async ({ number }, caller, left) => {
-      const asked = await administration.approve(caller, number, left, (operation, ended) =>
+    Approve: handle(method.approve, async ({ number }, caller, signal) => {
+      const asked = await administration.approve(caller, number, signal, (operation, ended) =>
         carryOut(deps, caller, operation, number, ended),
       );
-      return { text: describe(asked), ...changeMessage(asked, authority.topology) };
+      return { text: describeRequest(asked), ...changeMessage(asked, authority.topology) };
     }),
-    Reject: answer(method.reject, async ({ number }, caller) => ({
-      text: describe(await administration.reject(caller, number)),
+    Reject: handle(method.reject, async ({ number }, caller) => ({
+      text: describeRequest(await administration.reject(caller, number)),
     })),
-    GetReadiness: answer(method.getReadiness, async () => readiness),
+    GetReadiness: handle(method.getReadiness, async () => readiness),
   };
 }
 
@@ -109,21 +109,21 @@ export function accessHandlers(deps: ServiceDeps & ReadAllDeps) {
 async function carryOut(
   deps: ServiceDeps & ReadAllDeps,
   caller: Caller,
-  operation: Operation,
+  operation: GuardedOperation,
   number: number,
-  left: AbortSignal,
+  signal: AbortSignal,
 ): Promise<unknown> {
   if (operation.change === 'rotateKeys') return auditOf(deps).rotateKeys();
-  if (operation.change === 'eraseNotes') return eraseApproved(deps, caller, operation, left);
+  if (operation.change === 'eraseNotes') return eraseApproved(deps, caller, operation, signal);
   if (operation.change === 'archive') {
     // Check again: the books may have changed since the request, or an older server may have
     // accepted it.
-    await checkHorizon(deps, caller, operation, left);
-    return deps.archiving.store(operation, left);
+    await checkHorizon(deps, caller, operation, signal);
+    return deps.archiving.store(operation, signal);
   }
   if (isLayoutOperation(operation))
-    return changeLayout(deps, operation, layoutRequestId(number), left);
-  return changeCluster(deps, operation, left);
+    return changeLayout(deps, operation, layoutRequestId(number), signal);
+  return changeCluster(deps, operation, signal);
 }
 
 /**
@@ -131,7 +131,7 @@ async function carryOut(
  * are read from the registry, not from the plan, so that a retried approval gets them too.
  */
 function changeMessage(
-  asked: RightsChange | Operation,
+  asked: RightsChange | GuardedOperation,
   topology: Topology | null,
 ): { change?: MessageInitShape<typeof ApprovedChangeSchema> } {
   switch (asked.change) {
@@ -148,7 +148,7 @@ function changeMessage(
     case 'balance': {
       const moves = (topology?.layout?.placements ?? [])
         .filter(({ unit }) => asked.change === 'balance' || unit === asked.unit)
-        .map((placement) => ({ unitId: placement.unit, toServerIds: [...aimOf(placement)] }));
+        .map((placement) => ({ unitId: placement.unit, toServerIds: [...targetOf(placement)] }));
       return { change: { moves } };
     }
     default:
@@ -157,9 +157,9 @@ function changeMessage(
 }
 
 function roleOf({ role }: { readonly role: AccessRole }): Role {
-  const known = ROLES[role - 1];
-  if (known === undefined) throw invalid(`role: must be one of ${ROLES.join(', ')}`);
-  return known;
+  const found = ROLES[role - 1];
+  if (found === undefined) throw invalid(`role: must be one of ${ROLES.join(', ')}`);
+  return found;
 }
 
 export function roleMessage(role: Role): AccessRole {

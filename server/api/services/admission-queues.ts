@@ -1,9 +1,9 @@
 import { performance } from 'node:perf_hooks';
 import { LOCAL } from '../../core/access/grant.ts';
 import { ALL_RIGHTS } from '../../core/access/rights.ts';
-import type { AdmissionOptions, Asker } from '../../core/gateway/admission.ts';
-import { AdmissionQueues, type GatewayRoom } from '../../core/gateway/admission-queues.ts';
-import { LATE_LOOK_MS } from '../../core/limits.ts';
+import type { AdmissionOptions, Requester } from '../../core/gateway/admission.ts';
+import { AdmissionQueues, type GatewayCapacity } from '../../core/gateway/admission-queues.ts';
+import { ADMISSION_POLL_MS } from '../../core/limits.ts';
 import type { Caller } from '../access/caller.ts';
 
 export type { AdmissionQueue, AdmissionQueues } from '../../core/gateway/admission-queues.ts';
@@ -13,7 +13,7 @@ export type { AdmissionQueue, AdmissionQueues } from '../../core/gateway/admissi
  * are in use.
  */
 export function openQueues(
-  gateway: GatewayRoom,
+  gateway: GatewayCapacity,
   onWritten?: AdmissionOptions['onAnswered'],
 ): AdmissionQueues {
   let timer: NodeJS.Timeout | undefined;
@@ -24,7 +24,7 @@ export function openQueues(
     timer = undefined;
   };
   const onCaller = (): void => {
-    timer ??= setInterval(step, LATE_LOOK_MS).unref();
+    timer ??= setInterval(step, ADMISSION_POLL_MS).unref();
   };
   const queues = new AdmissionQueues(gateway, () => performance.now(), onWritten, onCaller);
   return queues;
@@ -35,8 +35,8 @@ export function openQueues(
  * more connections gain it nothing, or its address if it has no distinguishing name. Call this
  * right after authorization, because it may throw once the caller is refused.
  */
-export function askerOf(caller: Caller): Asker {
-  const { name, line } = caller;
+export function requesterOf(caller: Caller): Requester {
+  const { name, conn } = caller;
   const isUnnamed = name === '' || (name === LOCAL && caller.rights() === ALL_RIGHTS);
-  return { caller: isUnnamed ? line.address : name, connection: line.address };
+  return { caller: isUnnamed ? conn.address : name, connection: conn.address };
 }

@@ -2,7 +2,7 @@ import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { horizonSchema } from '../../audit/export/cut-about.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import { FEED_NAME_CHARS_MAX, FEEDS_MAX, LEDGERS_MAX } from '../../core/limits.ts';
-import { type ArchiveOperation, describe } from '../../core/registry/access-change.ts';
+import { type ArchiveOperation, describeRequest } from '../../core/registry/access-change.ts';
 import type { ClusterHorizon } from '../../core/registry/horizon.ts';
 import type { Caller } from '../access/caller.ts';
 import { asyncHandlers } from './method-handler.ts';
@@ -18,9 +18,9 @@ const FEED_NAME = new RegExp(`^[^\\p{C}]{1,${FEED_NAME_CHARS_MAX}}$`, 'u');
 
 export function archiveHandlers(deps: ServiceDeps & ReadAllDeps) {
   const { archiving } = deps;
-  const answer = asyncHandlers(deps.onDefect, TEXT_BYTES_MAX);
+  const handle = asyncHandlers(deps.onDefect, TEXT_BYTES_MAX);
   return {
-    Archive: answer(Cluster.method.archive, async (request, caller, left) => {
+    Archive: handle(Cluster.method.archive, async (request, caller, signal) => {
       const { ignoredFeeds, ignoredLedgers, dryRun } = request;
       if (ignoredFeeds.length > FEEDS_MAX || ignoredFeeds.join().length > TEXT_BYTES_MAX)
         throw invalid('ignored_feeds: too many');
@@ -31,20 +31,20 @@ export function archiveHandlers(deps: ServiceDeps & ReadAllDeps) {
         ignoredFeeds,
         ...(ignoredLedgers.length > 0 && { ignoredLedgers }),
       } as const;
-      if (!(await checkHorizon(deps, caller, operation, left)) || dryRun) return {};
+      if (!(await checkHorizon(deps, caller, operation, signal)) || dryRun) return {};
       // The call's own line is truncated inside the horizon, so log a readable one, also for a
       // request that needs approval.
-      await caller.writeLine(describe(operation), 'begun');
+      await caller.writeLine(describeRequest(operation), 'begun');
       await deps.access.administration.assertMayDoAlone(caller, operation);
-      await archiving.store(operation, left);
+      await archiving.store(operation, signal);
       return {};
     }),
-    ReportFeed: answer(
+    ReportFeed: handle(
       Cluster.method.reportFeed,
-      async ({ name, beforeTimestamp }, caller, left) => {
+      async ({ name, beforeTimestamp }, caller, signal) => {
         if (!FEED_NAME.test(name))
           throw invalid(`name: must be 1 to ${FEED_NAME_CHARS_MAX} printable characters`);
-        await archiving.reportFeed(caller.name, name, Number(beforeTimestamp / 1_000_000n), left);
+        await archiving.reportFeed(caller.name, name, Number(beforeTimestamp / 1_000_000n), signal);
         return {};
       },
     ),
@@ -60,9 +60,9 @@ export function checkHorizon(
   deps: ServiceDeps & ReadAllDeps,
   caller: Caller,
   operation: ArchiveOperation,
-  left: AbortSignal,
+  signal: AbortSignal,
 ): Promise<boolean> {
-  return deps.access.administration.tries.join(operation, left, (ended) =>
+  return deps.access.administration.inFlight.join(operation, signal, (ended) =>
     deps.archiving.check(operation, readAllFor(deps, caller, ended)),
   );
 }

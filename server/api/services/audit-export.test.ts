@@ -5,7 +5,7 @@ import { Audit } from '../../../proto/evenkeel/v1/audit_pb.ts';
 import { until } from '../../../proto/testing/clock.ts';
 import { AuditCalls } from '../../audit/calls.ts';
 import { EvenkeelError } from '../../core/error.ts';
-import { type Exporting, ExportStreams } from './audit-export.ts';
+import { type Exporter, ExportStreams } from './audit-export.ts';
 import { definitionOf } from './definitions.ts';
 import { EXPORTS_MAX } from './limits.ts';
 import { SERVER_OPTIONS } from './register.ts';
@@ -14,7 +14,7 @@ const PIECE_BYTES = 512 * 1_024;
 const ALL: BundleRequest = { scope: { kind: 'all' }, from: null, to: { epoch: 3 }, since: [] };
 
 /** Makes pieces for as long as it is asked, and knows how many. */
-class FakeAudit implements Exporting {
+class FakeAudit implements Exporter {
   readonly requests: BundleRequest[] = [];
   sealed = 0;
   made = 0;

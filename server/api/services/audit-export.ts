@@ -7,32 +7,32 @@ import {
   ExportResponseSchema,
   ExportUnitRequestSchema,
 } from '../../../proto/evenkeel/v1/audit_pb.ts';
-import type { Exports, Pieces } from '../../audit/export/exports.ts';
+import type { ExportChunks, Exports } from '../../audit/export/exports.ts';
 import { requestOf } from '../../audit/export/request.ts';
 import { decodeRequest, encodeMessage } from '../../core/codec/messages.ts';
 import { EvenkeelError } from '../../core/error.ts';
-import { Places } from '../../system/net/places.ts';
+import { FairSlots } from '../../system/net/fair-slots.ts';
 import { wallMs } from '../../system/wall-clock.ts';
 import type { Caller } from '../access/caller.ts';
 import { EXPORT_UNREAD_MS_MAX, EXPORTS_MAX, EXPORTS_RESERVE, NOTE_BYTES_MAX } from './limits.ts';
-import { type Report, toReportedStatus } from './unary.ts';
+import { type OnDefect, toReportedStatus } from './unary.ts';
 
 type Call = ServerWritableStream<Buffer, Buffer>;
 /** The methods of `Exports` that the export streams use. */
-export type Exporting = Pick<Exports, 'seal' | 'hasTaken' | 'export' | 'backup' | 'answer'>;
+export type Exporter = Pick<Exports, 'seal' | 'hasTaken' | 'export' | 'backup' | 'answer'>;
 
 type Reader = Pick<Caller, 'onRefused'> & Partial<Pick<Caller, 'name'>>;
 
-interface Begun {
-  readonly thread: Pieces;
-  readonly piece: BundlePart | null;
+interface Started {
+  readonly source: ExportChunks;
+  readonly chunk: BundlePart | null;
 }
 
 /** Resolves once the caller has disconnected or is refused. */
-type Left = Promise<'left'>;
+type Gone = Promise<'left'>;
 
 /** Decodes an export request, and returns the function that starts its stream. */
-type Reading = (request: Buffer) => (audit: Exporting, left: Left) => Promise<Begun>;
+type Opener = (request: Buffer) => (audit: Exporter, gone: Gone) => Promise<Started>;
 
 /**
  * Maximum size of a text field in an export request. A witness's request names a checkpoint of
@@ -40,13 +40,13 @@ type Reading = (request: Buffer) => (audit: Exporting, left: Left) => Promise<Be
  */
 const EXPORT_BYTES_MAX = 512 << 10;
 
-const readExport: Reading = (bytes) => {
+const readExport: Opener = (bytes) => {
   const request = requestOf(decodeRequest(ExportRequestSchema, bytes, EXPORT_BYTES_MAX));
-  return async (audit, left) => {
+  return async (audit, gone) => {
     // Seal an epoch so that it covers the latest erasures. If that fails, the verifier lists the
     // uncovered ones.
     if (request.notes === true && request.to !== null) await audit.seal(0).catch(() => 0);
-    return begin(audit, request, left);
+    return begin(audit, request, gone);
   };
 };
 
@@ -56,29 +56,29 @@ const readExport: Reading = (bytes) => {
  */
 type OnCutSent = (timeMs: number) => Promise<void>;
 
-function readBackup(bytes: Buffer, onSent: OnCutSent): ReturnType<Reading> {
+function readBackup(bytes: Buffer, onSent: OnCutSent): ReturnType<Opener> {
   const request = decodeRequest(BackupRequestSchema, bytes, NOTE_BYTES_MAX);
-  return async (audit, left) => {
-    const pieces = await audit.backup(request);
-    if (request.willConfirm) return withFirst(pieces, left);
+  return async (audit, gone) => {
+    const chunks = await audit.backup(request);
+    if (request.willConfirm) return withFirstChunk(chunks, gone);
     const about: Buffer[] = [];
     let lastPath: string | undefined;
     const next = async (): Promise<BundlePart | null> => {
-      const piece = await pieces.next();
-      if (piece?.path === CutFile.about) about.push(Buffer.from(piece.bytes));
-      if (piece === null && lastPath === CutFile.manifest)
+      const chunk = await chunks.next();
+      if (chunk?.path === CutFile.about) about.push(Buffer.from(chunk.bytes));
+      if (chunk === null && lastPath === CutFile.manifest)
         // Don't fail the backup if its time can't be recorded: the next run records a later one.
         await onSent(Date.parse(JSON.parse(Buffer.concat(about).toString()).time)).catch(() => {});
-      lastPath = piece?.path;
-      return piece;
+      lastPath = chunk?.path;
+      return chunk;
     };
-    return withFirst({ next, close: () => pieces.close() }, left);
+    return withFirstChunk({ next, close: () => chunks.close() }, gone);
   };
 }
 
-const readUnit: Reading = (bytes) => {
+const readUnit: Opener = (bytes) => {
   const { unit, question } = decodeRequest(ExportUnitRequestSchema, bytes);
-  return (audit, left) => withFirst(audit.answer(unit, question), left);
+  return (audit, gone) => withFirstChunk(audit.answer(unit, question), gone);
 };
 
 /**
@@ -86,21 +86,21 @@ const readUnit: Reading = (bytes) => {
  * stream has one chunk in flight, and produces the next only after that is sent (backpressure).
  */
 export class ExportStreams {
-  readonly #audit: Exporting | null;
-  readonly #report: Report;
-  readonly #places: Places<Call>;
+  readonly #audit: Exporter | null;
+  readonly #report: OnDefect;
+  readonly #slots: FairSlots<Call>;
   /**
    * Whether the streams send single units to other servers. These have no per-caller quota or
    * timeout, because the exporting server applies its own.
    */
   readonly #isForUnits: boolean;
 
-  constructor(audit: Exporting | null, report: Report, unitsMax?: number) {
+  constructor(audit: Exporter | null, report: OnDefect, unitsMax?: number) {
     this.#isForUnits = unitsMax !== undefined;
-    this.#places =
+    this.#slots =
       unitsMax === undefined
-        ? new Places(EXPORTS_MAX + EXPORTS_RESERVE, EXPORTS_RESERVE)
-        : new Places(unitsMax);
+        ? new FairSlots(EXPORTS_MAX + EXPORTS_RESERVE, EXPORTS_RESERVE)
+        : new FairSlots(unitsMax);
     this.#audit = audit;
     this.#report = report;
   }
@@ -112,20 +112,20 @@ export class ExportStreams {
 
   readonly openUnit = (call: Call, caller: Reader): void => this.#open(call, caller, readUnit);
 
-  #open(call: Call, caller: Reader, read: Reading): void {
+  #open(call: Call, caller: Reader, read: Opener): void {
     this.#serve(call, caller, read)
       .then(() => call.end())
       .catch((error: unknown) => call.emit('error', toReportedStatus(error, this.#report)))
-      .finally(() => this.#places.giveBack(this.#nameOf(caller), call));
+      .finally(() => this.#slots.release(this.#nameOf(caller), call));
   }
 
   #nameOf({ name = '' }: Reader): string {
     return this.#isForUnits ? '' : name;
   }
 
-  async #serve(call: Call, caller: Reader, read: Reading): Promise<void> {
+  async #serve(call: Call, caller: Reader, read: Opener): Promise<void> {
     let refusal: Error | null = null;
-    const left = new Promise<'left'>((resolve) => {
+    const gone = new Promise<'left'>((resolve) => {
       caller.onRefused = (error) => {
         refusal = error;
         resolve('left');
@@ -137,26 +137,26 @@ export class ExportStreams {
     if (audit === null)
       throw new EvenkeelError('audit_off', 'audit_off: this server has no audit log');
     const name = this.#nameOf(caller);
-    if (!this.#places.hasOneFor(name)) {
+    if (!this.#slots.canTake(name)) {
       const text = `this server has as many exports under way as it allows ${name || 'this caller'}; ask another one`;
       throw new EvenkeelError('overloaded', text);
     }
-    this.#places.take(name, call);
-    let { thread, piece } = await begin(audit, left);
+    this.#slots.take(name, call);
+    let { source, chunk } = await begin(audit, gone);
     try {
-      while (piece !== null && refusal === null) {
-        const sent = new Promise((resolve) => call.write(encode(piece!), resolve));
+      while (chunk !== null && refusal === null) {
+        const sent = new Promise((resolve) => call.write(encode(chunk!), resolve));
         const timer = setTimeout(() => {
           if (!this.#isForUnits) caller.onRefused(unread());
         }, EXPORT_UNREAD_MS_MAX);
-        const outcome = await Promise.race([sent, left]);
+        const outcome = await Promise.race([sent, gone]);
         clearTimeout(timer);
         if (outcome === 'left') break;
-        piece = await thread.next();
+        chunk = await source.next();
       }
       if (refusal !== null) throw refusal as Error;
     } finally {
-      thread.close();
+      source.close();
     }
   }
 }
@@ -174,20 +174,20 @@ function encode({ path, bytes }: BundlePart): Buffer {
  * Fetches an export's first chunk, and closes the export as soon as its caller disconnects, because
  * a chunk may take long.
  */
-async function withFirst(pieces: Pieces, left: Left): Promise<Begun> {
+async function withFirstChunk(chunks: ExportChunks, gone: Gone): Promise<Started> {
   let isOpen = true;
-  const thread: Pieces = {
-    next: () => (isOpen ? pieces.next() : Promise.resolve(null)),
+  const source: ExportChunks = {
+    next: () => (isOpen ? chunks.next() : Promise.resolve(null)),
     close() {
-      if (isOpen) pieces.close();
+      if (isOpen) chunks.close();
       isOpen = false;
     },
   };
-  void left.then(() => thread.close());
+  void gone.then(() => source.close());
   try {
-    return { thread, piece: await thread.next() };
+    return { source, chunk: await source.next() };
   } catch (error) {
-    thread.close();
+    source.close();
     throw error;
   }
 }
@@ -196,9 +196,9 @@ async function withFirst(pieces: Pieces, left: Left): Promise<Begun> {
  * Starts an audit export and fetches its first chunk. If no epoch seal (balance snapshot) covers
  * the requested end yet, it first takes one, or waits for the one in progress.
  */
-async function begin(audit: Exporting, request: BundleRequest, left: Left): Promise<Begun> {
+async function begin(audit: Exporter, request: BundleRequest, gone: Gone): Promise<Started> {
   const { to } = request;
-  const first = () => withFirst(audit.export(request), left);
+  const first = () => withFirstChunk(audit.export(request), gone);
   if (to === null) {
     // Don't end the bundle at this seal: its checkpoint may cover later seals that others have
     // taken.

@@ -3,14 +3,14 @@ import { Audit as AuditService } from '../../../proto/evenkeel/v1/audit_pb.ts';
 import type { Audit } from '../../audit/audit.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { ExportStreams } from './audit-export.ts';
-import { callerOf } from './gate.ts';
+import { callerOf } from './authorizer.ts';
 import { EXPORTED_UNITS_MAX, NOTE_BYTES_MAX } from './limits.ts';
 import { asyncHandlers } from './method-handler.ts';
 import type { ServiceDeps } from './register.ts';
 
 export function auditHandlers(deps: ServiceDeps) {
   const { method } = AuditService;
-  const answer = asyncHandlers(deps.onDefect, NOTE_BYTES_MAX);
+  const handle = asyncHandlers(deps.onDefect, NOTE_BYTES_MAX);
   const exports = new ExportStreams(deps.audit?.exports ?? null, deps.onDefect);
   const units = new ExportStreams(deps.audit?.exports ?? null, deps.onDefect, EXPORTED_UNITS_MAX);
   return {
@@ -19,38 +19,40 @@ export function auditHandlers(deps: ServiceDeps) {
     Export: (call: ServerWritableStream<Buffer, Buffer>) => exports.open(call, callerOf(call)),
     Backup: (call: ServerWritableStream<Buffer, Buffer>) =>
       exports.openBackup(call, callerOf(call), (timeMs) => deps.archiving.reportBackup(timeMs)),
-    ConfirmBackup: answer(method.confirmBackup, async ({ timeMs }) => {
+    ConfirmBackup: handle(method.confirmBackup, async ({ timeMs }) => {
       // The recorded backup time never goes back, so one in the future would vouch for rows that
       // are not booked yet.
       const nowMs = deps.topology().timeMs;
       await deps.archiving.reportBackup(Number(timeMs < nowMs ? timeMs : nowMs));
       return {};
     }),
-    GetCheckpoint: answer(method.getCheckpoint, async ({ log }) => {
+    GetCheckpoint: handle(method.getCheckpoint, async ({ log }) => {
       const note = await auditOf(deps).checkpoint(log);
       if (note !== null) return { note };
       throw new EvenkeelError('no_checkpoint', `no_checkpoint: log ${log} has none yet`);
     }),
-    GetAuditKeys: answer(method.getAuditKeys, async () => {
+    GetAuditKeys: handle(method.getAuditKeys, async () => {
       const { thread, otherKeys } = auditOf(deps);
       const { logKeys, ...keys } = await thread.ask('keys', null);
       return { ...keys, logKeys: [...logKeys], otherCosignerKeys: [...otherKeys.keys] };
     }),
-    Seal: answer(method.seal, async ({ epoch }) => ({ epoch: await auditOf(deps).seal(epoch) })),
-    RotateKeys: answer(method.rotateKeys, async (_, caller, left) => {
+    Seal: handle(method.seal, async ({ epoch }) => ({ epoch: await auditOf(deps).seal(epoch) })),
+    RotateKeys: handle(method.rotateKeys, async (_, caller, signal) => {
       const [audit, { administration }] = [auditOf(deps), deps.access];
       await administration.assertMayDoAlone(caller, { change: 'rotateKeys' });
-      const asked = ['rotateKeys', caller.name];
-      return { generation: await administration.tries.join(asked, left, () => audit.rotateKeys()) };
+      const key = ['rotateKeys', caller.name];
+      return {
+        generation: await administration.inFlight.join(key, signal, () => audit.rotateKeys()),
+      };
     }),
-    Cosign: answer(method.cosign, async ({ heads }) => {
-      const known = heads.map(({ log, size, root }) => ({
+    Cosign: handle(method.cosign, async ({ heads }) => {
+      const decoded = heads.map(({ log, size, root }) => ({
         log,
         size: Number(size),
         // Copy the root for the audit thread. Posting a view would clone the whole request.
         root: Uint8Array.from(root),
       }));
-      const cosignatures = await auditOf(deps).cosign(known);
+      const cosignatures = await auditOf(deps).cosign(decoded);
       return {
         cosignatures: cosignatures.map(({ signedSize, ...cosignature }) => ({
           ...cosignature,
@@ -58,11 +60,11 @@ export function auditHandlers(deps: ServiceDeps) {
         })),
       };
     }),
-    GetSealHeads: answer(method.getSealHeads, async ({ epochs }) => {
+    GetSealHeads: handle(method.getSealHeads, async ({ epochs }) => {
       const { entries, generations, hasNews } = await auditOf(deps).sealHeads(epochs);
       return { entries: [...entries], generations: [...generations], hasNews };
     }),
-    KeepCheckpoints: answer(method.keepCheckpoints, async ({ notes }) => {
+    KeepCheckpoints: handle(method.keepCheckpoints, async ({ notes }) => {
       await auditOf(deps).thread.ask('keep', notes);
       return {};
     }),

@@ -9,7 +9,7 @@ import {
 import type { EvenkeelError } from '../../core/error.ts';
 import { Caller, type CallerDeps } from '../access/caller.ts';
 import { refusal } from '../access/refusals.ts';
-import type { Rule } from '../access/rules.ts';
+import type { CallRule } from '../access/rules.ts';
 
 /**
  * The one method of the service Bank that may create a ledger, and so also requires the role
@@ -33,7 +33,7 @@ export class BankAgent extends Caller {
    * make the call.
    */
   constructor(deps: CallerDeps, principal: Caller, ledger: number | null) {
-    super(deps, principal.line, principal.rule);
+    super(deps, principal.conn, principal.rule);
     const own = principal.rights();
     const granted = new Set(own.grants.map((grant) => grant.ledger));
     this.ledgers =
@@ -92,7 +92,7 @@ export class RelayedAgent extends Caller {
   readonly #rights: Rights;
 
   constructor(deps: CallerDeps, server: Caller, ledgers: readonly number[]) {
-    super(deps, server.line, server.rule);
+    super(deps, server.conn, server.rule);
     const reader = unlimitedGrant(server.name, 'reader');
     this.#rights = rightsOf(ledgers.map((ledger) => ({ ...reader, ledger })));
   }
@@ -103,7 +103,7 @@ export class RelayedAgent extends Caller {
 }
 
 /** Whether a method of the service Bank may book transfers. */
-export function isWrite({ who }: Rule): boolean {
+export function isWrite({ who }: CallRule): boolean {
   return who.includes('writer');
 }
 
@@ -111,7 +111,7 @@ export function isWrite({ who }: Rule): boolean {
  * Whether the rights allow this method of the service Bank in the ledger. A grant must cover all
  * account codes, because any result may depend on all of them.
  */
-function mayUse(rights: Rights, ledger: number, rule: Rule): boolean {
+function mayUse(rights: Rights, ledger: number, rule: CallRule): boolean {
   const holds = (role: Role) => holdsWhole(rights, role, ledger);
   if (rule.call === OPENING && !rights.roles.has('operator')) return false;
   if (holds('lender') || (rule.who.includes('compliance') && holds('compliance'))) return true;

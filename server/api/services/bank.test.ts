@@ -4,7 +4,7 @@ import { EvenkeelError } from '../../core/error.ts';
 import { ArchivedError } from '../../core/reads/archived.ts';
 import { ElsewhereError } from '../../system/net/elsewhere.ts';
 import type { LedgerCall, LedgerFailure } from '../bank/messages.ts';
-import { type BankDeps, eventsOfHolder, runJob } from './bank.ts';
+import { type BankDeps, eventsFromPeer, runJob } from './bank.ts';
 import { toCallStatus } from './status.ts';
 
 const HOLDERS = [1, 2].map((id) => ({ id, address: `holder:${id}` }));
@@ -13,7 +13,7 @@ const NO_COPY = toCallStatus(new ElsewhereError('no_copy', 'it is not here', HOL
 function relayed(...refusals: readonly unknown[]) {
   const left = [...refusals];
   const call = () => Promise.reject(left.shift());
-  return eventsOfHolder({ call }, NO_COPY, { request: Buffer.alloc(0), ledgers: [978] });
+  return eventsFromPeer({ call }, NO_COPY, { request: Buffer.alloc(0), ledgers: [978] });
 }
 
 it('keeps its own refusal if no server with a replica answers', async () => {
@@ -45,7 +45,7 @@ it.each([
     { jobs: { run }, handlerOf } as never,
     { name: 'OpenAccount' } as never,
     { request: Buffer.alloc(0) } as never,
-    { name: 'cards', line: {}, rights: () => {} } as never,
+    { name: 'cards', conn: {}, rights: () => {} } as never,
     new AbortController().signal,
   )) as typeof refusal;
   expect([code, metadata?.get(Trailer.partlyDone) ?? []]).toEqual([refusal.code, trailer]);

@@ -14,17 +14,17 @@ import { parseServers, Trailer } from '../../../proto/trailers.ts';
 import { decodeRequest, encodeMessage } from '../../core/codec/messages.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import { overloaded } from '../../core/gateway/admission.ts';
-import { Places } from '../../system/net/places.ts';
-import type { Calls } from '../../system/net/server-calls.ts';
-import type { Allowances } from '../access/allowance.ts';
+import { FairSlots } from '../../system/net/fair-slots.ts';
+import type { GrpcCalls } from '../../system/net/server-calls.ts';
 import type { Caller, CallerDeps } from '../access/caller.ts';
 import { detailsOfBankCall } from '../access/loan-log.ts';
 import { PairedLines } from '../access/paired-lines.ts';
+import type { RateLimits } from '../access/rate-limit.ts';
 import type { BankJob, BankResult, LedgerAnswer, LedgerCall } from '../bank/messages.ts';
 import type { JobThread } from '../jobs/thread.ts';
-import { askerOf } from './admission-queues.ts';
+import { requesterOf } from './admission-queues.ts';
+import { callerOf, headersFor } from './authorizer.ts';
 import { assertMayOpen, BankAgent, isWrite, OPENING, RelayedAgent } from './bank-agent.ts';
-import { callerOf, headersFor } from './gate.ts';
 import {
   BANK_CALLS_MAX,
   BANK_REQUEST_BYTES_MAX,
@@ -33,18 +33,18 @@ import {
   OPENING_REQUEST_BYTES_MAX,
 } from './limits.ts';
 import { type CallStatus, toCallStatus, withTrailer } from './status.ts';
-import { type Report, toReportedStatus } from './unary.ts';
+import { type OnDefect, toReportedStatus } from './unary.ts';
 
 type Handler = handleUnaryCall<Buffer, Buffer>;
 type Call = ServerUnaryCall<Buffer, Buffer>;
 
 export interface BankDeps {
   readonly access: CallerDeps;
-  readonly allowances: Allowances;
+  readonly allowances: RateLimits;
   readonly jobs: JobThread;
   readonly handlerOf: (method: DescMethod) => Handler;
-  readonly calls: Pick<Calls, 'call'>;
-  readonly onDefect: Report;
+  readonly calls: Pick<GrpcCalls, 'call'>;
+  readonly onDefect: OnDefect;
 }
 
 /** Timeout for a peer's RelayEvents call, which may have to scan far for a ledger's first event. */
@@ -84,27 +84,27 @@ const LEDGER_CALLS: ReadonlyMap<string, DescMethod> = new Map(
  * thread; a worker runs the code in ../bank/.
  */
 export function bankHandlers(deps: BankDeps): Record<string, Handler> {
-  const places = new Places<Call>(BANK_CALLS_MAX, BANK_CALLS_MAX * CALLS_RESERVE);
-  const answer = async (method: DescMethod, call: Call, left: AbortSignal) => {
+  const slots = new FairSlots<Call>(BANK_CALLS_MAX, BANK_CALLS_MAX * CALLS_RESERVE);
+  const answer = async (method: DescMethod, call: Call, signal: AbortSignal) => {
     const caller = callerOf(call);
     if (method === Bank.method.openInstitution && call.request.length > BANK_REQUEST_BYTES_MAX)
       assertMayOpen(caller);
     const agent = new BankAgent(deps.access, caller, ledgerOf(method, call.request));
     if (isWrite(caller.rule)) deps.allowances.of(caller)?.check();
-    const name = askerOf(caller).caller;
-    if (!places.hasOneFor(name))
+    const name = requesterOf(caller).caller;
+    if (!slots.canTake(name))
       throw overloaded(`${name} has its share of this server's ${BANK_CALLS_MAX} calls of Bank`);
-    places.take(name, call);
+    slots.take(name, call);
     try {
-      const run = () => runJob(deps, method, call, agent, left);
-      return await logged(caller, detailsOfBankCall(method, call.request), run, left);
+      const run = () => runJob(deps, method, call, agent, signal);
+      return await logged(caller, detailsOfBankCall(method, call.request), run, signal);
     } finally {
-      places.giveBack(name, call);
+      slots.release(name, call);
     }
   };
   const handlers = Bank.methods.map((method): [string, Handler] => [
     method.name,
-    handlerWith((call, left) => answer(method, call, left), deps.onDefect),
+    handlerWith((call, signal) => answer(method, call, signal), deps.onDefect),
   ]);
   return Object.fromEntries(handlers);
 }
@@ -117,12 +117,12 @@ async function logged(
   caller: Caller,
   details: readonly string[],
   run: () => Promise<Buffer | CallStatus>,
-  left: AbortSignal,
+  signal: AbortSignal,
 ): Promise<Buffer | CallStatus> {
   const lines = new PairedLines(caller, details);
   const end = (outcome: string) => lines.end(() => outcome.toLowerCase());
   const answer = await lines.begun.then(run).catch(async (error: unknown) => {
-    await end(status[left.aborted ? status.CANCELLED : toCallStatus(error).code]);
+    await end(status[signal.aborted ? status.CANCELLED : toCallStatus(error).code]);
     throw error;
   });
   await end(Buffer.isBuffer(answer) ? outcomeOf(answer) : status[answer.code]);
@@ -136,22 +136,22 @@ async function logged(
 function outcomeOf(response: Buffer): string {
   const reader = new BinaryReader(response);
   reader.tag();
-  const told = reader.int32() as BankStatus;
-  return told === BankStatus.CREATED ? 'ok' : BankStatusSchema.value[told]!.localName;
+  const code = reader.int32() as BankStatus;
+  return code === BankStatus.CREATED ? 'ok' : BankStatusSchema.value[code]!.localName;
 }
 
 function handlerWith(
-  answer: (call: Call, left: AbortSignal) => Promise<Buffer | CallStatus>,
-  onDefect: Report,
+  answer: (call: Call, signal: AbortSignal) => Promise<Buffer | CallStatus>,
+  onDefect: OnDefect,
 ): Handler {
   return (call, reply) => {
-    const leaving = new AbortController();
-    setMaxListeners(0, leaving.signal);
+    const aborter = new AbortController();
+    setMaxListeners(0, aborter.signal);
     // grpc-js emits this when the client hangs up, when its deadline passes, and after the answer.
-    call.on('cancelled', () => leaving.abort());
-    answer(call, leaving.signal).then(
+    call.on('cancelled', () => aborter.abort());
+    answer(call, aborter.signal).then(
       (outcome) => (Buffer.isBuffer(outcome) ? reply(null, outcome) : reply(outcome)),
-      (error: unknown) => leaving.signal.aborted || reply(toReportedStatus(error, onDefect)),
+      (error: unknown) => aborter.signal.aborted || reply(toReportedStatus(error, onDefect)),
     );
   };
 }
@@ -188,7 +188,7 @@ export async function runJob(
   { name: method }: DescMethod,
   call: Call,
   agent: BankAgent,
-  left: AbortSignal,
+  signal: AbortSignal,
 ): Promise<Buffer | CallStatus> {
   const metadata = headersFor(agent);
   // The bank uses Evenkeel's own client, which accepts larger responses than other clients.
@@ -196,21 +196,21 @@ export async function runJob(
   const failures: CallStatus[] = [];
   let hasWritten = false;
   let hasBooked = false;
-  const answer = async (asked: LedgerCall): Promise<LedgerAnswer> => {
+  const answer = async (query: LedgerCall): Promise<LedgerAnswer> => {
     let outcome: Buffer | CallStatus;
     try {
       agent.rights();
-      const wanted = LEDGER_CALLS.get(asked.method);
+      const wanted = LEDGER_CALLS.get(query.method);
       const isAllowed = wanted !== Cluster.method.createLedger || agent.rule.call === OPENING;
       if (wanted === undefined || !isAllowed)
-        throw new Error(`the bank may not call ${asked.method}`);
+        throw new Error(`the bank may not call ${query.method}`);
       hasWritten ||= WRITES.includes(wanted);
-      const request = Buffer.from(asked.request.buffer);
+      const request = Buffer.from(query.request.buffer);
       const parts = { request, metadata, getDeadline: () => call.getDeadline() };
-      outcome = await firstAnswer(handlerOf(wanted), parts, left);
+      outcome = await firstResponse(handlerOf(wanted), parts, signal);
       hasBooked ||= WRITES.includes(wanted) && Buffer.isBuffer(outcome);
       if (wanted === Ledger.method.watchEvents && !Buffer.isBuffer(outcome))
-        outcome = await eventsOfHolder(calls, outcome, { request, ledgers: [...agent.ledgers] });
+        outcome = await eventsFromPeer(calls, outcome, { request, ledgers: [...agent.ledgers] });
     } catch (error) {
       outcome = toReportedStatus(error, onDefect);
     }
@@ -222,8 +222,8 @@ export async function runJob(
     return horizon === undefined ? failure : { ...failure, horizon: BigInt(horizon) };
   };
   const job: BankJob = { method, request: new Uint8Array(call.request), ledgers: agent.ledgers };
-  const { caller } = askerOf(agent);
-  const result = await jobs.run<BankResult, LedgerCall>('bank', job, { caller, left, answer });
+  const { caller } = requesterOf(agent);
+  const result = await jobs.run<BankResult, LedgerCall>('bank', job, { caller, signal, answer });
   if (typeof result !== 'number')
     return Buffer.from(result.buffer, result.byteOffset, result.byteLength);
   const failure = hasWritten ? withoutNothingDone(failures[result]!) : failures[result]!;
@@ -234,14 +234,14 @@ export async function runJob(
  * Fetches a unit's events from the servers named in `refusal`, the error for a unit with no replica
  * here. Returns the first response or "archived" error, or else the original refusal.
  */
-export async function eventsOfHolder(
+export async function eventsFromPeer(
   calls: BankDeps['calls'],
   refusal: CallStatus,
-  asked: { readonly request: Buffer; readonly ledgers: number[] },
+  query: { readonly request: Buffer; readonly ledgers: number[] },
 ): Promise<Buffer | CallStatus> {
   for (const address of parseServers(String(refusal.metadata?.get(Trailer.servers)[0]))) {
     try {
-      const relayed = await calls.call(address, Cluster.method.relayEvents, asked, RELAY_MS_MAX);
+      const relayed = await calls.call(address, Cluster.method.relayEvents, query, RELAY_MS_MAX);
       return Buffer.from(relayed.response);
     } catch (error) {
       const { code, details, metadata } = error as CallStatus;
@@ -259,7 +259,7 @@ export async function eventsOfHolder(
  */
 export function relayEventsHandler({ access, handlerOf, onDefect }: BankDeps): Handler {
   const { input, output } = Cluster.method.relayEvents;
-  const answer = async (call: Call, left: AbortSignal): Promise<Buffer | CallStatus> => {
+  const answer = async (call: Call, signal: AbortSignal): Promise<Buffer | CallStatus> => {
     const { request, ledgers } = decodeRequest(input, call.request);
     const metadata = headersFor(new RelayedAgent(access, callerOf(call), ledgers));
     const parts = {
@@ -267,7 +267,7 @@ export function relayEventsHandler({ access, handlerOf, onDefect }: BankDeps): H
       metadata,
       getDeadline: () => call.getDeadline(),
     };
-    const response = await firstAnswer(handlerOf(Ledger.method.watchEvents), parts, left);
+    const response = await firstResponse(handlerOf(Ledger.method.watchEvents), parts, signal);
     return Buffer.isBuffer(response) ? encodeMessage(output, { response }) : response;
   };
   return handlerWith(answer, onDefect);
@@ -277,21 +277,21 @@ export function relayEventsHandler({ access, handlerOf, onDefect }: BankDeps): H
  * Calls one of this server's handlers in-process, and returns its response or error. A stream is
  * cancelled after its first message.
  */
-function firstAnswer(
+function firstResponse(
   handler: Handler,
   parts: { request: Buffer; metadata: Metadata; getDeadline: Call['getDeadline'] },
-  left: AbortSignal,
+  signal: AbortSignal,
 ): Promise<Buffer | CallStatus> {
   const { promise, resolve } = Promise.withResolvers<Buffer | CallStatus>();
   const cancel = () => call.emit('cancelled');
   const end = (outcome: Buffer | CallStatus) => {
-    left.removeEventListener('abort', cancel);
+    signal.removeEventListener('abort', cancel);
     resolve(outcome);
     cancel();
   };
   const call: EventEmitter = Object.assign(new EventEmitter(), parts, { write: end });
   call.on('error', end);
-  left.addEventListener('abort', cancel);
+  signal.addEventListener('abort', cancel);
   handler(call as Call, (error, response) => end((error as CallStatus | null) ?? response!));
   return promise;
 }

@@ -3,29 +3,29 @@ import { LOCAL } from '../../core/access/grant.ts';
 import { ALL_RIGHTS } from '../../core/access/rights.ts';
 import type { EvenkeelError } from '../../core/error.ts';
 import { overloaded } from '../../core/gateway/admission.ts';
+import type { ConnectionQuotas, FairSlots } from '../../system/net/fair-slots.ts';
 import { hostAndPort } from '../../system/net/host-and-port.ts';
-import type { ConnectionLimits, Places } from '../../system/net/places.ts';
-import type { CallRecord } from '../access/call-record.ts';
+import type { CallLogger } from '../access/call-logger.ts';
 import type { Caller } from '../access/caller.ts';
 import type { Latency } from '../latency/latency.ts';
 import { firstIdIn } from './first-id.ts';
-import { CALLS_MAX, REFUSAL_HELD_MS_MAX } from './limits.ts';
-import type { RefusedWork } from './refused-work.ts';
+import { CALLS_MAX, REFUSAL_DELAY_MS_MAX } from './limits.ts';
+import type { RefusalThrottle } from './refusal-throttle.ts';
 import { type CallStatus, codeOf } from './status.ts';
 
 /** The limits and counters that all calls of a server share, whichever port they arrive on. */
 export interface CallLimits {
-  readonly calls: Places<CallGuard>;
-  readonly connections: ConnectionLimits;
+  readonly calls: FairSlots<CallGuard>;
+  readonly connections: ConnectionQuotas;
   readonly latency: Latency;
-  readonly refused: RefusedWork;
+  readonly refused: RefusalThrottle;
 }
 
 /**
  * The statuses that are the caller's fault, and so are charged against its quota of refused
  * requests.
  */
-const OWN_FAULTS = [status.INVALID_ARGUMENT, status.PERMISSION_DENIED, status.UNAUTHENTICATED];
+const CLIENT_FAULTS = [status.INVALID_ARGUMENT, status.PERMISSION_DENIED, status.UNAUTHENTICATED];
 
 /**
  * Authorizes one call, and counts it against the server's limits. Each stage calls `pass` if the
@@ -33,11 +33,11 @@ const OWN_FAULTS = [status.INVALID_ARGUMENT, status.PERMISSION_DENIED, status.UN
  */
 export class CallGuard {
   readonly caller: Caller;
-  readonly #record: CallRecord;
+  readonly #record: CallLogger;
   readonly #limits: CallLimits;
   readonly #refuse: (error: unknown) => void;
   #hasEnded = false;
-  #isOverShare = false;
+  #isOverQuota = false;
   /**
    * Records a unary call's latency when it ends. Null before its request arrives, and for streams.
    */
@@ -45,7 +45,7 @@ export class CallGuard {
 
   constructor(
     caller: Caller,
-    record: CallRecord,
+    record: CallLogger,
     limits: CallLimits,
     refuse: (error: unknown) => void,
   ) {
@@ -57,10 +57,10 @@ export class CallGuard {
     };
     caller.onRefused = this.#refuse;
     caller.writeLine = (detail, outcome) => record.writeLine(detail, outcome);
-    caller.timed = (part) => limits.latency.ended(caller.rule.call, caller.name, part);
-    caller.willRead = (bytes) => {
+    caller.recordLatency = (part) => limits.latency.record(caller.rule.call, caller.name, part);
+    caller.beforeRead = (bytes) => {
       caller.requestBytes = bytes;
-      const refusal = this.#overShare();
+      const refusal = this.#quotaError();
       if (refusal !== null) throw refusal;
     };
   }
@@ -68,10 +68,10 @@ export class CallGuard {
   /** Handles the call's headers: authorizes the caller and takes a call slot, then calls `pass`. */
   enter(authorization: string | undefined, pass: () => void): void {
     const letIn = () => {
-      if (this.#admits() && this.#mayBeRead() && this.#takesPlace()) pass();
+      if (this.#admits() && this.#mayBeRead() && this.#takesSlot()) pass();
     };
     if (authorization === undefined) letIn();
-    else void this.caller.showToken(authorization).then(letIn);
+    else void this.caller.authenticate(authorization).then(letIn);
   }
 
   /** Starts measuring a unary call's latency, until its `end`. */
@@ -80,7 +80,7 @@ export class CallGuard {
     const firstId = () => caller.rule.input && firstIdIn(caller.rule.input, request);
     const traceparents = () => [String(traceparent)];
     this.#onEnd = (outcome) =>
-      caller.timed({
+      caller.recordLatency({
         arrivedMs,
         begunMs: caller.begunMs,
         count: 1,
@@ -105,11 +105,11 @@ export class CallGuard {
   }
 
   /** Rechecks the caller's rights and connection limit. Returns the refusal, or null. */
-  judge(): EvenkeelError | null {
+  authorize(): EvenkeelError | null {
     const { caller } = this;
     const { connections } = this.#limits;
     return (
-      caller.judge() ?? connections.admit(caller.name, caller.line, caller.rights().connections)
+      caller.authorize() ?? connections.admit(caller.name, caller.conn, caller.rights().connections)
     );
   }
 
@@ -124,15 +124,15 @@ export class CallGuard {
     this.#hasEnded = true;
     this.#onEnd?.(code === status.OK ? 'ok' : codeOf(sent));
     this.#onEnd = null;
-    this.#limits.calls.giveBack(this.caller.name, this);
+    this.#limits.calls.release(this.caller.name, this);
     this.#record.end(code, details);
     // An over-quota refusal is not charged, or retries of good requests would lock their caller out
     // for ever.
-    return this.#isOverShare ? REFUSAL_HELD_MS_MAX : this.#charge(code);
+    return this.#isOverQuota ? REFUSAL_DELAY_MS_MAX : this.#charge(code);
   }
 
   #charge(code: status): number {
-    if (!OWN_FAULTS.includes(code)) return 0;
+    if (!CLIENT_FAULTS.includes(code)) return 0;
     return this.#limits.refused.charge(this.#payer, this.caller.requestBytes);
   }
 
@@ -141,27 +141,27 @@ export class CallGuard {
    * an unauthenticated caller is charged by host, so reconnecting gains it nothing.
    */
   get #payer(): string {
-    const { name, line, lastRights } = this.caller;
-    if (lastRights === ALL_RIGHTS && (name === '' || name === LOCAL)) return line.address;
-    return name || hostAndPort(line.address).host;
+    const { name, conn, lastRights } = this.caller;
+    if (lastRights === ALL_RIGHTS && (name === '' || name === LOCAL)) return conn.address;
+    return name || hostAndPort(conn.address).host;
   }
 
-  #overShare(): EvenkeelError | null {
-    this.#isOverShare = this.#limits.refused.isOverShare(this.#payer, this.caller.requestBytes);
-    if (!this.#isOverShare) return null;
+  #quotaError(): EvenkeelError | null {
+    this.#isOverQuota = this.#limits.refused.isOverQuota(this.#payer, this.caller.requestBytes);
+    if (!this.#isOverQuota) return null;
     return overloaded(`too many large requests of ${this.#payer} were invalid or denied`);
   }
 
   #mayBeRead(): boolean {
-    const refusal = this.#overShare();
+    const refusal = this.#quotaError();
     if (refusal !== null) this.#refuse(refusal);
     return !this.#hasEnded;
   }
 
-  #takesPlace(): boolean {
+  #takesSlot(): boolean {
     const { name } = this.caller;
     const { calls } = this.#limits;
-    if (calls.hasOneFor(name)) calls.take(name, this);
+    if (calls.canTake(name)) calls.take(name, this);
     else {
       const share = `its share of this server's ${CALLS_MAX} open calls`;
       this.#refuse(overloaded(`${name || 'this caller'} has ${share}`));
@@ -170,7 +170,7 @@ export class CallGuard {
   }
 
   #admits(): boolean {
-    const refusal = this.judge();
+    const refusal = this.authorize();
     if (refusal !== null) this.#refuse(refusal);
     return !this.#hasEnded;
   }

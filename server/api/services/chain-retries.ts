@@ -28,7 +28,7 @@ import { concat } from '../../core/words.ts';
  * Lookups on the unrestricted gateway, because writers need not be readers. A writer learns only
  * about accounts and transfers that it sent itself.
  */
-export type Lookups = Pick<Gateway, 'lookupAccounts' | 'lookupTransfers'>;
+export type ChainLookups = Pick<Gateway, 'lookupAccounts' | 'lookupTransfers'>;
 
 /**
  * Word offsets that account and transfer records have in common. Their `linked` flag is the same
@@ -55,8 +55,8 @@ const KINDS = {
  * chains are atomic.
  */
 export function withChainRetries(
-  lookups: Lookups,
-  lookUp: keyof Lookups,
+  lookups: ChainLookups,
+  lookUp: keyof ChainLookups,
   { records, count }: { readonly records: Uint32Array; readonly count: number },
   done: GatewayDone,
   create: (done: GatewayDone) => RequestHandle,
@@ -70,7 +70,7 @@ export function withChainRetries(
     if (members.length === 0) return done(error, results);
     const answer: GatewayDone = (failure, rows) => {
       if (failure !== null && !(failure instanceof ArchivedError))
-        return done(unconfirmed(failure), rows);
+        return done(lookupFailed(failure), rows);
       const found = byId(rows, words);
       const archived = new Set(failure?.positions);
       for (const [position, i] of members.entries()) {
@@ -98,7 +98,7 @@ export function withChainRetries(
  * Wraps a failed lookup as `unavailable`. The lookup's own error may claim that nothing was done,
  * which is not true of the whole request.
  */
-function unconfirmed(cause: EvenkeelError): EvenkeelError {
+function lookupFailed(cause: EvenkeelError): EvenkeelError {
   const text = `the first member of a chain exists, but the others could not be looked up (${cause.message}); send the same request again`;
   return new EvenkeelError('unavailable', text, { cause });
 }
@@ -136,12 +136,12 @@ function byId(rows: Uint32Array, words: number): Map<bigint, Uint32Array> {
  * Whether a stored transfer equals the requested one. A stored post or void contains its pending
  * transfer's values, so it stands in for that in the comparison.
  */
-function isSameTransfer(asked: Uint32Array, stored: Uint32Array): boolean {
+function isSameTransfer(request: Uint32Array, stored: Uint32Array): boolean {
   const { exists } = TransferStatus;
   // Ignore a stored `linked` flag: `salvage` may have merged this chain with the next.
-  const sent = asked.with(
+  const sent = request.with(
     CODE_AND_FLAGS,
-    asked[CODE_AND_FLAGS]! | (stored[CODE_AND_FLAGS]! & LINKED),
+    request[CODE_AND_FLAGS]! | (stored[CODE_AND_FLAGS]! & LINKED),
   );
   if ((sent[CODE_AND_FLAGS]! & RESOLVING) === 0)
     return existingTransferStatus(sent, 0, stored, 0) === exists;

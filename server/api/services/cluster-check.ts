@@ -1,8 +1,8 @@
 import { Metadata, ServerInterceptingCall, type ServerInterceptor } from '@grpc/grpc-js';
 import { ANY_CLUSTER, ClusterHeader } from '../../../proto/trailers.ts';
 import { EvenkeelError } from '../../core/error.ts';
-import type { Former } from '../../core/registry/former.ts';
-import type { Front } from './front.ts';
+import type { Predecessor } from '../../core/registry/predecessor.ts';
+import type { ConnectionLimiter } from './connection-limiter.ts';
 import { toCallStatus } from './status.ts';
 
 /** A server's cluster, and the predecessor clusters that it replaced in disaster promotions. */
@@ -12,7 +12,7 @@ export interface Lineage {
    * Returns the predecessor clusters, oldest first, or null while the server has not loaded the
    * cluster registry.
    */
-  readonly formers: () => readonly Former[] | null;
+  readonly formers: () => readonly Predecessor[] | null;
 }
 
 /**
@@ -20,9 +20,9 @@ export interface Lineage {
  * read. A caller that names a predecessor cluster, or `any`, gets this cluster's id in the
  * response. The usual call costs one comparison.
  */
-export function clusterCheck(front: Front, lineage: Lineage): ServerInterceptor {
+export function clusterCheck(limiter: ConnectionLimiter, lineage: Lineage): ServerInterceptor {
   return (_method, call) => {
-    const verdict = judgeCluster(lineage, front.arriving.headers[ClusterHeader.cluster]);
+    const verdict = checkCluster(lineage, limiter.arriving.headers[ClusterHeader.cluster]);
     if (verdict === null) return call as ServerInterceptingCall;
     if (verdict instanceof EvenkeelError) {
       const refusal = toCallStatus(verdict);
@@ -36,17 +36,17 @@ export function clusterCheck(front: Front, lineage: Lineage): ServerInterceptor 
       });
       return refusing;
     }
-    const told = new Metadata();
-    for (const [name, value] of Object.entries(verdict)) told.set(name, value);
-    const withTold = (metadata: Metadata | null | undefined): Metadata => {
-      const merged = told.clone();
+    const headers = new Metadata();
+    for (const [name, value] of Object.entries(verdict)) headers.set(name, value);
+    const withHeaders = (metadata: Metadata | null | undefined): Metadata => {
+      const merged = headers.clone();
       if (metadata) merged.merge(metadata);
       return merged;
     };
     return new ServerInterceptingCall(call, {
-      sendMetadata: (metadata, send) => send(withTold(metadata)),
+      sendMetadata: (metadata, send) => send(withHeaders(metadata)),
       // A call that fails at once has no headers.
-      sendStatus: (status, send) => send({ ...status, metadata: withTold(status.metadata) }),
+      sendStatus: (status, send) => send({ ...status, metadata: withHeaders(status.metadata) }),
     });
   };
 }
@@ -55,23 +55,23 @@ export function clusterCheck(front: Front, lineage: Lineage): ServerInterceptor 
  * Checks the cluster id that a call names. Returns an error for a foreign cluster, the headers to
  * respond with for a predecessor or `any`, or null if it names this cluster or none.
  */
-export function judgeCluster(
+export function checkCluster(
   { clusterId, formers }: Lineage,
-  meant: string | string[] | undefined,
+  wanted: string | string[] | undefined,
 ): EvenkeelError | Readonly<Record<string, string>> | null {
-  if (meant === undefined || meant === clusterId) return null;
+  if (wanted === undefined || wanted === clusterId) return null;
   const all = formers();
-  const at = all?.findIndex((former) => former.clusterId === meant) ?? -1;
-  if (at < 0 && meant !== ANY_CLUSTER) {
-    return all === null ? notKnownYet() : otherCluster(clusterId, meant);
+  const at = all?.findIndex((former) => former.clusterId === wanted) ?? -1;
+  if (at < 0 && wanted !== ANY_CLUSTER) {
+    return all === null ? notKnownYet() : otherCluster(clusterId, wanted);
   }
-  const told: Record<string, string> = { [ClusterHeader.cluster]: clusterId };
-  if (all !== null && all.length > 0) told[ClusterHeader.promotions] = `${all.length}`;
+  const headers: Record<string, string> = { [ClusterHeader.cluster]: clusterId };
+  if (all !== null && all.length > 0) headers[ClusterHeader.promotions] = `${all.length}`;
   if (at >= 0) {
     const times = all!.slice(at).map(({ resendFrom }) => BigInt(resendFrom));
-    told[ClusterHeader.resendFrom] = `${times.reduce((a, b) => (a < b ? a : b))}`;
+    headers[ClusterHeader.resendFrom] = `${times.reduce((a, b) => (a < b ? a : b))}`;
   }
-  return told;
+  return headers;
 }
 
 function notKnownYet(): EvenkeelError {
@@ -79,8 +79,8 @@ function notKnownYet(): EvenkeelError {
   return new EvenkeelError('unavailable', text, { nothingDone: true });
 }
 
-function otherCluster(own: string, meant: string | string[]): EvenkeelError {
-  const shown = /^[0-9a-f]{32}$/.test(String(meant)) ? String(meant) : 'one with an invalid id';
+function otherCluster(own: string, wanted: string | string[]): EvenkeelError {
+  const shown = /^[0-9a-f]{32}$/.test(String(wanted)) ? String(wanted) : 'one with an invalid id';
   return new EvenkeelError(
     'other_cluster',
     `other_cluster: this is cluster ${own}, which is neither the client's cluster, ${shown}, nor its successor; nothing was done. Check the addresses, and for a command EVENKEEL_CLIENT. If the cluster was restored from a backup, restart the program (with the new clusterId, if it sets one), and send again what it booked after that backup`,

@@ -14,17 +14,17 @@ import { trialBalanceHandler } from './trial-balance.ts';
 export function clusterHandlers(deps: ServiceDeps) {
   const { gateway, ledgers, access, topology, onDefect } = deps;
   const { method } = Cluster;
-  const answer = asyncHandlers(onDefect);
+  const handle = asyncHandlers(onDefect);
   const change = <Input extends DescMessage>(
     changed: { readonly input: Input; readonly output: DescMessage },
     changeOf: (request: MessageShape<Input>) => ClusterChange,
   ) =>
-    answer(changed, async (request, caller, left) => {
-      const asked = changeOf(request);
-      if (asked.change === 'addServer' || asked.change === 'removeServers') {
-        await access.administration.assertMayDoAlone(caller, asked);
+    handle(changed, async (request, caller, signal) => {
+      const wanted = changeOf(request);
+      if (wanted.change === 'addServer' || wanted.change === 'removeServers') {
+        await access.administration.assertMayDoAlone(caller, wanted);
       }
-      await changeCluster(deps, asked, left);
+      await changeCluster(deps, wanted, signal);
       return {};
     });
   const infoOf = (ledger: LedgerDefinition) => ledgerInfoOf(ledger, access.authority.state);
@@ -91,12 +91,12 @@ export function clusterHandlers(deps: ServiceDeps) {
 export function changeCluster(
   { changes }: ServiceDeps,
   change: ClusterChange,
-  left: AbortSignal,
+  signal: AbortSignal,
 ): Promise<void> {
   return new Promise((resolve, reject) => {
-    left.throwIfAborted();
+    signal.throwIfAborted();
     const handle = changes.make(change, (error) => (error === null ? resolve() : reject(error)));
-    left.addEventListener('abort', () => handle.cancel());
+    signal.addEventListener('abort', () => handle.cancel());
   });
 }
 

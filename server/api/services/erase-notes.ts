@@ -6,7 +6,7 @@ import { ERASED_IDS_MAX } from '../../core/limits.ts';
 import type { NoteErasureOperation } from '../../core/registry/access-change.ts';
 import type { Caller } from '../access/caller.ts';
 import { asyncHandlers } from './method-handler.ts';
-import { answerOf, findNoteCopies, idWordsOf, type NoteCopies } from './note-copies.ts';
+import { callGateway, findNoteCopies, idWordsOf, type NoteCopies } from './note-copies.ts';
 import type { ServiceDeps } from './register.ts';
 
 /** Number of transfer ids that fit into one line of the access log. */
@@ -23,7 +23,7 @@ const PRECEDENCE = [ErasureStatus.erased, ErasureStatus.alreadyErased, ErasureSt
  */
 export function eraseNotesHandler(deps: ServiceDeps) {
   const { authority, administration } = deps.access;
-  return asyncHandlers(deps.onDefect)(Ledger.method.eraseNotes, async ({ ids }, caller, left) => {
+  return asyncHandlers(deps.onDefect)(Ledger.method.eraseNotes, async ({ ids }, caller, signal) => {
     if (ids.length < 1 || ids.length > ERASED_IDS_MAX) {
       throw invalid(
         `ids: ${ids.length}, must be 1 .. ${ERASED_IDS_MAX}; send more in further calls`,
@@ -34,11 +34,11 @@ export function eraseNotesHandler(deps: ServiceDeps) {
     const { complies } = caller.rights();
     const isAllowed = (ledger: number) => complies.touches(ledger);
     const isDryRun = authority.state.fourEyes;
-    const joined = (some: typeof given, onlyLooks: boolean) =>
-      administration.tries.join(
-        ['eraseNotes', caller.name, some, [...complies.words], onlyLooks],
-        left,
-        (ended) => erase(deps, caller, some, isAllowed, onlyLooks, ended),
+    const joined = (some: typeof given, dryRun: boolean) =>
+      administration.inFlight.join(
+        ['eraseNotes', caller.name, some, [...complies.words], dryRun],
+        signal,
+        (ended) => erase(deps, caller, some, isAllowed, dryRun, ended),
       );
     const results = await joined(given, isDryRun);
     const transfers = withNotes(given, results);
@@ -60,9 +60,9 @@ export function eraseApproved(
   deps: ServiceDeps,
   caller: Caller,
   { transfers, ledgers }: NoteErasureOperation,
-  left: AbortSignal,
+  signal: AbortSignal,
 ): Promise<unknown> {
-  return erase(deps, caller, transfers, (ledger) => ledgers.includes(ledger), false, left);
+  return erase(deps, caller, transfers, (ledger) => ledgers.includes(ledger), false, signal);
 }
 
 async function erase(
@@ -71,26 +71,26 @@ async function erase(
   transfers: readonly string[],
   isAllowed: (ledger: number) => boolean,
   isDryRun: boolean,
-  left: AbortSignal,
+  signal: AbortSignal,
 ): Promise<readonly ErasureResult[]> {
-  const copies = await findNoteCopies(gateway, transfers.map(BigInt), isAllowed, left);
+  const copies = await findNoteCopies(gateway, transfers.map(BigInt), isAllowed, signal);
   const all = [...new Set(copies.flatMap(({ ids }) => ids))];
   const results = new Map<bigint, ErasureResult>();
   while (all.length > 0) {
     const part = all.splice(0, ERASED_IDS_MAX);
-    const answers = await answerOf<readonly ErasureResult[]>(left, (done) =>
+    const outcomes = await callGateway<readonly ErasureResult[]>(signal, (done) =>
       gateway.eraseNotes({ ids: idWordsOf(part), isAllowed, isDryRun }, done),
     );
-    for (const [i, id] of part.entries()) results.set(id, answers[i]!);
-    await record(caller, withNotes(part.map(hexOf), answers), isDryRun);
+    for (const [i, id] of part.entries()) results.set(id, outcomes[i]!);
+    await logIds(caller, withNotes(part.map(hexOf), outcomes), isDryRun);
     // Log the archived ones too, because the caller may go on to erase them in the backup.
-    const archived = part.filter((_, i) => answers[i]!.status === ErasureStatus.archived);
-    await record(caller, archived.map(hexOf), true);
+    const archived = part.filter((_, i) => outcomes[i]!.status === ErasureStatus.archived);
+    await logIds(caller, archived.map(hexOf), true);
   }
   return copies.map((one) => resultOf(one, results));
 }
 
-async function record(caller: Caller, noted: readonly string[], isDryRun: boolean): Promise<void> {
+async function logIds(caller: Caller, noted: readonly string[], isDryRun: boolean): Promise<void> {
   const what = isDryRun ? 'asked to erase the notes of' : 'erased the notes of';
   for (let from = 0; from < noted.length; from += IDS_PER_LINE) {
     await caller.writeLine(

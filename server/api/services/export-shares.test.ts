@@ -1,14 +1,14 @@
 import { EventEmitter, once } from 'node:events';
 import { status } from '@grpc/grpc-js';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { type Exporting, ExportStreams } from './audit-export.ts';
+import { type Exporter, ExportStreams } from './audit-export.ts';
 import { EXPORT_UNREAD_MS_MAX } from './limits.ts';
 
 it('leaves an export to a second name, and ends those that nobody reads', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   onTestFinished(() => void vi.useRealTimers());
   const next = async () => ({ path: 'a', bytes: new Uint8Array(1) });
-  const audit = { backup: async () => ({ next, close: () => {} }) } as unknown as Exporting;
+  const audit = { backup: async () => ({ next, close: () => {} }) } as unknown as Exporter;
   const streams = new ExportStreams(audit, () => {});
   /** Gives the stream once its first piece is sent, which is never read, or once it is refused. */
   const open = async (name: string) => {

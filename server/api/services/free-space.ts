@@ -5,7 +5,7 @@ import type { LayoutPlan } from '../../core/placement/request.ts';
 import { withReconnect } from '../../system/net/reconnect.ts';
 
 /** Calls GetTopology on the server at this address. */
-export type AskTopology = (address: string) => Promise<GetTopologyResponse>;
+export type FetchTopology = (address: string) => Promise<GetTopologyResponse>;
 
 type Unit = GetTopologyResponse['units'][number];
 type ViewOf = (server: number) => Promise<GetTopologyResponse>;
@@ -16,26 +16,26 @@ type ViewOf = (server: number) => Promise<GetTopologyResponse>;
  * that move away don't count as free space, because they may go last.
  */
 export async function assertFreeSpace(
-  own: GetTopologyResponse,
-  ask: AskTopology,
+  local: GetTopologyResponse,
+  ask: FetchTopology,
   { moves, keepers }: LayoutPlan,
 ): Promise<void> {
-  const viewOf = viewsBy(own, ask);
+  const viewOf = viewsBy(local, ask);
   // A unit without a placement is on all servers already.
-  const placed = own.units.filter(({ placement }) => placement !== undefined);
+  const placed = local.units.filter(({ placement }) => placement !== undefined);
   const gaining = new Set([
     ...moves.flatMap(({ from, to }) => (from.length === 0 ? [] : without(to, from))),
-    ...(placed.length === 0 ? [] : without(keepers, own.keepers)),
+    ...(placed.length === 0 ? [] : without(keepers, local.keepers)),
   ]);
   const aimOf = ({ id, placement }: Unit) =>
     moves.find(({ unit }) => unit === id)?.to ?? [...placement!.servers, ...placement!.goal];
   for (const server of gaining) {
     const units = placed.filter((unit) => keepers.includes(server) || aimOf(unit).includes(server));
-    await assertTakes(viewOf, server, units);
+    await assertFits(viewOf, server, units);
   }
 }
 
-async function assertTakes(viewOf: ViewOf, server: number, units: readonly Unit[]): Promise<void> {
+async function assertFits(viewOf: ViewOf, server: number, units: readonly Unit[]): Promise<void> {
   const target = await viewOf(server).catch((cause: Error) => {
     const text = `server_silent: server ${server} does not report its free space (${cause.message}); start it, or choose another`;
     throw new EvenkeelError('server_silent', text, { cause });
@@ -75,10 +75,10 @@ function replicaIn({ units }: GetTopologyResponse, unit: number): Unit | undefin
 }
 
 /** Returns a function that fetches a server's view of the topology, at most once per server. */
-function viewsBy(own: GetTopologyResponse, ask: AskTopology): ViewOf {
-  const views = new Map([[own.serverId, Promise.resolve(own)]]);
+function viewsBy(local: GetTopologyResponse, ask: FetchTopology): ViewOf {
+  const views = new Map([[local.serverId, Promise.resolve(local)]]);
   return async (server) => {
-    const address = own.servers.find(({ id }) => id === server)?.address;
+    const address = local.servers.find(({ id }) => id === server)?.address;
     if (address === undefined) throw new Error('its address is not known here yet');
     const view = views.get(server) ?? withReconnect(() => ask(address));
     views.set(server, view);

@@ -9,7 +9,7 @@ const OPENING_PATH = `/${Bank.typeName}/${Bank.method.openInstitution.name}`;
  * into each call, so this patches the raw call, and must run before any interceptor that wraps
  * that.
  */
-export const takeLargeFiles: ServerInterceptor = ({ path }, call) => {
+export const allowLargeFiles: ServerInterceptor = ({ path }, call) => {
   if (path === OPENING_PATH) {
     Reflect.set(call, 'maxReceiveMessageSize', OPENING_REQUEST_BYTES_MAX);
     Reflect.set(Reflect.get(call, 'decoder'), 'maxReadMessageLength', OPENING_REQUEST_BYTES_MAX);

@@ -23,18 +23,18 @@ import type { ServiceDeps } from './register.ts';
  */
 export function layoutHandlers(deps: ServiceDeps) {
   const { method } = Cluster;
-  const answer = asyncHandlers(deps.onDefect);
-  const answerWithUrl = asyncHandlers(deps.onDefect, ARBITER_URL_CHARS_MAX);
-  const make = async (asked: LayoutChange, caller: Caller, left: AbortSignal) => {
+  const handle = asyncHandlers(deps.onDefect);
+  const handleWithUrl = asyncHandlers(deps.onDefect, ARBITER_URL_CHARS_MAX);
+  const make = async (asked: LayoutChange, caller: Caller, signal: AbortSignal) => {
     if (isLayoutOperation(asked)) await deps.access.administration.assertMayDoAlone(caller, asked);
-    return changeLayout(deps, asked, randomUUID(), left);
+    return changeLayout(deps, asked, randomUUID(), signal);
   };
   const change = <Input extends DescMessage>(
     changed: { readonly input: Input; readonly output: DescMessage },
     changeOf: (request: MessageShape<Input>) => LayoutChange,
   ) =>
-    answer(changed, async (request, caller, left) => {
-      await make(changeOf(request), caller, left);
+    handle(changed, async (request, caller, signal) => {
+      await make(changeOf(request), caller, signal);
       return {};
     });
   return {
@@ -51,33 +51,33 @@ export function layoutHandlers(deps: ServiceDeps) {
       ...(newLeaderWeight.case !== undefined && { leaderWeight: newLeaderWeight.value }),
     })),
     RemoveZone: change(method.removeZone, ({ zone }) => ({ change: 'removeZone', zone })),
-    MoveUnit: answer(
+    MoveUnit: handle(
       method.moveUnit,
-      async ({ unitId, fromServerId, toServerId }, caller, left) => {
+      async ({ unitId, fromServerId, toServerId }, caller, signal) => {
         const move = {
           change: 'moveUnit',
           unit: unitId,
           from: fromServerId,
           to: toServerId,
         } as const;
-        return planMessage(await make(move, caller, left));
+        return planMessage(await make(move, caller, signal));
       },
     ),
-    PlaceUnit: answer(method.placeUnit, async ({ unitId: unit, zones }, caller, left) =>
-      planMessage(await make({ change: 'placeUnit', unit, zones }, caller, left)),
+    PlaceUnit: handle(method.placeUnit, async ({ unitId: unit, zones }, caller, signal) =>
+      planMessage(await make({ change: 'placeUnit', unit, zones }, caller, signal)),
     ),
-    BalanceUnits: answer(method.balanceUnits, async ({ apply, copies }, caller, left) => {
+    BalanceUnits: handle(method.balanceUnits, async ({ apply, copies }, caller, signal) => {
       const change = { change: 'balance', ...(copies > 0 && { copies }) } as const;
-      if (apply) return planMessage(await make(change, caller, left));
-      return planMessage(await ask(deps, { id: randomUUID(), change, isTrial: true }, left));
+      if (apply) return planMessage(await make(change, caller, signal));
+      return planMessage(await submit(deps, { id: randomUUID(), change, isTrial: true }, signal));
     }),
-    SetKeepers: answer(method.setKeepers, async ({ serverIds: keepers, none }, caller, left) => {
+    SetKeepers: handle(method.setKeepers, async ({ serverIds: keepers, none }, caller, signal) => {
       if (none !== (keepers.length === 0))
         throw invalid('server_ids: name one or two servers, or else set none');
-      await make({ change: 'setKeepers', keepers }, caller, left);
+      await make({ change: 'setKeepers', keepers }, caller, signal);
       return {};
     }),
-    Survive: answerWithUrl(method.survive, async ({ survives, arbiter }, caller, left) => {
+    Survive: handleWithUrl(method.survive, async ({ survives, arbiter }, caller, signal) => {
       if (survives !== Survives.ZONE && survives !== Survives.CITY)
         throw invalid('survives: must be zone or city');
       const change: LayoutChange = {
@@ -85,10 +85,10 @@ export function layoutHandlers(deps: ServiceDeps) {
         survives: survives === Survives.CITY ? 'city' : 'zone',
         ...(arbiter !== '' && { arbiter }),
       };
-      await make(change, caller, left);
+      await make(change, caller, signal);
       return {};
     }),
-    ProbeArbiter: answerWithUrl(method.probeArbiter, async ({ url, probeId }) => {
+    ProbeArbiter: handleWithUrl(method.probeArbiter, async ({ url, probeId }) => {
       const wrong = PROBE_ID.test(probeId) ? arbiterProblem(url) : 'probe_id: must be a UUID';
       if (wrong !== null) throw invalid(wrong);
       const { wins, problem } = await deps.probeArbiter(url, probeId);
@@ -105,40 +105,40 @@ export async function changeLayout(
   deps: ServiceDeps,
   change: LayoutChange,
   id: string,
-  left: AbortSignal,
+  signal: AbortSignal,
 ): Promise<LayoutPlan> {
   if (['moveUnit', 'placeUnit', 'balance', 'setKeepers'].includes(change.change)) {
     // Make a dry run first, because the registry's own refusals say more than a lack of free space.
-    const plan = await ask(deps, { id, change, isTrial: true }, left);
+    const plan = await submit(deps, { id, change, isTrial: true }, signal);
     await assertFreeSpace(deps.topology(), deps.askTopology, plan);
   }
   if (change.change === 'survive' && change.arbiter !== undefined) {
     const { arbiter } = change;
-    await ask(deps, { id, change, isTrial: true }, left);
-    await deps.access.administration.tries.join(change, left, () =>
+    await submit(deps, { id, change, isTrial: true }, signal);
+    await deps.access.administration.inFlight.join(change, signal, () =>
       assertFit(arbiter, deps.topology().servers, (address, probeId) =>
         withReconnect(() => deps.probeArbiter(arbiter, probeId, address)),
       ),
     );
   }
-  return ask(deps, { id, change, isTrial: false }, left);
+  return submit(deps, { id, change, isTrial: false }, signal);
 }
 
 /**
  * Submits a layout request to the cluster registry, and returns its plan. Stops retrying when
  * `signal` is aborted.
  */
-function ask(
+function submit(
   { changes }: ServiceDeps,
   request: LayoutRequest,
-  left: AbortSignal,
+  signal: AbortSignal,
 ): Promise<LayoutPlan> {
   return new Promise((resolve, reject) => {
-    left.throwIfAborted();
+    signal.throwIfAborted();
     const handle = changes.changeLayout(request, (error, plan) =>
       plan === null ? reject(error!) : resolve(plan),
     );
-    left.addEventListener('abort', () => handle.cancel());
+    signal.addEventListener('abort', () => handle.cancel());
   });
 }
 

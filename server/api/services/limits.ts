@@ -2,7 +2,7 @@
 export const REQUEST_BYTES_MAX = 1_310_720;
 
 /** Maximum size of a response to third-party clients: gRPC's default limit on received messages. */
-export const ANSWER_BYTES_MAX = 4 << 20;
+export const RESPONSE_BYTES_MAX = 4 << 20;
 
 /**
  * Maximum size of a signed checkpoint (a C2SP signed note) in a request. It has a line of about 100
@@ -27,7 +27,7 @@ export const STREAM_WAITING_MAX = 256;
  * Maximum single-transfer messages of a stream that are coalesced before they enter the admission
  * queue.
  */
-export const STREAM_BUNDLED_MAX = 1_024;
+export const STREAM_COALESCED_MAX = 1_024;
 
 /** The HTTP/2 flow-control window, for each stream and each connection. */
 export const WINDOW_BYTES = 4 << 20;
@@ -64,31 +64,31 @@ export const HEADER_BYTES_MAX = 16 << 10;
  * Memory limit for partly received requests, about 100 of the largest. Beyond it, requests are
  * ended, starting with the connection that has held the most for longest.
  */
-export const UNFINISHED_BYTES_MAX = 128 << 20;
+export const PARTIAL_BYTES_MAX = 128 << 20;
 /**
  * Node's memory overhead for each buffered chunk of a request. It is counted because a client may
  * send one byte at a time.
  */
-export const PIECE_BYTES = 256;
+export const CHUNK_OVERHEAD = 256;
 /**
  * Interval of the sweep for stalled requests and lingering connections. Their timeouts are counted
  * in sweeps.
  */
-export const UNFINISHED_LOOK_MS = 1_000;
+export const SWEEP_MS = 1_000;
 /** Number of 1-second sweeps without a new byte after which an incomplete request is ended. */
-export const STANDSTILL_LOOKS_MAX = 30;
+export const STALL_SWEEPS_MAX = 30;
 /** Number of 1-second sweeps after which a request that is still trickling in is ended. */
-export const TRICKLE_LOOKS_MAX = 300;
+export const TRICKLE_SWEEPS_MAX = 300;
 /**
  * Number of 1-second sweeps that a connection ended by the server may wait for its client to read
  * the rest.
  */
-export const CLOSING_LOOKS_MAX = 10;
+export const CLOSING_SWEEPS_MAX = 10;
 /**
  * Number of 1-second sweeps after which a connection with a refused certificate is closed
  * gracefully.
  */
-export const REFUSED_LOOKS_MAX = 5;
+export const REFUSED_SWEEPS_MAX = 5;
 
 /**
  * Maximum WatchEvents streams per server. Each holds a message of at most 256 KiB (1 MiB with
@@ -117,7 +117,7 @@ export const EXPORTED_UNITS_MAX = 4;
 /**
  * Interval at which caught-up event streams poll for new events. One poll costs two comparisons.
  */
-export const WATCH_LOOK_MS = 25;
+export const WATCH_POLL_MS = 25;
 /**
  * Interval at which an event stream that reports being caught up asks the unit's leader for its
  * current position.
@@ -132,7 +132,7 @@ export const WATCH_CURSOR_MS = 3_600_000;
  * Fraction of a full server's connections that may stay unauthenticated without being evicted
  * first. A caller with a token is unauthenticated until its first call, and needs time to make it.
  */
-export const STRANGERS_SHARE = 1 / 8;
+export const ANONYMOUS_RATIO = 1 / 8;
 
 /** Maximum concurrent calls of the service Bank per server, shared fairly among callers. */
 export const BANK_CALLS_MAX = 1_024;
@@ -166,9 +166,9 @@ export const REFUSED_BYTES_COUNTED_MAX = 64 << 10;
 /**
  * Burst allowance for a caller's refused requests, as time at the rate REFUSED_BYTES_PER_SECOND.
  */
-export const REFUSED_SAVED_MS = 8_000;
+export const REFUSED_BURST_MS = 8_000;
 /**
  * Maximum delay of the error for a refused request. A caller that owes more delay has its large
  * requests refused unread.
  */
-export const REFUSAL_HELD_MS_MAX = 2_000;
+export const REFUSAL_DELAY_MS_MAX = 2_000;

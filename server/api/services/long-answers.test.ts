@@ -13,7 +13,7 @@ import {
   TRANSFER_BYTES_MAX,
 } from '../../core/codec/records.ts';
 import { LEDGERS_MAX, READ_ROWS_MAX, SERVERS_MAX } from '../../core/limits.ts';
-import { ANSWER_BYTES_MAX } from './limits.ts';
+import { RESPONSE_BYTES_MAX } from './limits.ts';
 import { Harness, TOPOLOGY } from './testing/harness.ts';
 
 const UNITS_MAX = 256;
@@ -24,7 +24,7 @@ it('as many rows as a call gives, each as long as it may be, are within what cli
   const statement = TRANSFER_BYTES_MAX + BALANCES_BYTES_MAX;
   const results = 2 * BALANCES_BYTES_MAX;
   for (const bytes of [ACCOUNT_BYTES_MAX, statement, results]) {
-    expect(READ_ROWS_MAX * (bytes + ROW_BYTES_MAX)).toBeLessThan(ANSWER_BYTES_MAX);
+    expect(READ_ROWS_MAX * (bytes + ROW_BYTES_MAX)).toBeLessThan(RESPONSE_BYTES_MAX);
   }
 });
 
@@ -39,7 +39,7 @@ it('the largest cluster with the most ledgers is within what clients take', () =
     units: many(UNITS_MAX, { ...unit!, voters: many(SERVERS_MAX, 65_535) }),
   });
   expect(length).toBeGreaterThan(500_000);
-  expect(length).toBeLessThan(ANSWER_BYTES_MAX);
+  expect(length).toBeLessThan(RESPONSE_BYTES_MAX);
 });
 
 /** The balance has long sums, so that fewer pairs make a long answer. */
@@ -80,5 +80,5 @@ it('a trial balance of many units comes in pages, and whole to those alone that 
   });
   onTestFinished(() => ours.close());
   const bytes = await server.callRaw('Cluster/GetTrialBalance', Buffer.alloc(0), {}, ours);
-  expect(bytes.length).toBeGreaterThan(ANSWER_BYTES_MAX);
+  expect(bytes.length).toBeGreaterThan(RESPONSE_BYTES_MAX);
 });

@@ -4,7 +4,7 @@ import { decodeRequest, encodeMessage } from '../../core/codec/messages.ts';
 import type { EvenkeelError } from '../../core/error.ts';
 import type { RequestHandle } from '../../core/gateway/api.ts';
 import type { Caller } from '../access/caller.ts';
-import { handler, type Report } from './unary.ts';
+import { type OnDefect, unaryHandler } from './unary.ts';
 
 /**
  * Completes a call with an error, or with the message that `response` builds. Omit `response` for
@@ -24,7 +24,7 @@ const ANSWERED: RequestHandle = { cancel: () => {} };
  */
 export function methodHandler<Input extends DescMessage, Output extends DescMessage>(
   { input, output }: { readonly input: Input; readonly output: Output },
-  report: Report,
+  report: OnDefect,
   start: (
     request: MessageShape<Input>,
     reply: Reply<Output>,
@@ -32,7 +32,7 @@ export function methodHandler<Input extends DescMessage, Output extends DescMess
   ) => RequestHandle | null,
   textBytesMax?: number,
 ): handleUnaryCall<Buffer, Buffer> {
-  return handler(null, report, (bytes, reply, caller) => {
+  return unaryHandler(null, report, (bytes, reply, caller) => {
     const answer: Reply<Output> = (error, response) => {
       if (error !== null) reply(error);
       else reply(null, () => encodeMessage(output, response?.()));
@@ -45,22 +45,22 @@ export function methodHandler<Input extends DescMessage, Output extends DescMess
  * Returns a factory for unary handlers written as async functions. Their `signal` is aborted when
  * the caller disconnects or times out.
  */
-export function asyncHandlers(report: Report, textBytesMax?: number) {
+export function asyncHandlers(report: OnDefect, textBytesMax?: number) {
   return <Input extends DescMessage, Output extends DescMessage>(
     method: { readonly input: Input; readonly output: Output },
     respond: (
       request: MessageShape<Input>,
       caller: Caller,
-      left: AbortSignal,
+      signal: AbortSignal,
     ) => Promise<MessageInitShape<Output>>,
   ) => {
     const start = (request: MessageShape<Input>, reply: Reply<Output>, caller: Caller) => {
-      const leaving = new AbortController();
-      respond(request, caller, leaving.signal).then(
+      const aborter = new AbortController();
+      respond(request, caller, aborter.signal).then(
         (response) => reply(null, () => response),
         reply,
       );
-      return { cancel: () => leaving.abort() };
+      return { cancel: () => aborter.abort() };
     };
     return methodHandler(method, report, start, textBytesMax);
   };

@@ -41,17 +41,17 @@ export function findNoteCopies(
   gateway: Gateway,
   ids: readonly bigint[],
   isAllowed: (ledger: number) => boolean,
-  left: AbortSignal,
+  signal: AbortSignal,
 ): Promise<NoteCopies[]> {
   const lookUp = async (wanted: readonly bigint[]): Promise<Uint32Array[]> => {
-    const words = await answerOf<Uint32Array>(left, (done) =>
+    const words = await callGateway<Uint32Array>(signal, (done) =>
       gateway.lookupTransfers(idWordsOf(wanted), wanted.length, (error, found) =>
         done(error instanceof ArchivedError ? null : error, found),
       ),
     );
     return rowsOf(words).filter((row) => isAllowed(row[TransferWord.ledger]!));
   };
-  return copiesIn({ lookUp, membersOf: (head) => membersOf(gateway, head, left) }, ids);
+  return copiesIn({ lookUp, membersOf: (head) => membersOf(gateway, head, signal) }, ids);
 }
 
 /**
@@ -81,7 +81,7 @@ export async function copiesIn(source: CopySource, ids: readonly bigint[]): Prom
 async function membersOf(
   gateway: Gateway,
   head: Uint32Array,
-  left: AbortSignal,
+  signal: AbortSignal,
 ): Promise<NoteCopies> {
   const { id } = fieldsOf(head);
   const read = async (pastHorizon: boolean): Promise<NoteCopies> => {
@@ -97,7 +97,7 @@ async function membersOf(
     const ids: bigint[] = [];
     let pageToken: Uint8Array = new Uint8Array(0);
     do {
-      const [words, next] = await answerOf<[Uint32Array, Uint8Array]>(left, (done) =>
+      const [words, next] = await callGateway<[Uint32Array, Uint8Array]>(signal, (done) =>
         gateway.queryTransfers({ ...query, pageToken }, (error, ...page) => done(error, page)),
       );
       const noted = rowsOf(words)
@@ -119,18 +119,18 @@ export function idWordsOf(ids: readonly bigint[]): Uint32Array {
 }
 
 /** Turns a gateway request into a promise, and cancels the request when `signal` is aborted. */
-export function answerOf<Answer>(
-  left: AbortSignal,
-  ask: (done: (error: Error | null, answer: Answer) => void) => RequestHandle,
-): Promise<Answer> {
+export function callGateway<Result>(
+  signal: AbortSignal,
+  send: (done: (error: Error | null, result: Result) => void) => RequestHandle,
+): Promise<Result> {
   return new Promise((resolve, reject) => {
-    left.throwIfAborted();
+    signal.throwIfAborted();
     const cancel = () => handle.cancel();
-    const handle = ask((error, answer) => {
-      left.removeEventListener('abort', cancel);
-      if (error === null) resolve(answer);
+    const handle = send((error, result) => {
+      signal.removeEventListener('abort', cancel);
+      if (error === null) resolve(result);
       else reject(error);
     });
-    left.addEventListener('abort', cancel);
+    signal.addEventListener('abort', cancel);
   });
 }

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { TransferWord } from '../../../ledger/layout.ts';
 import { type Grant, unlimitedGrant } from '../../core/access/grant.ts';
 import { rightsOf } from '../../core/access/rights.ts';
-import type { IsInside } from '../../core/access/scope.ts';
+import type { IsInScope } from '../../core/access/scope.ts';
 import { CROSSING_WORDS, CrossingWord } from '../../core/unit/open-crossings.ts';
 import { openCrossingsPage } from './open-crossings.ts';
 
@@ -13,7 +13,7 @@ for (const field of ['id', 'debitAccountId', 'creditAccountId', 'amount', 'ledge
 }
 
 /** Account 2 has code 2000. This server has no replica with account 1. */
-const isInside: IsInside = (scope, ids, at) => (ids[at] === 2 ? scope.has(978, 2000) : undefined);
+const isInside: IsInScope = (scope, ids, at) => (ids[at] === 2 ? scope.has(978, 2000) : undefined);
 const reader = (limits: Partial<Grant>): Grant => ({ ...unlimitedGrant('a', 'reader'), ...limits });
 
 function seenWith(grant: Grant) {

@@ -7,7 +7,7 @@ import {
 } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { ALL_LEDGERS } from '../../core/access/grant.ts';
 import type { Rights } from '../../core/access/rights.ts';
-import type { IsInside } from '../../core/access/scope.ts';
+import type { IsInScope } from '../../core/access/scope.ts';
 import { bytesAt } from '../../core/codec/values.ts';
 import { CROSSING_WORDS, CrossingWord } from '../../core/unit/open-crossings.ts';
 
@@ -19,7 +19,7 @@ export function openCrossingsPage(
   rows: Uint32Array,
   limit: number,
   rights: Rights,
-  isInside: IsInside,
+  isInside: IsInScope,
 ): MessageInitShape<typeof ListOpenCrossingsResponseSchema> {
   const count = rows.length / CROSSING_WORDS;
   const crossings = Array.from({ length: Math.min(limit, count) }, (_, index) => {
@@ -49,7 +49,7 @@ export function openCrossingsPage(
  * up only in local replicas, because the list is needed when a unit is down, and must not wait for
  * one.
  */
-function mayRead(rows: Uint32Array, record: number, rights: Rights, isInside: IsInside): boolean {
+function mayRead(rows: Uint32Array, record: number, rights: Rights, isInside: IsInScope): boolean {
   const ledgers = [ALL_LEDGERS, rows[record + TransferWord.ledger]!];
   const readsLedger = rights.grants.some(
     ({ role, ledger, codes }) =>

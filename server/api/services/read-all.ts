@@ -11,9 +11,9 @@ import { ALL_LEDGERS } from '../../core/access/grant.ts';
 import { encodeMessage } from '../../core/codec/messages.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { Caller } from '../access/caller.ts';
+import { headersFor } from './authorizer.ts';
 import type { BankDeps } from './bank.ts';
 import { RelayedAgent } from './bank-agent.ts';
-import { headersFor } from './gate.ts';
 
 /**
  * Makes an in-process call to this server as a reader of all ledgers. Rejects with `unavailable` if
@@ -33,28 +33,28 @@ export type ReadAllDeps = Pick<BankDeps, 'access' | 'handlerOf'>;
 export function readAllFor(
   { access, handlerOf }: ReadAllDeps,
   caller: Caller,
-  left: AbortSignal,
+  signal: AbortSignal,
 ): ReadAll {
-  return readAs(new RelayedAgent(access, caller, [ALL_LEDGERS]), handlerOf, left);
+  return readAs(new RelayedAgent(access, caller, [ALL_LEDGERS]), handlerOf, signal);
 }
 
 /** Returns a function that makes in-process calls to this server's handlers as `reader`. */
 export function readAs(
   reader: Caller,
   handlerOf: ReadAllDeps['handlerOf'],
-  left: AbortSignal,
+  signal: AbortSignal,
 ): ReadAll {
   const metadata = headersFor(reader);
   const getDeadline = () => Number.POSITIVE_INFINITY;
-  return (method, asked) =>
+  return (method, message) =>
     new Promise((resolve, reject) => {
-      left.throwIfAborted();
-      const request = encodeMessage(method.input, asked);
+      signal.throwIfAborted();
+      const request = encodeMessage(method.input, message);
       const call = Object.assign(new EventEmitter(), { request, metadata, getDeadline });
       const cancel = () => call.emit('cancelled');
-      left.addEventListener('abort', cancel);
+      signal.addEventListener('abort', cancel);
       handlerOf(method)(call as never, (error, response) => {
-        left.removeEventListener('abort', cancel);
+        signal.removeEventListener('abort', cancel);
         cancel();
         if (error === null) resolve(fromBinary(method.output, response!));
         else reject(new EvenkeelError('unavailable', `the books can't be read: ${error.details}`));

@@ -15,32 +15,32 @@ import { Audit as AuditService } from '../../../proto/evenkeel/v1/audit_pb.ts';
 import { Bank } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { Cluster, type GetTopologyResponse } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
-import type { Probed } from '../../arbiter/fitness.ts';
+import type { BucketProbe } from '../../arbiter/fitness.ts';
 import type { Audit } from '../../audit/audit.ts';
 import type { Gateway } from '../../core/gateway/api.ts';
 import type { ClusterChanges } from '../../core/gateway/cluster-changes.ts';
 import type { Ledgers } from '../../core/gateway/ledgers.ts';
 import { Slab } from '../../core/gateway/slab.ts';
 import type { ArchiveOperation } from '../../core/registry/access-change.ts';
-import { plainStatuses } from '../../system/net/plain-statuses.ts';
-import type { AccessParts } from '../access/access.ts';
-import { Allowances } from '../access/allowance.ts';
+import { sanitizeStatuses } from '../../system/net/sanitize-statuses.ts';
+import type { AccessDeps } from '../access/access.ts';
+import { RateLimits } from '../access/rate-limit.ts';
 import { JobThread } from '../jobs/thread.ts';
 import { accessHandlers } from './access.ts';
 import { accessLogHandlers } from './access-log.ts';
 import { openQueues } from './admission-queues.ts';
 import { archiveHandlers } from './archive.ts';
 import { auditHandlers } from './audit.ts';
+import type { Authorizer } from './authorizer.ts';
 import { type BankDeps, bankHandlers, relayEventsHandler } from './bank.ts';
 import { clusterHandlers } from './cluster.ts';
 import { clusterCheck, type Lineage } from './cluster-check.ts';
 import { definitionOf } from './definitions.ts';
 import { eraseNotesHandler } from './erase-notes.ts';
 import { codeErrors, codeUnknownMethods } from './error-codes.ts';
-import type { AskTopology } from './free-space.ts';
-import type { Gate } from './gate.ts';
+import type { FetchTopology } from './free-space.ts';
 import { type HealthName, knownHealthNames } from './health-names.ts';
-import { takeLargeFiles } from './large-files.ts';
+import { allowLargeFiles } from './large-files.ts';
 import { layoutHandlers } from './layout.ts';
 import {
   CALLS_PER_CONNECTION_MAX,
@@ -53,11 +53,11 @@ import type { ReadAll } from './read-all.ts';
 import { fileDescriptors } from './reflection.ts';
 import { takeSubmitBodies } from './stream-input.ts';
 import { SubmitStream } from './submit.ts';
-import { type Report, unaryHandlers } from './unary.ts';
-import { type Feeds, WatchStreams } from './watch.ts';
+import { type OnDefect, unaryHandlers } from './unary.ts';
+import { type EventFeeds, WatchStreams } from './watch.ts';
 
 export const SERVER_OPTIONS: ServerOptions = {
-  interceptors: [plainStatuses],
+  interceptors: [sanitizeStatuses],
   // Nobody can query channelz here, and it costs time for every call and message.
   'grpc.enable_channelz': 0,
   'grpc.max_receive_message_length': REQUEST_BYTES_MAX,
@@ -71,44 +71,48 @@ export const SERVER_OPTIONS: ServerOptions = {
  * Creates the gRPC server for clients, with its interceptors. It must be bound with the `guard` of
  * its connection limiter.
  */
-export function createUserServer(gate: Gate, lineage: Lineage, options = SERVER_OPTIONS): Server {
+export function createUserServer(
+  auth: Authorizer,
+  lineage: Lineage,
+  options = SERVER_OPTIONS,
+): Server {
   const interceptors = [
-    takeLargeFiles,
+    allowLargeFiles,
     codeErrors,
     ...(options.interceptors ?? []),
-    clusterCheck(gate.front, lineage),
-    gate.intercept,
+    clusterCheck(auth.limiter, lineage),
+    auth.intercept,
     knownHealthNames,
-    takeSubmitBodies(gate.front),
+    takeSubmitBodies(auth.limiter),
   ];
-  return codeUnknownMethods(new Server(gate.front.options({ ...options, interceptors })));
+  return codeUnknownMethods(new Server(auth.limiter.options({ ...options, interceptors })));
 }
 
 export interface ServiceDeps {
   readonly gateway: Gateway;
-  readonly access: AccessParts;
+  readonly access: AccessDeps;
   readonly ledgers: Ledgers;
   readonly changes: Pick<ClusterChanges, 'make' | 'changeLayout'>;
   readonly topology: () => GetTopologyResponse;
-  readonly askTopology: AskTopology;
+  readonly askTopology: FetchTopology;
   /**
    * Runs this server's part of a test of the arbiter's bucket or, given `address`, has that server
    * run its part.
    */
-  readonly probeArbiter: (url: string, probeId: string, address?: string) => Promise<Probed>;
+  readonly probeArbiter: (url: string, probeId: string, address?: string) => Promise<BucketProbe>;
   readonly calls: BankDeps['calls'];
-  readonly feeds: Feeds;
+  readonly feeds: EventFeeds;
   readonly slotOwners: Uint16Array;
   /** The audit log, or null if the server has none. */
   readonly audit: Audit | null;
   readonly archiving: {
     check(operation: ArchiveOperation, read: ReadAll): Promise<boolean>;
-    store(operation: ArchiveOperation, left: AbortSignal): Promise<void>;
-    reportFeed(caller: string, feed: string, beforeMs: number, left: AbortSignal): Promise<void>;
+    store(operation: ArchiveOperation, signal: AbortSignal): Promise<void>;
+    reportFeed(caller: string, feed: string, beforeMs: number, signal: AbortSignal): Promise<void>;
     reportBackup(timeMs: number): Promise<void>;
   };
   /** Receives unexpected errors, which clients see only as INTERNAL. */
-  readonly onDefect: Report;
+  readonly onDefect: OnDefect;
   /**
    * Receives the latency of each answered write request, and the number of messages that it
    * covered.
@@ -119,7 +123,7 @@ export interface ServiceDeps {
 export interface ServicesHandle {
   /** The worker for the service Bank. It must be closed when the server stops. */
   readonly jobs: JobThread;
-  readonly allowances: Allowances;
+  readonly rateLimits: RateLimits;
   /**
    * Sets the health status of the whole server (""), Ledger and Bank. They start as not serving.
    */
@@ -133,7 +137,7 @@ export function registerServices(server: Server, deps: ServiceDeps): ServicesHan
   const { gateway, feeds, onDefect } = deps;
   const slab = new Slab();
   const queues = openQueues(gateway, deps.onWritten);
-  const allowances = new Allowances(deps.access.authority);
+  const rateLimits = new RateLimits(deps.access.authority);
   const watches = new WatchStreams(feeds, gateway, onDefect);
   const jobs = new JobThread(JOBS_WORKER, onDefect);
   const handlers = new Map<DescService, UntypedServiceImplementation>();
@@ -145,21 +149,28 @@ export function registerServices(server: Server, deps: ServiceDeps): ServicesHan
     handlers.get(parent)![name] as handleUnaryCall<Buffer, Buffer>;
 
   serve(Ledger, {
-    ...unaryHandlers(queues, gateway, allowances, slab, onDefect),
+    ...unaryHandlers(queues, gateway, rateLimits, slab, onDefect),
     SubmitTransfers: (call: ServerDuplexStream<Buffer, Buffer>) => {
       new SubmitStream(call, {
         lookups: gateway,
         slab,
         slotOwners: deps.slotOwners,
         queue: queues.writes,
-        allowances,
+        rateLimits,
         report: onDefect,
       });
     },
     WatchEvents: watches.open,
     EraseNotes: eraseNotesHandler(deps),
   });
-  const bank = { access: deps.access, allowances, jobs, handlerOf, calls: deps.calls, onDefect };
+  const bank = {
+    access: deps.access,
+    allowances: rateLimits,
+    jobs,
+    handlerOf,
+    calls: deps.calls,
+    onDefect,
+  };
   serve(Bank, bankHandlers(bank));
   const RelayEvents = relayEventsHandler(bank);
   serve(Cluster, {
@@ -187,7 +198,7 @@ export function registerServices(server: Server, deps: ServiceDeps): ServicesHan
   let isServing = false;
   return {
     jobs,
-    allowances,
+    rateLimits,
     handlerOf,
     setServing(serving) {
       // The health service tells its watchers of each setStatus, changed or not.

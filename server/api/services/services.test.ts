@@ -201,13 +201,13 @@ describe('the Ledger service', () => {
 
   it('refuses calls while the gateway is full, and accepts them again afterwards', async () => {
     const lookUp = () => server.call('Ledger/LookupAccounts', { ids: [[1]] });
-    server.gateway.hasRoom = false;
+    server.gateway.hasCapacity = false;
     await expect(lookUp()).rejects.toMatchObject({ code: status.RESOURCE_EXHAUSTED });
     await expect(
       server.callRaw('Ledger/CreateTransfers', server.transfers(1)),
     ).rejects.toMatchObject({ code: status.RESOURCE_EXHAUSTED });
     expect(server.gateway.started).toBe(0);
-    server.gateway.hasRoom = true;
+    server.gateway.hasCapacity = true;
     expect(await lookUp()).toEqual({});
   });
 

@@ -8,9 +8,9 @@ import { until } from '../../../proto/testing/clock.ts';
 import { Audit } from '../../audit/audit.ts';
 import { UnitGateway } from '../../core/gateway/gateway.ts';
 import { Archiving } from '../../node/process/archiving.ts';
+import { SingleFlight } from '../access/single-flight.ts';
 import { GuardedCluster, ROOT, u128 } from '../access/testing/cluster.ts';
 import type { TestUser } from '../access/testing/user.ts';
-import { Tries } from '../access/tries.ts';
 
 const hash = 'ab'.repeat(32);
 const horizon = JSON.stringify({
@@ -41,7 +41,7 @@ async function retry(
   end: () => unknown,
   again = request,
 ) {
-  const { calls } = vi.spyOn(Tries.prototype, 'join').mock;
+  const { calls } = vi.spyOn(SingleFlight.prototype, 'join').mock;
   const first = root.open(method);
   first.send(request as never);
   first.call.end();
@@ -101,7 +101,7 @@ it('closes a request whose approver has left before its work was done', async ()
   const { number } = (await waiting())[0]!;
   const { promise, resolve } = Promise.withResolvers<number>();
   const rotate = vi.spyOn(Audit.prototype, 'rotateKeys').mockReturnValue(promise);
-  const { calls } = vi.spyOn(Tries.prototype, 'join').mock;
+  const { calls } = vi.spyOn(SingleFlight.prototype, 'join').mock;
   for (const index of [0, 1]) {
     const approval = ann.open(Access.method.approve);
     approval.send({ number });

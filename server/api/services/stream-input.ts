@@ -8,8 +8,8 @@ import {
 import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import { EvenkeelError } from '../../core/error.ts';
+import type { ConnectionLimiter } from './connection-limiter.ts';
 import { HEADER_BYTES } from './frames.ts';
-import type { Front } from './front.ts';
 import { REQUEST_BYTES_MAX } from './limits.ts';
 
 const SUBMIT_PATH = `/${Ledger.typeName}/${Ledger.method.submitTransfers.name}`;
@@ -45,9 +45,9 @@ export interface StreamInput {
  * grpc-js, which spends more on reading a message than the gateway does on booking it. Headers,
  * deadline, cancellation, responses and status stay with grpc-js.
  */
-export function takeSubmitBodies(front: Front): ServerInterceptor {
+export function takeSubmitBodies(limiter: ConnectionLimiter): ServerInterceptor {
   return ({ path }, call) => {
-    const { stream, headers } = front.arriving;
+    const { stream, headers } = limiter.arriving;
     const isCompressed = (headers['grpc-encoding'] ?? 'identity') !== 'identity';
     if (path !== SUBMIT_PATH || isCompressed) return call as ServerInterceptingCall;
     // Only grpc-js listens so far. It has paused the stream, and resumes it when the call has ended.
@@ -95,7 +95,7 @@ class BodyReader implements StreamInput {
    * The chunks of an incomplete message, which needs `#missingBytes` more before it is parsed
    * again.
    */
-  #pieces: Buffer[] = [];
+  #chunks: Buffer[] = [];
   #missingBytes = 0;
   #isPaused = true;
   #isClosed = false;
@@ -128,18 +128,18 @@ class BodyReader implements StreamInput {
   readonly close = (): void => {
     this.#isClosed = true;
     this.#bytes = NO_BYTES;
-    this.#pieces = [];
+    this.#chunks = [];
     this.#body.off('data', this.#receive).off('end', this.#deliver);
   };
 
   readonly #receive = (chunk: Buffer): void => {
-    if (this.#pieces.length === 0) this.#bytes = chunk;
+    if (this.#chunks.length === 0) this.#bytes = chunk;
     else {
-      this.#pieces.push(chunk);
+      this.#chunks.push(chunk);
       this.#missingBytes -= chunk.length;
       if (this.#missingBytes > 0) return;
-      this.#bytes = Buffer.concat(this.#pieces);
-      this.#pieces = [];
+      this.#bytes = Buffer.concat(this.#chunks);
+      this.#chunks = [];
     }
     this.#at = 0;
     this.#deliver();
@@ -150,7 +150,7 @@ class BodyReader implements StreamInput {
       if (this.#at < this.#bytes.length) this.#deliverNext();
       else if (!this.#body.readableEnded) return;
       else
-        this.#end(this.#pieces.length > 0 ? invalid('truncated by the end of the stream') : null);
+        this.#end(this.#chunks.length > 0 ? invalid('truncated by the end of the stream') : null);
     }
   };
 
@@ -167,7 +167,7 @@ class BodyReader implements StreamInput {
       const text = `Received message larger than max (${length} vs ${REQUEST_BYTES_MAX})`;
       this.#end(new EvenkeelError('message_too_large', text));
     } else if (end > bytes.length) {
-      this.#pieces.push(bytes.subarray(this.#at));
+      this.#chunks.push(bytes.subarray(this.#at));
       this.#missingBytes = end - bytes.length;
       this.#bytes = NO_BYTES;
     } else {

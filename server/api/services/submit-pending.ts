@@ -4,14 +4,14 @@
 import { EvenkeelError } from '../../core/error.ts';
 import type { AdmissionTicket } from '../../core/gateway/admission.ts';
 import type { LedgerGateway, RequestHandle } from '../../core/gateway/api.ts';
-import { type BundlePart, hasResult, isAboutOne } from '../../core/gateway/bundle.ts';
-import { isRefusal } from '../access/refusals.ts';
+import { hasResult, isAboutOne, type RouteGroup } from '../../core/gateway/coalescing.ts';
+import { isAccessError } from '../access/refusals.ts';
 
 /**
  * When a stream message was read, and its trace contexts, the first of which belongs to sequence
  * number `first`.
  */
-interface Arrival {
+interface MessageArrival {
   readonly ms: number;
   readonly first: number;
   readonly traceparents: readonly string[];
@@ -22,7 +22,7 @@ interface Arrival {
  * has one sequence number however many transfers it has, or a part of a message that the client
  * coalesced, with one number per transfer.
  */
-export interface Pending extends BundlePart {
+export interface PendingMessage extends RouteGroup {
   /**
    * Number of transfers. `count`, `numbers` and `bytes` shrink when some transfers of a coalesced
    * part finish early, while `records` keeps them all.
@@ -30,12 +30,12 @@ export interface Pending extends BundlePart {
   count: number;
   numbers: readonly number[];
   bytes: number;
-  readonly arrival: Arrival;
+  readonly arrival: MessageArrival;
   /** Its size on the wire in bytes, which is its cost in the admission queue. */
   readonly cost: number;
   readonly balances: boolean;
   readonly anyOrder: boolean;
-  request: Request | null;
+  request: StreamRequest | null;
   /**
    * Set if a coalesced request ended without a result for this transfer. It may have been booked,
    * so it is resent through this gateway even if the caller has lost its rights since.
@@ -49,8 +49,8 @@ export interface Pending extends BundlePart {
  * One request from a stream to the gateway. If it has several members, each is a message of one
  * transfer.
  */
-export interface Request {
-  members: Pending[];
+export interface StreamRequest {
+  members: PendingMessage[];
   readonly cost: number;
   /**
    * The sequence numbers that the request began with. `open` has the indexes of those that have not
@@ -67,7 +67,7 @@ export interface Request {
 }
 
 /** Whether the request coalesces independent transfers, each with its own sequence number. */
-export function isShared({ numbers }: Request): boolean {
+export function isCoalesced({ numbers }: StreamRequest): boolean {
   return numbers.length > 1;
 }
 
@@ -76,7 +76,7 @@ export function isShared({ numbers }: Request): boolean {
  * those with a result in `words` (`finished`) and those without.
  */
 export function closeSome(
-  request: Request,
+  request: StreamRequest,
   events: readonly number[],
   words: Uint32Array,
 ): { finished: number[]; unfinished: number[] } {
@@ -93,7 +93,7 @@ export function closeSome(
  * Shrinks a part of a client's coalesced message to the transfers that are still open. Returns the
  * bytes freed.
  */
-export function shrinkToOpen(part: Pending, { numbers, open }: Request): number {
+export function shrinkToOpen(part: PendingMessage, { numbers, open }: StreamRequest): number {
   const bytesLeft = Math.floor((part.records.byteLength * open.length) / numbers.length);
   const freed = part.bytes - bytesLeft;
   part.bytes = bytesLeft;
@@ -109,11 +109,11 @@ function without(all: readonly number[], some: readonly number[]): number[] {
   return rest;
 }
 
-export function isOpen({ response, error }: Pending): boolean {
+export function isOpen({ response, error }: PendingMessage): boolean {
   return response === null && error === null;
 }
 
-export function isUnderWay({ request, begunBy, response, error }: Pending): boolean {
+export function isUnderWay({ request, begunBy, response, error }: PendingMessage): boolean {
   const hasBegun = begunBy !== null || (request !== null && request.handle !== null);
   return hasBegun && response === null && error === null;
 }
@@ -122,17 +122,17 @@ export function isUnderWay({ request, begunBy, response, error }: Pending): bool
  * Whether the message has certainly not reached the books: it has not started, or its caller was
  * refused.
  */
-export function isUnbegun(pending: Pending): boolean {
+export function isUnbegun(pending: PendingMessage): boolean {
   const { response, error, begunBy } = pending;
   if (begunBy !== null) return false;
-  return isRefusal(error) || (response === null && error === null && !isUnderWay(pending));
+  return isAccessError(error) || (response === null && error === null && !isUnderWay(pending));
 }
 
 /**
  * Whether the message has certainly booked nothing: it has not started, or was refused for its
  * caller or an unknown ledger.
  */
-export function isUnbooked(pending: Pending): boolean {
+export function isUnbooked(pending: PendingMessage): boolean {
   const { error, begunBy } = pending;
   return (
     isUnbegun(pending) || (begunBy === null && error instanceof EvenkeelError && isAboutOne(error))

@@ -167,7 +167,7 @@ describe('backpressure', () => {
   });
 
   it('reads no more while the gateway is full', async () => {
-    server.gateway.hasRoom = false;
+    server.gateway.hasCapacity = false;
     const streams = [server.submit(), server.submit()];
     for (const stream of streams) {
       for (let id = 1; id <= 100; id += 1) stream.send(server.transfers(id));

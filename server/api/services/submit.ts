@@ -12,29 +12,29 @@ import {
 import { decodeCreateTransfers } from '../../core/codec/requests.ts';
 import { encodeTransferResults } from '../../core/codec/responses.ts';
 import { EvenkeelError } from '../../core/error.ts';
-import type { AdmissionTicket, Asker } from '../../core/gateway/admission.ts';
-import type { BundleProgress, GatewayDone, LedgerGateway } from '../../core/gateway/api.ts';
+import type { AdmissionTicket, Requester } from '../../core/gateway/admission.ts';
+import type { EarlyResults, GatewayDone, LedgerGateway } from '../../core/gateway/api.ts';
 import {
-  type BundlePart,
   isAboutOne,
   pickResults,
+  type RouteGroup,
   routeOf,
-  splitBundle,
-} from '../../core/gateway/bundle.ts';
+  splitByRoute,
+} from '../../core/gateway/coalescing.ts';
 import { joinTransfers, pickTransfers, RequestNotes } from '../../core/gateway/noted-records.ts';
 import type { Slab } from '../../core/gateway/slab.ts';
 import { NOTED_REQUEST_BYTES_MAX } from '../../core/limits.ts';
 import { renewed } from '../../core/renewed.ts';
-import type { Allowance, Allowances } from '../access/allowance.ts';
 import type { Caller } from '../access/caller.ts';
-import { isRefusal } from '../access/refusals.ts';
+import type { RateLimit, RateLimits } from '../access/rate-limit.ts';
+import { isAccessError } from '../access/refusals.ts';
 import { withDecisionsLogged } from '../access/transfer-log.ts';
-import { type AdmissionQueue, askerOf } from './admission-queues.ts';
-import { type Lookups, withChainRetries } from './chain-retries.ts';
+import { type AdmissionQueue, requesterOf } from './admission-queues.ts';
+import { callerOf } from './authorizer.ts';
+import { type ChainLookups, withChainRetries } from './chain-retries.ts';
 import { joinMessages } from './frames.ts';
-import { callerOf } from './gate.ts';
 import {
-  STREAM_BUNDLED_MAX,
+  STREAM_COALESCED_MAX,
   STREAM_RECORD_BYTES_MAX,
   STREAM_REQUESTS_MAX,
   STREAM_WAITING_MAX,
@@ -43,16 +43,16 @@ import { toCallStatus, withTrailer } from './status.ts';
 import { readInput, type StreamInput } from './stream-input.ts';
 import {
   closeSome,
+  isCoalesced,
   isOpen,
-  isShared,
   isUnbegun,
   isUnbooked,
   isUnderWay,
-  type Pending,
-  type Request,
+  type PendingMessage,
+  type StreamRequest,
   shrinkToOpen,
 } from './submit-pending.ts';
-import { type Report, toReportedStatus } from './unary.ts';
+import { type OnDefect, toReportedStatus } from './unary.ts';
 
 type Call = ServerDuplexStream<Buffer, Buffer>;
 
@@ -62,16 +62,16 @@ const NO_WORDS = new Uint32Array(0);
  * busy stream that is several times a second.
  */
 const RENEW_EVERY = 16;
-const TAKES_BUNDLES = new Metadata();
-TAKES_BUNDLES.set(BUNDLES_HEADER, BUNDLES_WITH_NOTES);
+const OFFER_COALESCING = new Metadata();
+OFFER_COALESCING.set(BUNDLES_HEADER, BUNDLES_WITH_NOTES);
 
 export interface SubmitDeps {
-  readonly lookups: Lookups;
+  readonly lookups: ChainLookups;
   readonly slab: Slab;
   readonly slotOwners: Uint16Array;
   readonly queue: AdmissionQueue;
-  readonly allowances: Allowances;
-  readonly report: Report;
+  readonly rateLimits: RateLimits;
+  readonly report: OnDefect;
 }
 
 /**
@@ -93,10 +93,10 @@ export class SubmitStream {
   readonly #call: Call;
   readonly #input: StreamInput;
   readonly #deps: SubmitDeps;
-  readonly #asker: Asker;
+  readonly #requester: Requester;
   readonly #caller: Caller;
   /** The messages whose responses are not written yet, in order of arrival. */
-  #waiting = new Set<Pending>();
+  #waiting = new Set<PendingMessage>();
   /**
    * Whether a split has appended messages to `#waiting` out of order. The next flush sorts them in.
    */
@@ -105,21 +105,21 @@ export class SubmitStream {
    * The single-transfer messages read in this event-loop iteration, grouped into coalesced
    * requests.
    */
-  #bundled: Pending[][] = [];
-  #bundledMessages = 0;
-  #bundledBytes = 0;
+  #groups: PendingMessage[][] = [];
+  #groupedMessages = 0;
+  #groupedBytes = 0;
   /** For each route, the newest group of messages that is being coalesced. */
-  #byRoute = new Map<number, Pending[]>();
+  #byRoute = new Map<number, PendingMessage[]>();
   /** Messages waiting for admission beyond the one per request that the admission queue counts. */
   #moreWaiting = 0;
   /** Finished messages whose responses may be sent out of order. */
-  #ahead: Pending[] = [];
+  #outOfOrder: PendingMessage[] = [];
   /** The messages whose responses are in the write in progress. */
-  #sending: readonly Pending[] = [];
+  #sending: readonly PendingMessage[] = [];
   #recordBytes = 0;
   #received = 0;
   #writes = 0;
-  #offersBundles = false;
+  #offersCoalescing = false;
   #hasAnswered = false;
   #flushScheduled = false;
   /**
@@ -138,13 +138,13 @@ export class SubmitStream {
    * Cancels the wait of a message that the caller's rate limit is delaying. Null if none is
    * waiting.
    */
-  #leaveAllowance: (() => void) | null = null;
+  #cancelRateWait: (() => void) | null = null;
 
   constructor(call: Call, deps: SubmitDeps) {
     this.#call = call;
     this.#deps = deps;
     this.#caller = callerOf(call);
-    this.#asker = askerOf(this.#caller);
+    this.#requester = requesterOf(this.#caller);
     this.#caller.onRefused = (error) => this.#refuse(error);
     this.#input = readInput(call, {
       onMessage: (bytes) => this.#receive(bytes),
@@ -156,10 +156,10 @@ export class SubmitStream {
   #receive(bytes: Buffer): void {
     if (this.#inputEnded || this.#closed) return;
     try {
-      this.#caller.willRead(bytes.length);
+      this.#caller.beforeRead(bytes.length);
       this.#submit(bytes);
     } catch (error) {
-      if (isRefusal(error)) this.#refuse(error);
+      if (isAccessError(error)) this.#refuse(error);
       else this.#failInput(error);
     }
     this.#regulate();
@@ -178,8 +178,8 @@ export class SubmitStream {
   }
 
   #submit(bytes: Buffer): void {
-    const { slab, allowances, slotOwners } = this.#deps;
-    const allowance = allowances.of(this.#caller);
+    const { slab, rateLimits, slotOwners } = this.#deps;
+    const rateLimit = rateLimits.of(this.#caller);
     const { records, count, balances, anyOrder, isBundle, traceparents } = decodeCreateTransfers(
       bytes,
       slab,
@@ -190,35 +190,35 @@ export class SubmitStream {
     const shared = { arrival, balances, anyOrder: anyOrder || isBundle };
     this.#received += isBundle ? count : 1;
     // A rate limit is met more evenly if the client doesn't coalesce its transfers.
-    this.#offersBundles = allowance === null;
+    this.#offersCoalescing = rateLimit === null;
     // Balances may have to be read from the credit account's unit afterwards.
     const byPairs = balances || this.#caller.gateway().bundlesByDebitUnit !== true;
     const route =
-      count === 1 && allowance === null ? routeOf(records, 0, slotOwners, byPairs) : null;
+      count === 1 && rateLimit === null ? routeOf(records, 0, slotOwners, byPairs) : null;
     if (route !== null) {
       const message = { records, count, numbers: [number] };
-      this.#bundle(this.#add(message, shared, bytes.length), route);
+      this.#coalesce(this.#add(message, shared, bytes.length), route);
       return;
     }
     const parts = isBundle
-      ? splitBundle(records, count, number, slotOwners, slab, byPairs)
+      ? splitByRoute(records, count, number, slotOwners, slab, byPairs)
       : [{ records, count, numbers: [number] }];
     // Keep the order: this message must not overtake earlier ones, nor be overtaken.
-    this.#enterBundled();
+    this.#enterGroups();
     const added = parts.map((part) => {
       const cost = Math.ceil((bytes.length * part.records.length) / records.length);
       return this.#add(part, shared, cost);
     });
-    if (allowance === null) this.#enterEach(added);
+    if (rateLimit === null) this.#enterEach(added);
     else if (this.#refusal === null)
-      this.#whenAllowed(allowance, count, () => this.#enterEach(added));
+      this.#whenAllowed(rateLimit, count, () => this.#enterEach(added));
   }
 
   #add(
-    { records, count, numbers }: BundlePart,
-    { arrival, balances, anyOrder }: Pick<Pending, 'arrival' | 'balances' | 'anyOrder'>,
+    { records, count, numbers }: RouteGroup,
+    { arrival, balances, anyOrder }: Pick<PendingMessage, 'arrival' | 'balances' | 'anyOrder'>,
     cost: number,
-  ): Pending {
+  ): PendingMessage {
     const pending = {
       arrival,
       records,
@@ -238,42 +238,42 @@ export class SubmitStream {
     return pending;
   }
 
-  #bundle(message: Pending, route: number): void {
-    if (this.#bundledBytes + message.records.byteLength > NOTED_REQUEST_BYTES_MAX)
-      this.#enterBundled();
-    this.#bundledBytes += message.records.byteLength;
+  #coalesce(message: PendingMessage, route: number): void {
+    if (this.#groupedBytes + message.records.byteLength > NOTED_REQUEST_BYTES_MAX)
+      this.#enterGroups();
+    this.#groupedBytes += message.records.byteLength;
     // Not `nextTick`: most clients send one frame per message, and Node runs that after each frame.
-    if (this.#bundledMessages === 0) setImmediate(this.#enterBundled);
+    if (this.#groupedMessages === 0) setImmediate(this.#enterGroups);
     const members = this.#byRoute.get(route);
     if (members?.[0]?.balances === message.balances) members.push(message);
     else {
       const first = [message];
       this.#byRoute.set(route, first);
-      this.#bundled.push(first);
+      this.#groups.push(first);
     }
-    this.#bundledMessages += 1;
-    if (this.#bundledMessages >= STREAM_BUNDLED_MAX) this.#enterBundled();
+    this.#groupedMessages += 1;
+    if (this.#groupedMessages >= STREAM_COALESCED_MAX) this.#enterGroups();
   }
 
-  readonly #enterBundled = (): void => {
-    if (this.#bundledMessages === 0) return;
-    const bundled = this.#bundled;
-    this.#bundled = [];
-    this.#bundledMessages = 0;
-    this.#bundledBytes = 0;
+  readonly #enterGroups = (): void => {
+    if (this.#groupedMessages === 0) return;
+    const groups = this.#groups;
+    this.#groups = [];
+    this.#groupedMessages = 0;
+    this.#groupedBytes = 0;
     this.#byRoute = new Map();
-    for (const members of bundled) this.#enter(members);
+    for (const members of groups) this.#enter(members);
     this.#regulate();
   };
 
-  #enterEach(all: readonly Pending[]): void {
+  #enterEach(all: readonly PendingMessage[]): void {
     for (const pending of all) this.#enter([pending]);
   }
 
-  #enter(members: Pending[]): void {
+  #enter(members: PendingMessage[]): void {
     if (this.#closed || !this.#mayBegin(members[0]!)) return;
     const cost = members.reduce((sum, member) => sum + member.cost, 0);
-    const request: Request = {
+    const request: StreamRequest = {
       members,
       cost,
       numbers: [],
@@ -285,16 +285,16 @@ export class SubmitStream {
     };
     for (const member of members) member.request = request;
     this.#moreWaiting += members.length - 1;
-    const begin = (place: AdmissionTicket) => this.#begin(request, place);
-    request.place = this.#deps.queue.enter(this.#asker, cost, begin, null);
+    const begin = (ticket: AdmissionTicket) => this.#begin(request, ticket);
+    request.place = this.#deps.queue.enter(this.#requester, cost, begin, null);
   }
 
-  #mayBegin({ numbers, begunBy }: Pending): boolean {
+  #mayBegin({ numbers, begunBy }: PendingMessage): boolean {
     return begunBy !== null || numbers[0]! < this.#refusedFrom;
   }
 
-  #begin(request: Request, place: AdmissionTicket): void {
-    request.place = place;
+  #begin(request: StreamRequest, ticket: AdmissionTicket): void {
+    request.place = ticket;
     request.begunMs = performance.now();
     this.#moreWaiting -= request.members.length - 1;
     if (this.#refusal !== null) {
@@ -303,7 +303,7 @@ export class SubmitStream {
     }
     const { members } = request;
     if (members.length === 0 || this.#closed) {
-      place.leave(false);
+      ticket.leave(false);
       return;
     }
     const { records, count } =
@@ -316,25 +316,25 @@ export class SubmitStream {
     try {
       const gateway = begunBy ?? this.#caller.gateway();
       const done: GatewayDone = (error, words) => this.#answered(request, gateway, error, words);
-      const bundle: BundleProgress | undefined = isShared(request)
+      const progress: EarlyResults | undefined = isCoalesced(request)
         ? (events, words) => this.#endSome(request, gateway, events, words)
         : undefined;
       const book = (then: GatewayDone) =>
-        gateway.createTransfers(records, count, balances, then, bundle, members.length);
+        gateway.createTransfers(records, count, balances, then, progress, members.length);
       const create = (finish: GatewayDone) =>
         withDecisionsLogged(this.#caller, records, count, finish, book, () => request.results);
-      request.handle = bundle
+      request.handle = progress
         ? create(done)
         : withChainRetries(this.#deps.lookups, 'lookupTransfers', { records, count }, done, create);
     } catch (error) {
-      if (!isRefusal(error)) throw error;
+      if (!isAccessError(error)) throw error;
       this.#refuse(error);
     }
     if (this.#input.isPaused()) this.#regulate();
   }
 
   #answered(
-    request: Request,
+    request: StreamRequest,
     gateway: LedgerGateway,
     error: EvenkeelError | null,
     words: Uint32Array,
@@ -342,21 +342,21 @@ export class SubmitStream {
     if (this.#closed) return;
     request.handle = null;
     this.#scheduleFlush();
-    const { members, place, open } = request;
+    const { members, place: ticket, open } = request;
     const first = members[0]!;
-    if (isShared(request) && (isAboutOne(error) || isRefusal(error))) {
+    if (isCoalesced(request) && (isAboutOne(error) || isAccessError(error))) {
       // One transfer made the whole request fail before it began. Resend them singly, so that it
       // fails alone.
       const singles = this.#takeOut(request, open, NO_WORDS);
-      place!.leave(false);
+      ticket!.leave(false);
       this.#enterEach(singles);
-    } else if (isRefusal(error)) {
+    } else if (isAccessError(error)) {
       first.error = error;
       this.#refuse(error, first.numbers[0]!);
-    } else if (error !== null || !isShared(request)) {
+    } else if (error !== null || !isCoalesced(request)) {
       const rest = members.length > 1 ? open.map((event) => members[event]!) : members;
       for (const member of rest) this.#settle(member, error, words);
-      place!.leave(true, rest.length);
+      ticket!.leave(true, rest.length);
     } else this.#endSome(request, gateway, open, words);
   }
 
@@ -365,24 +365,24 @@ export class SubmitStream {
    * their own.
    */
   #endSome(
-    request: Request,
+    request: StreamRequest,
     gateway: LedgerGateway,
     events: readonly number[],
     words: Uint32Array,
   ): void {
     if (this.#closed) return;
     this.#scheduleFlush();
-    const { members, place, cost, numbers } = request;
+    const { members, place: ticket, cost, numbers } = request;
     request.results = words;
     const singles = this.#takeOut(request, events, words);
     for (const single of singles) single.begunBy = gateway;
     const messages = Math.min(members.length, events.length - singles.length);
-    if (request.open.length === 0) place!.leave(messages > 0, messages);
-    else place!.shrink(Math.floor((cost * events.length) / numbers.length), messages);
+    if (request.open.length === 0) ticket!.leave(messages > 0, messages);
+    else ticket!.shrink(Math.floor((cost * events.length) / numbers.length), messages);
     this.#enterEach(singles);
   }
 
-  #settle(pending: Pending, error: EvenkeelError | null, words: Uint32Array): void {
+  #settle(pending: PendingMessage, error: EvenkeelError | null, words: Uint32Array): void {
     const { numbers, balances, anyOrder, begunBy } = pending;
     const mayBeDone = error?.nothingDone === true && begunBy !== null;
     pending.error = mayBeDone ? new EvenkeelError(error.code, error.message) : error;
@@ -392,16 +392,16 @@ export class SubmitStream {
     } catch (cause) {
       pending.error = cause;
     }
-    if (anyOrder) this.#ahead.push(pending);
+    if (anyOrder) this.#outOfOrder.push(pending);
     this.#time(pending, error?.code ?? 'ok');
   }
 
-  #time(pending: Pending, outcome: string): void {
+  #time(pending: PendingMessage, outcome: string): void {
     const { arrival, numbers, records, count, request } = pending;
     const isWhole = request?.members.length === 1 && request.members[0] === pending;
     const firstOpen = isWhole ? (request.open[0] ?? 0) : 0;
     const { first, traceparents } = arrival;
-    this.#caller.timed({
+    this.#caller.recordLatency({
       arrivedMs: arrival.ms,
       begunMs: request?.begunMs ?? null,
       count: numbers.length,
@@ -420,7 +420,11 @@ export class SubmitStream {
    * Removes the transfers at the ascending indexes `events` from a coalesced request. Answers those
    * with a result in `words`, and returns the others as separate messages.
    */
-  #takeOut(request: Request, events: readonly number[], words: Uint32Array): Pending[] {
+  #takeOut(
+    request: StreamRequest,
+    events: readonly number[],
+    words: Uint32Array,
+  ): PendingMessage[] {
     const { members, numbers } = request;
     const stride = words.length / numbers.length;
     const { finished, unfinished } = closeSome(request, events, words);
@@ -435,11 +439,11 @@ export class SubmitStream {
    * joint response, and each unfinished one is returned as a separate message.
    */
   #split(
-    request: Request,
+    request: StreamRequest,
     finished: readonly number[],
     unfinished: readonly number[],
     words: Uint32Array,
-  ): Pending[] {
+  ): PendingMessage[] {
     const { members, numbers, cost, open } = request;
     const part = members[0]!;
     if (finished.length === numbers.length) {
@@ -447,7 +451,7 @@ export class SubmitStream {
       return [];
     }
     const { slab } = this.#deps;
-    const pieceOf = (some: readonly number[], notes: RequestNotes | null): Pending => {
+    const subsetOf = (some: readonly number[], notes: RequestNotes | null): PendingMessage => {
       const records = pickTransfers(part.records, notes, some, slab);
       const own = { records, count: some.length, numbers: some.map((i) => numbers[i]!) };
       return this.#add(own, part, Math.ceil((cost * some.length) / numbers.length));
@@ -455,28 +459,28 @@ export class SubmitStream {
     this.#recordBytes -= shrinkToOpen(part, request);
     if (open.length === 0) this.#waiting.delete(part);
     if (finished.length > 0) {
-      const piece = pieceOf(finished, null);
-      piece.request = request;
-      this.#settle(piece, null, pickResults(words, numbers.length, finished, slab));
+      const subset = subsetOf(finished, null);
+      subset.request = request;
+      this.#settle(subset, null, pickResults(words, numbers.length, finished, slab));
     }
     if (unfinished.length === 0) return [];
     this.#hasSplit = true;
     const notes = RequestNotes.of(part.records, numbers.length);
-    return unfinished.map((i) => pieceOf([i], notes));
+    return unfinished.map((i) => subsetOf([i], notes));
   }
 
   /**
    * Calls `enter` once the caller's rate limit allows the transfers. Reading pauses meanwhile, so
    * no message overtakes this one.
    */
-  #whenAllowed(allowance: Allowance, transfers: number, enter: () => void): void {
+  #whenAllowed(rateLimit: RateLimit, transfers: number, enter: () => void): void {
     const go = () => {
-      this.#leaveAllowance = null;
+      this.#cancelRateWait = null;
       enter();
       this.#regulate();
     };
-    this.#leaveAllowance = () => allowance.forget(go);
-    allowance.takeInTurn(this, transfers, go);
+    this.#cancelRateWait = () => rateLimit.cancel(go);
+    rateLimit.takeWhenReady(this, transfers, go);
   }
 
   /**
@@ -486,7 +490,7 @@ export class SubmitStream {
   #refuse(error: EvenkeelError, from = 0): void {
     this.#refusal ??= error;
     this.#refusedFrom = Math.min(this.#refusedFrom, from);
-    this.#leaveAllowance?.();
+    this.#cancelRateWait?.();
     this.#finishInput();
     for (const pending of this.#waiting) {
       const { request } = pending;
@@ -516,9 +520,9 @@ export class SubmitStream {
       this.#waiting = new Set([...this.#waiting].sort((a, b) => a.numbers[0]! - b.numbers[0]!));
       this.#hasSplit = false;
     }
-    const ready = this.#ahead.filter(({ error }) => error === null);
-    const refused = this.#ahead.find(({ error }) => error !== null);
-    this.#ahead = refused === undefined ? [] : [refused];
+    const ready = this.#outOfOrder.filter(({ error }) => error === null);
+    const refused = this.#outOfOrder.find(({ error }) => error !== null);
+    this.#outOfOrder = refused === undefined ? [] : [refused];
     for (const pending of ready) this.#waiting.delete(pending);
     for (const pending of this.#waiting) {
       if (pending.response === null) break;
@@ -526,7 +530,7 @@ export class SubmitStream {
       this.#waiting.delete(pending);
     }
     if (ready.length > 0) {
-      if (this.#offersBundles && !this.#hasAnswered) this.#call.sendMetadata(TAKES_BUNDLES);
+      if (this.#offersCoalescing && !this.#hasAnswered) this.#call.sendMetadata(OFFER_COALESCING);
       this.#hasAnswered = true;
       this.#sending = ready;
       this.#call.write(joinMessages(ready.map(({ response }) => response!)), () => this.#sent());
@@ -558,10 +562,11 @@ export class SubmitStream {
 
   #endRefused(first: EvenkeelError): void {
     const unanswered = [...this.#waiting];
-    const willEnd = (one: Pending) => isUnderWay(one) || (isUnbegun(one) && this.#mayBegin(one));
+    const willEnd = (one: PendingMessage) =>
+      isUnderWay(one) || (isUnbegun(one) && this.#mayBegin(one));
     if (unanswered.some(willEnd)) return;
-    const refused = unanswered.find(({ error }) => isRefusal(error));
-    const { code, message } = isRefusal(refused?.error) ? refused.error : first;
+    const refused = unanswered.find(({ error }) => isAccessError(error));
+    const { code, message } = isAccessError(refused?.error) ? refused.error : first;
     // Ordered responses behind a refused message are never sent, so their transfers may have been
     // booked.
     const error = new EvenkeelError(code, message, { nothingDone: unanswered.every(isUnbooked) });
@@ -573,7 +578,7 @@ export class SubmitStream {
   }
 
   /** Ends the stream with the error of the message `failed`, or normally if that is null. */
-  #end(failed: Pending | null): void {
+  #end(failed: PendingMessage | null): void {
     this.#abandon();
     if (failed === null) {
       this.#call.end();
@@ -590,7 +595,7 @@ export class SubmitStream {
   #abandon(): void {
     if (this.#closed) return;
     this.#closed = true;
-    this.#leaveAllowance?.();
+    this.#cancelRateWait?.();
     this.#deps.queue.forget(this.#regulate);
     for (const pending of this.#waiting) {
       const { request } = pending;
@@ -612,12 +617,12 @@ export class SubmitStream {
     const unanswered = this.#waiting.size + this.#sending.length;
     const full = unanswered >= STREAM_REQUESTS_MAX || this.#recordBytes >= STREAM_RECORD_BYTES_MAX;
     const { queue } = this.#deps;
-    const waiting = queue.waitingOf(this.#asker) + this.#moreWaiting;
-    if (full || this.#leaveAllowance !== null) {
+    const waiting = queue.waitingOf(this.#requester) + this.#moreWaiting;
+    if (full || this.#cancelRateWait !== null) {
       this.#input.pause();
-    } else if (waiting >= STREAM_WAITING_MAX || !queue.hasRoomFor(this.#asker)) {
+    } else if (waiting >= STREAM_WAITING_MAX || !queue.hasCapacityFor(this.#requester)) {
       this.#input.pause();
-      queue.onRoom(this.#regulate);
+      queue.onCapacity(this.#regulate);
     } else if (this.#input.isPaused()) {
       this.#input.resume();
     }

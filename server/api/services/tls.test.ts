@@ -8,20 +8,20 @@ import { until } from '../../../live/until.ts';
 import { useTurnClock } from '../../../proto/testing/clock.ts';
 import { Trailer } from '../../../proto/trailers.ts';
 import { hostAndPort } from '../../system/net/host-and-port.ts';
-import { type Pair, Use } from '../../system/tls/certificate.ts';
+import { type CertPair, KeyUse } from '../../system/tls/certificate.ts';
 import {
-  issue,
+  type CertSubject,
   issueCa,
+  issueCert,
   issueClient,
   issueServer,
-  type Subject,
   validFor,
 } from '../../system/tls/issue.ts';
 import { DAY_MS } from '../../system/tls/limits.ts';
 import { pemOf } from '../../system/tls/pem.ts';
 import type { ServerTls, ServerTlsOptions } from '../../system/tls/server-tls.ts';
 import { FUTURE, PAST, TestPki } from '../../system/tls/testing/test-pki.ts';
-import type { FrontLimits } from './front.ts';
+import type { TransportLimits } from './connection-limiter.ts';
 import { Harness } from './testing/harness.ts';
 
 const MEMBERS = [1, 2].map((id) => ({ id, certName: `server-${id}` }));
@@ -41,12 +41,15 @@ afterEach(() => {
   pki.remove();
 });
 
-async function start(options: Partial<ServerTlsOptions> = {}, limits: Partial<FrontLimits> = {}) {
+async function start(
+  options: Partial<ServerTlsOptions> = {},
+  limits: Partial<TransportLimits> = {},
+) {
   tls = await pki.open(1, options);
   harness = await new Harness(undefined, limits, { tls, members: () => MEMBERS }).start();
 }
 
-function clientOf(pair: Pair | null): Client {
+function clientOf(pair: CertPair | null): Client {
   const own = pair === null ? [] : [pemOf(pair).key, pemOf(pair).cert];
   const [ca, key, cert] = [pemOf(pki.ca).cert, ...own].map((text) => Buffer.from(text));
   const client = new Client(harness.address, credentials.createSsl(ca, key, cert), {
@@ -60,9 +63,9 @@ function errorOf(client: Client, path = TOPOLOGY): Promise<ServiceError | null> 
   return new Promise((end) => client.makeUnaryRequest(path, pass, pass, Buffer.alloc(0), end));
 }
 
-function odd(subject: Partial<Subject>, ca: Pair | null = pki.ca): Pair {
-  const usual = { commonNames: ['cards'], hosts: [], uses: [Use.client] };
-  return issue({ ...usual, ...subject }, ca, validFor(1));
+function odd(subject: Partial<CertSubject>, ca: CertPair | null = pki.ca): CertPair {
+  const usual = { commonNames: ['cards'], hosts: [], uses: [KeyUse.client] };
+  return issueCert({ ...usual, ...subject }, ca, validFor(1));
 }
 
 function kept<S extends Socket>(socket: S): S {
@@ -81,7 +84,7 @@ function secure(options: ConnectionOptions = {}) {
 describe('a client', () => {
   const forger = () => ({ ...pki.ca, key: issueCa('forger').key });
 
-  it.each<[string, () => Pair | null, RegExp]>([
+  it.each<[string, () => CertPair | null, RegExp]>([
     ['missing', () => null, /no certificate/],
     ['expired', () => issueClient(pki.ca, 'cards', PAST), /"CN=cards" expired at/],
     ['not valid yet', () => issueClient(pki.ca, 'cards', FUTURE), /not valid before/],
@@ -91,13 +94,13 @@ describe('a client', () => {
     ['signed by a client', () => issueClient(odd({}), 'admin'), /not signed by/],
     [
       "self-signed in a server's name",
-      () => odd({ hosts: ['server-2'], uses: [Use.server, Use.client] }, null),
+      () => odd({ hosts: ['server-2'], uses: [KeyUse.server, KeyUse.client] }, null),
       /not signed by/,
     ],
     ['a wildcard', () => odd({ commonNames: ['*.bank'] }), /wildcard/],
     ['of no name', () => odd({ commonNames: [], hosts: ['10.0.0.1'] }), /no common name/],
     ['of a name with two lines', () => odd({ commonNames: ['a\nb'] }), /printable/],
-    ['of no use for clients', () => odd({ uses: [Use.server] }), /clientAuth/],
+    ['of no use for clients', () => odd({ uses: [KeyUse.server] }), /clientAuth/],
   ])('is told why if its certificate is %s', async (_, pair, why) => {
     await start();
     const client = clientOf(pair());
@@ -139,14 +142,14 @@ describe('a client', () => {
     for (const pair of [
       issueServer(apps, ['server-2']),
       issueServer(pki.ca, ['server-9']),
-      odd({ commonNames: ['server-2'], uses: [Use.server, Use.client] }),
+      odd({ commonNames: ['server-2'], uses: [KeyUse.server, KeyUse.client] }),
       odd({ hosts: ['server-2'] }),
     ]) {
       expect((await errorOf(clientOf(pair), COSIGN))?.code).toBe(status.PERMISSION_DENIED);
     }
     for (const pair of [
-      odd({ commonNames: [], hosts: ['server-2'], uses: [Use.server, Use.client] }, apps),
-      odd({ commonNames: [], uris: ['server-2'], uses: [Use.server, Use.client] }),
+      odd({ commonNames: [], hosts: ['server-2'], uses: [KeyUse.server, KeyUse.client] }, apps),
+      odd({ commonNames: [], uris: ['server-2'], uses: [KeyUse.server, KeyUse.client] }),
     ]) {
       const error = await errorOf(clientOf(pair), COSIGN);
       expect(error?.details).toMatch(/(dns|uri):server-2 has no role/);
@@ -226,7 +229,7 @@ describe("the users' port", () => {
     const points = [0, 1, 4, 5, ...Array.from({ length: 30 }, (_, i) => 100 * (i + 1))];
     await Promise.all(points.map((bytes) => breakOff(bytes, stop)));
     expect(await errorOf(clientOf(odd({})))).toBeNull();
-    await until('one connection', 5_000, () => harness.front.connections === 1);
+    await until('one connection', 5_000, () => harness.limiter.connections === 1);
   });
 
   it('hangs up on garbage', async () => {
@@ -272,6 +275,6 @@ describe("the users' port", () => {
       socket.write('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
       await closed(socket);
     }
-    await until('no connection', 1_000, () => harness.front.connections === 0);
+    await until('no connection', 1_000, () => harness.limiter.connections === 0);
   });
 });

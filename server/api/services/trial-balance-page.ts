@@ -70,11 +70,11 @@ export function trialBalancePage(
     const pairsFrom = before + codes.length;
     const part = {
       ledger,
-      codes: cut(codes, before, from, to),
+      codes: rowsIn(codes, before, from, to),
       // Settled sums are paged with their codes. They lack only the first code, that of the
       // clearing accounts.
-      settled: cut(settled, pairsFrom - settled.length, from, to),
-      pairs: cut(pairs, pairsFrom, from, to),
+      settled: rowsIn(settled, pairsFrom - settled.length, from, to),
+      pairs: rowsIn(pairs, pairsFrom, from, to),
     };
     if (part.codes.length + part.pairs.length > 0) shown.push(part);
     before = pairsFrom + pairs.length;
@@ -96,7 +96,7 @@ export function trialBalancePage(
 /**
  * Returns the rows whose overall index is in [`from`, `to`), given that `rows[0]` has index `at`.
  */
-function cut<T>(rows: readonly T[], at: number, from: number, to: number): readonly T[] {
+function rowsIn<T>(rows: readonly T[], at: number, from: number, to: number): readonly T[] {
   return rows.slice(Math.max(0, from - at), Math.max(0, to - at));
 }
 

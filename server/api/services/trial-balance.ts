@@ -34,7 +34,7 @@ export function trialBalanceHandler({
    * added.
    */
   const sealedMs = new Map<string, number>();
-  const takeTurn = (name: string) => {
+  const checkRate = (name: string) => {
     const nowMs = performance.now();
     if (nowMs - (sealedMs.get(name) ?? -NEW_EPOCH_MS) < NEW_EPOCH_MS) {
       const text = `overloaded: ${name} may take one new trial balance a second; try again`;
@@ -48,13 +48,13 @@ export function trialBalanceHandler({
     const rights = caller.rights();
     const seesAll = rights.roles.has('operator') || rights.roles.has('auditor');
     if (!seesAll) {
-      const asked = ledger === 0 ? rights.grants.map((grant) => grant.ledger) : [ledger];
-      if (!asked.some((one) => keeps(rights, one))) throw denied(caller.name, ledger);
-      if (query.epoch === 0) takeTurn(caller.name);
+      const wanted = ledger === 0 ? rights.grants.map((grant) => grant.ledger) : [ledger];
+      if (!wanted.some((one) => ownsLedger(rights, one))) throw denied(caller.name, ledger);
+      if (query.epoch === 0) checkRate(caller.name);
     }
     const done: TrialBalanceDone = (error, whole) =>
       reply(error, () => {
-        const shown = seesAll ? whole! : keptBy(rights, whole!);
+        const shown = seesAll ? whole! : visibleTo(rights, whole!);
         const { balance, nextPageToken } = trialBalancePage(shown, query);
         return { ...trialBalanceMessage(balance), nextPageToken };
       });
@@ -63,14 +63,14 @@ export function trialBalanceHandler({
 }
 
 /** Whether the caller may read and write all account codes of the ledger. */
-function keeps(rights: Rights, ledger: number): boolean {
+function ownsLedger(rights: Rights, ledger: number): boolean {
   return holdsWhole(rights, 'reader', ledger) && holdsWhole(rights, 'writer', ledger);
 }
 
-function keptBy(rights: Rights, balance: TrialBalance): TrialBalance {
+function visibleTo(rights: Rights, balance: TrialBalance): TrialBalance {
   return {
     ...balance,
-    ledgers: balance.ledgers.filter(({ ledger }) => keeps(rights, ledger)),
+    ledgers: balance.ledgers.filter(({ ledger }) => ownsLedger(rights, ledger)),
     // The real lines may contain amounts of any ledger.
     wrong:
       balance.wrong.length === 0 ? [] : ["an operator's trial balance shows what does not add up"],

@@ -38,13 +38,13 @@ import type {
 import { mayShowNote } from '../../core/gateway/note-lookup.ts';
 import type { Slab } from '../../core/gateway/slab.ts';
 import { readStatements } from '../../core/gateway/statements.ts';
-import type { Allowances } from '../access/allowance.ts';
 import type { Caller } from '../access/caller.ts';
+import type { RateLimits } from '../access/rate-limit.ts';
 import { withDecisionsLogged } from '../access/transfer-log.ts';
-import { type AdmissionQueue, type AdmissionQueues, askerOf } from './admission-queues.ts';
-import { type Lookups, withChainRetries } from './chain-retries.ts';
-import { callerOf } from './gate.ts';
-import { ANSWER_BYTES_MAX } from './limits.ts';
+import { type AdmissionQueue, type AdmissionQueues, requesterOf } from './admission-queues.ts';
+import { callerOf } from './authorizer.ts';
+import { type ChainLookups, withChainRetries } from './chain-retries.ts';
+import { RESPONSE_BYTES_MAX } from './limits.ts';
 import { type CallStatus, toCallStatus } from './status.ts';
 
 /**
@@ -59,39 +59,39 @@ type NoteReader = Pick<Gateway, 'readNotes'>;
 /** Returns the unary handlers of the service Ledger, except EraseNotes. */
 export function unaryHandlers(
   queues: AdmissionQueues,
-  gateway: NoteReader & Lookups,
-  allowances: Allowances,
+  gateway: NoteReader & ChainLookups,
+  rateLimits: RateLimits,
   slab: Slab,
-  report: Report,
+  report: OnDefect,
 ) {
   return {
-    CreateAccounts: handler(queues.writes, report, (request, reply, caller) => {
+    CreateAccounts: unaryHandler(queues.writes, report, (request, reply, caller) => {
       const { records, count } = decodeCreateAccounts(request);
       const answer = answerWith(reply, encodeAccountResults);
       return withChainRetries(gateway, 'lookupAccounts', { records, count }, answer, (done) =>
         caller.gateway().createAccounts(records, count, done),
       );
     }),
-    CreateTransfers: handler(queues.writes, report, (request, reply, caller) => {
-      const allowance = allowances.of(caller);
-      allowance?.check();
+    CreateTransfers: unaryHandler(queues.writes, report, (request, reply, caller) => {
+      const rateLimit = rateLimits.of(caller);
+      rateLimit?.check();
       const { records, count, balances } = decodeCreateTransfers(request, slab);
-      allowance?.take(count);
+      rateLimit?.take(count);
       const answer = answerWith(reply, (words) => encodeTransferResults(words, balances));
       const own = caller.gateway();
       return withChainRetries(gateway, 'lookupTransfers', { records, count }, answer, (done) =>
-        withDecisionsLogged(caller, records, count, done, (then) =>
-          own.createTransfers(records, count, balances, then),
+        withDecisionsLogged(caller, records, count, done, (asOf) =>
+          own.createTransfers(records, count, balances, asOf),
         ),
       );
     }),
-    LookupAccounts: handler(queues.reads, report, (request, reply, caller) => {
+    LookupAccounts: unaryHandler(queues.reads, report, (request, reply, caller) => {
       const { ids, count, consistent } = decodeLookup(request);
       return caller
         .gateway()
         .lookupAccounts(ids, count, answerWith(reply, encodeAccounts), consistent);
     }),
-    LookupTransfers: handler(queues.reads, report, (request, reply, caller) => {
+    LookupTransfers: unaryHandler(queues.reads, report, (request, reply, caller) => {
       const { ids, count, consistent, notes } = decodeTransferLookup(request);
       const read = new RowsRead(gateway, reply, notes);
       const done: GatewayDone = (error, words) =>
@@ -102,7 +102,7 @@ export function unaryHandlers(
         );
       return read.add(caller.gateway().lookupTransfers(ids, count, done, consistent));
     }),
-    GetAccountTransfers: handler(queues.reads, report, (request, reply, caller) => {
+    GetAccountTransfers: unaryHandler(queues.reads, report, (request, reply, caller) => {
       const query = decodeAccountTransfers(request);
       const balances = query.balances === true;
       const read = new RowsRead(gateway, reply, query.notes);
@@ -115,7 +115,7 @@ export function unaryHandlers(
         );
       return read.add(caller.gateway().accountTransfers(query, done));
     }),
-    GetStatements: handler(queues.reads, report, (request, reply, caller) => {
+    GetStatements: unaryHandler(queues.reads, report, (request, reply, caller) => {
       const { queries, consistent } = decodeStatements(request);
       const balances = queries[0]!.balances === true;
       const read = new RowsRead(gateway, reply, queries[0]!.notes);
@@ -131,21 +131,21 @@ export function unaryHandlers(
           : readStatements(caller.gateway(), queries, done),
       );
     }),
-    GetAccountBalance: handler(queues.reads, report, (request, reply, caller) => {
+    GetAccountBalance: unaryHandler(queues.reads, report, (request, reply, caller) => {
       const { accountId, timestamp } = decodeAccountBalance(request);
       return caller.gateway().accountBalance(accountId, timestamp, (error, words) => {
         if (error !== null) reply(error);
         else if (words.length > 0) reply(null, () => encodeAccountBalance(words));
-        else reply(new EvenkeelError('account_not_found', `no such account${then(timestamp)}`));
+        else reply(new EvenkeelError('account_not_found', `no such account${asOf(timestamp)}`));
       });
     }),
-    QueryAccounts: handler(queues.reads, report, (request, reply, caller) =>
+    QueryAccounts: unaryHandler(queues.reads, report, (request, reply, caller) =>
       caller.gateway().queryAccounts(decodeQueryAccounts(request), (error, words, token) => {
         if (error !== null) reply(error);
         else reply(null, () => encodeQueriedAccounts(words, token));
       }),
     ),
-    QueryTransfers: handler(queues.reads, report, (request, reply, caller) => {
+    QueryTransfers: unaryHandler(queues.reads, report, (request, reply, caller) => {
       const query = decodeQueryTransfers(request);
       const read = new RowsRead(gateway, reply, query.notes);
       const done: PageDone = (error, words, token) =>
@@ -197,7 +197,7 @@ class RowsRead implements RequestHandle {
   }
 }
 
-function then(timestamp: bigint): string {
+function asOf(timestamp: bigint): string {
   return timestamp === 0n ? '' : ' at that time';
 }
 
@@ -205,9 +205,9 @@ function then(timestamp: bigint): string {
  * Receives unexpected errors. Clients see them only as INTERNAL, because their text must stay on
  * the server.
  */
-export type Report = (error: unknown) => void;
+export type OnDefect = (error: unknown) => void;
 
-export function toReportedStatus(error: unknown, report: Report): CallStatus {
+export function toReportedStatus(error: unknown, report: OnDefect): CallStatus {
   const callStatus = toCallStatus(error);
   if (callStatus.code === status.INTERNAL) report(error);
   return callStatus;
@@ -224,22 +224,22 @@ function answerWith(reply: Reply, encode: (words: Uint32Array) => Buffer): Gatew
  * Builds a unary gRPC handler that waits in the admission queue, unless that is null, and then runs
  * `start`. It cancels the work if the client goes away.
  */
-export function handler(
+export function unaryHandler(
   queue: AdmissionQueue | null,
-  report: Report,
+  report: OnDefect,
   start: Start,
 ): handleUnaryCall<Buffer, Buffer> {
   return (call, callback) => {
     const caller = callerOf(call);
     let finished = false;
     let handle: RequestHandle | null = null;
-    let place: AdmissionTicket | null = null;
+    let ticket: AdmissionTicket | null = null;
     const refuse = (error: unknown) => callback(toReportedStatus(error, report));
     const answer = (encode: () => Buffer) => {
       let response: Buffer;
       try {
         response = encode();
-        if (response.length > ANSWER_BYTES_MAX && !takesLong(call.metadata))
+        if (response.length > RESPONSE_BYTES_MAX && !takesLargeResponses(call.metadata))
           throw tooLong(response);
       } catch (error) {
         refuse(error);
@@ -253,7 +253,7 @@ export function handler(
       if (finished) return;
       finished = true;
       handle?.cancel();
-      place?.leave(false);
+      ticket?.leave(false);
     });
     const finish = (error: unknown, encode?: () => Buffer) => {
       if (finished) return;
@@ -262,10 +262,10 @@ export function handler(
       handle = null;
       if (encode === undefined) refuse(error);
       else answer(encode);
-      place?.leave(encode !== undefined);
+      ticket?.leave(encode !== undefined);
     };
     const begin = (begun: AdmissionTicket | null) => {
-      place = begun;
+      ticket = begun;
       caller.begunMs = performance.now();
       try {
         handle = start(call.request, finish, caller);
@@ -277,7 +277,7 @@ export function handler(
     else {
       const leftMs = Number(call.getDeadline()) - Date.now();
       caller.begunMs = null;
-      place = queue.enter(askerOf(caller), call.request.length, begin, finish, leftMs);
+      ticket = queue.enter(requesterOf(caller), call.request.length, begin, finish, leftMs);
     }
   };
 }
@@ -286,11 +286,11 @@ export function handler(
  * Whether the caller is Evenkeel's own client, which accepts responses of up to 16 MiB. Its release
  * 0.1.0 doesn't page where other clients must.
  */
-function takesLong(metadata: Metadata): boolean {
+function takesLargeResponses(metadata: Metadata): boolean {
   return String(metadata.get('user-agent')[0] ?? '').startsWith('evenkeel-client');
 }
 
 function tooLong({ length }: Buffer): EvenkeelError {
-  const text = `answer_too_long: the answer has ${length} bytes, and clients take ${ANSWER_BYTES_MAX} unless told otherwise; ask for it in pages, with a limit`;
+  const text = `answer_too_long: the answer has ${length} bytes, and clients take ${RESPONSE_BYTES_MAX} unless told otherwise; ask for it in pages, with a limit`;
   return new EvenkeelError('answer_too_long', text);
 }

@@ -7,17 +7,17 @@ import type { FeedEvent } from '../../core/feed/event.ts';
 import { addNotes, dropHiddenErasures } from '../../core/feed/noted-events.ts';
 import { scopedEvents } from '../../core/feed/scoped-events.ts';
 import type { Gateway, RequestHandle } from '../../core/gateway/api.ts';
-import { Places } from '../../system/net/places.ts';
-import { callerOf } from './gate.ts';
-import { WATCH_CAUGHT_UP_MS, WATCH_CURSOR_MS, WATCH_LOOK_MS, WATCH_STREAMS_MAX } from './limits.ts';
-import { type Report, toReportedStatus } from './unary.ts';
+import { FairSlots } from '../../system/net/fair-slots.ts';
+import { callerOf } from './authorizer.ts';
+import { WATCH_CAUGHT_UP_MS, WATCH_CURSOR_MS, WATCH_POLL_MS, WATCH_STREAMS_MAX } from './limits.ts';
+import { type OnDefect, toReportedStatus } from './unary.ts';
 
 type Call = ServerWritableStream<Buffer, Buffer>;
 type NoteReader = Pick<Gateway, 'readNotes'>;
 
 /** A reader of one unit's change events, in order. */
 export interface EventFeed {
-  readonly hasNews: boolean;
+  readonly hasEvents: boolean;
   readonly cursor: Uint8Array;
   next(): readonly FeedEvent[];
   /**
@@ -27,7 +27,7 @@ export interface EventFeed {
   findEnd(found: (isPassed: (() => boolean) | null) => void): void;
 }
 
-export interface Feeds {
+export interface EventFeeds {
   /** The number of units, which are numbered from 1. */
   readonly units: number;
   /**
@@ -46,7 +46,7 @@ export interface Feeds {
  * Runs one task per event-loop iteration, so that many streams block the thread no longer at a time
  * than one does.
  */
-class OneATurn {
+class OnePerIteration {
   readonly #waiting: (() => void)[] = [];
 
   add(run: () => void): void {
@@ -67,15 +67,15 @@ class OneATurn {
  * caught up.
  */
 export class WatchStreams {
-  readonly #feeds: Feeds;
+  readonly #feeds: EventFeeds;
   readonly #gateway: NoteReader;
-  readonly #report: Report;
+  readonly #report: OnDefect;
   readonly #streams = new Set<WatchStream>();
-  readonly #places = new Places<WatchStream>(WATCH_STREAMS_MAX);
-  readonly #turns = new OneATurn();
+  readonly #slots = new FairSlots<WatchStream>(WATCH_STREAMS_MAX);
+  readonly #scheduler = new OnePerIteration();
   #timer: NodeJS.Timeout | null = null;
 
-  constructor(feeds: Feeds, gateway: NoteReader, report: Report) {
+  constructor(feeds: EventFeeds, gateway: NoteReader, report: OnDefect) {
     this.#gateway = gateway;
     this.#feeds = feeds;
     this.#report = report;
@@ -89,13 +89,13 @@ export class WatchStreams {
         tellsCaughtUp: request.tellCaughtUp,
         notes: request.notes ? this.#gateway : null,
         onEnd: () => this.#ended(name, stream),
-        turns: this.#turns,
+        scheduler: this.#scheduler,
         report: this.#report,
       });
       this.#streams.add(stream);
-      this.#places.take(name, stream);
-      this.#timer ??= setInterval(() => this.#lookAll(), WATCH_LOOK_MS);
-      stream.look();
+      this.#slots.take(name, stream);
+      this.#timer ??= setInterval(() => this.#pollAll(), WATCH_POLL_MS);
+      stream.poll();
     } catch (error) {
       call.emit('error', toReportedStatus(error, this.#report));
     }
@@ -114,7 +114,7 @@ export class WatchStreams {
       cursor.length === 0
         ? { account: afterTimestamp, row: afterTimestamp }
         : decodeCursor(unit, cursor);
-    if (!this.#places.hasOneFor(name)) this.#makeRoomFor(name);
+    if (!this.#slots.canTake(name)) this.#evictFor(name);
     return this.#feeds.open(unit, after, cursor, notes);
   }
 
@@ -122,10 +122,10 @@ export class WatchStreams {
    * Ends a stream of the caller with the most, to free a slot for `name`, or throws `overloaded`.
    * Streams never end by themselves, so a caller that took all slots while alone must give some up.
    */
-  #makeRoomFor(name: string): void {
-    const yielding = this.#places.yieldingTo(name);
-    if (yielding !== undefined) {
-      yielding.giveWay();
+  #evictFor(name: string): void {
+    const victim = this.#slots.victimFor(name);
+    if (victim !== undefined) {
+      victim.evict();
       return;
     }
     const why =
@@ -135,16 +135,16 @@ export class WatchStreams {
     throw new EvenkeelError('overloaded', `${why}; ask another one`);
   }
 
-  #lookAll(): void {
+  #pollAll(): void {
     const { isCutOff } = this.#feeds;
     for (const stream of this.#streams) {
-      stream.look();
-      if (isCutOff) stream.sendAway();
+      stream.poll();
+      if (isCutOff) stream.endIfIdle();
     }
   }
 
   #ended(name: string, stream: WatchStream): void {
-    this.#places.giveBack(name, stream);
+    this.#slots.release(name, stream);
     this.#streams.delete(stream);
     if (this.#streams.size > 0 || this.#timer === null) return;
     clearInterval(this.#timer);
@@ -157,8 +157,8 @@ interface StreamDeps {
   /** Reads the transfers' notes. Null unless the client asked for them. */
   readonly notes: NoteReader | null;
   onEnd(): void;
-  readonly turns: OneATurn;
-  readonly report: Report;
+  readonly scheduler: OnePerIteration;
+  readonly report: OnDefect;
 }
 
 /**
@@ -198,12 +198,12 @@ class WatchStream {
   }
 
   /** Schedules a send if the stream is idle and has new events, or a leader's position to check. */
-  look(): void {
+  poll(): void {
     if (this.#state !== 'idle') return;
     if (performance.now() >= this.#askDueMs) this.#askForEnd();
-    if (!this.#feed.hasNews && this.#isEndPassed === null) return;
+    if (!this.#feed.hasEvents && this.#isEndPassed === null) return;
     this.#state = 'scheduled';
-    this.#deps.turns.add(() => this.#send());
+    this.#deps.scheduler.add(() => this.#send());
   }
 
   /** Asks the unit's leader for its position. A later `poll` acts on the result. */
@@ -211,7 +211,7 @@ class WatchStream {
     this.#askDueMs = Infinity;
     this.#feed.findEnd((isPassed) => {
       this.#isEndPassed = isPassed;
-      if (isPassed === null) this.#askDueMs = performance.now() + WATCH_LOOK_MS;
+      if (isPassed === null) this.#askDueMs = performance.now() + WATCH_POLL_MS;
     });
   }
 
@@ -240,10 +240,10 @@ class WatchStream {
     const caller = callerOf(this.#call);
     const step =
       (next: (events: readonly FeedEvent[]) => void) =>
-      (error: EvenkeelError | null, left: readonly FeedEvent[]) => {
+      (error: EvenkeelError | null, kept: readonly FeedEvent[]) => {
         try {
           if (error !== null) throw error;
-          next(left);
+          next(kept);
         } catch (cause) {
           this.#fail(cause);
         }
@@ -279,13 +279,13 @@ class WatchStream {
    * Ends the stream with `unavailable` if it is idle, so that the client resumes on a better
    * connected server.
    */
-  sendAway(): void {
+  endIfIdle(): void {
     if (this.#state !== 'idle') return;
     const text = 'this server reaches no other zone; resume on another server after the last event';
     this.#fail(new EvenkeelError('unavailable', text));
   }
 
-  giveWay(): void {
+  evict(): void {
     const name = callerOf(this.#call).name || 'this caller';
     const text = `${name} has more than its share of this server's ${WATCH_STREAMS_MAX} event streams; resume on another server after the last event`;
     this.#fail(new EvenkeelError('overloaded', text));
@@ -300,7 +300,7 @@ class WatchStream {
   #sent(): void {
     if (this.#state === 'ended') return;
     this.#state = 'idle';
-    this.look();
+    this.poll();
   }
 
   #end(): void {

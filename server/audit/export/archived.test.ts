@@ -5,7 +5,7 @@ import { MadeUpUnit, madeUpLogs, slotsOf } from '../testing/made-up-logs.ts';
 import { notedBank } from '../testing/noted-bank.ts';
 import { filesOf, inMemory } from '../testing/small-bank.ts';
 import { type ExportedLogs, exportBundle } from './bundle.ts';
-import { whole } from './questions.ts';
+import { collect } from './unit-requests.ts';
 
 const EPOCHS = 9;
 const BASE = 5;
@@ -100,7 +100,7 @@ describe.each([
 
   it('exports no backup cut from before the horizon', () => {
     const question = { kind: 'cutEnd', epoch: EPOCHS, fromEpoch: BASE - 1 } as const;
-    expect(() => whole(logs.ask(1, question))).toThrow(/^archived: .*continue the backup/);
+    expect(() => collect(logs.ask(1, question))).toThrow(/^archived: .*continue the backup/);
   });
 });
 

@@ -6,7 +6,7 @@ import { StoreVersion } from '../log/store.ts';
 import { MadeUpUnit, madeUpLogs, slotsOf } from '../testing/made-up-logs.ts';
 import { filesOf, inMemory, smallBank } from '../testing/small-bank.ts';
 import { type ExportedLogs, exportBundle } from './bundle.ts';
-import { inPieces } from './pieces.ts';
+import { inChunks } from './chunks.ts';
 
 const SCOPES: readonly BundleScope[] = [
   { kind: 'all' },
@@ -47,7 +47,7 @@ describe('a bundle', () => {
     unit.seal(2);
     const scope = { kind: 'account', account: 1n } as const;
     const request = { scope, from: { epoch: 1 }, to: null, since: [] };
-    const pieces = [...inPieces(exportBundle(madeUpLogs([unit], 2), request))];
+    const pieces = [...inChunks(exportBundle(madeUpLogs([unit], 2), request))];
     const found = pieces.filter(({ path }) => path === 'unit-1/records.bin');
     // One begins the file, and one ends it.
     expect(found.length).toBeGreaterThan(2);

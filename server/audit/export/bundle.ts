@@ -9,14 +9,14 @@ import type {
 import type { SignerKey } from '../../../ledger/audit/key.ts';
 import { BUNDLE_README, VERIFIER } from '../../../package/files.ts';
 import { EvenkeelError } from '../../core/error.ts';
-import { archived, type Reach } from '../log/base.ts';
+import { type ArchiveReach, archived } from '../log/base.ts';
 import type { LoggedUnit } from '../log/entries.ts';
 import type { AuditStore } from '../log/store.ts';
 import { LogFolder } from './log-folder.ts';
 import { NotesExport } from './notes.ts';
-import { assertScope, entryOf, type Period, periodOf, sinceOf, sizeSince } from './period.ts';
-import { type Ask, looking, toJson } from './questions.ts';
+import { assertScope, type ExportPeriod, entryOf, periodOf, sinceOf, sizeSince } from './period.ts';
 import { isSpread } from './scope.ts';
+import { type RequestUnit, tapChunks, toJson } from './unit-requests.ts';
 
 /**
  * The sources of an export: the log of epochs, a way to query each unit, and the cluster's keys and
@@ -37,7 +37,7 @@ export interface ClusterLogs {
   readonly epochs: AuditStore;
   /** Returns the units that may have the account, ascending, or all units for null. */
   readonly unitsOf: (account: bigint | null) => readonly number[];
-  readonly ask: Ask;
+  readonly ask: RequestUnit;
   readonly ledgers: readonly {
     ledger: number;
     currency: string;
@@ -96,7 +96,9 @@ export function* exportBundle(
   const period = periodOf(logs, asked, request, sealed);
   const manifest = new Manifest();
   try {
-    yield* looking(partsOf(logs, request, { since, asked, period }), (part) => manifest.add(part));
+    yield* tapChunks(partsOf(logs, request, { since, asked, period }), (part) =>
+      manifest.add(part),
+    );
   } catch (error) {
     if ((error as EvenkeelError).code !== 'archived') throw error;
     // Replicas adopt a new archive horizon one by one. A request that is still valid must start
@@ -113,7 +115,7 @@ interface Plan {
   readonly since: ReadonlyMap<string, string[]>;
   /** The units that may have something in the bundle's scope. */
   readonly asked: readonly number[];
-  readonly period: Period;
+  readonly period: ExportPeriod;
 }
 
 function* partsOf(
@@ -148,7 +150,7 @@ function* partsOf(
   const units: { unit: number; fromTime: string; toTime: string }[] = [];
   const notes = request.notes === true ? new NotesExport() : null;
   let version = VERSION;
-  let base: Reach | null = null;
+  let base: ArchiveReach | null = null;
   const question = { epoch: newest, clusterId, scope, fromEpoch, toEpoch, bound: [...bound] };
   for (const unit of asked) {
     const given = request.archived?.find((one) => one.unit === unit);
@@ -161,7 +163,7 @@ function* partsOf(
         tile: toBase64(given.tile),
       },
     };
-    const folder = yield* looking(
+    const folder = yield* tapChunks(
       logs.ask(unit, { kind: 'folder', ...question, ...own }),
       ({ path, bytes }) => path.endsWith('/records.bin') && notes?.add(unit, bytes),
     );
@@ -191,8 +193,8 @@ function* partsOf(
   const noted = notes === null ? undefined : yield* notes.parts(logs, epochs.size);
   const about = { scope, fromEpoch, toEpoch: lastEpoch, units, notes: noted };
   if (isLinked)
-    yield* aboutIt(logs, VERSION_LINKED, { ...about, since: continued.sort((a, b) => a - b) });
-  else yield* aboutIt(logs, notes === null ? version : VERSION_NOTES, about);
+    yield* infoFiles(logs, VERSION_LINKED, { ...about, since: continued.sort((a, b) => a - b) });
+  else yield* infoFiles(logs, notes === null ? version : VERSION_NOTES, about);
 }
 
 /**
@@ -210,7 +212,7 @@ function needsSeal(
 }
 
 /** Yields bundle.json, the policy, README.txt and the verifier. */
-function* aboutIt(logs: ClusterLogs, version: number, about: object): Generator<BundlePart> {
+function* infoFiles(logs: ClusterLogs, version: number, about: object): Generator<BundlePart> {
   const { clusterId: cluster } = logs;
   // Verifiers refuse fields that the bundle's version does not have.
   const ledgers = logs.ledgers.map(({ ledger, currency, scale, currencyCode }) => {

@@ -12,15 +12,15 @@ import {
   erasuresFile,
   notesFile,
 } from '../../../ledger/backup/cut.ts';
-import { contentsOf, erasuresOf, notesOf } from '../../../ledger/backup/notes.ts';
+import { erasuresOf, noteContentsOf, notesOf } from '../../../ledger/backup/notes.ts';
 import { joinRows } from '../../../ledger/state/seals.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { entriesOf, type LoggedEntries, type LoggedUnit } from '../log/entries.ts';
 import { headOf } from '../log/epochs-log.ts';
 import type { AuditStore } from '../log/store.ts';
-import type { CrossingsOf } from './answers.ts';
 import { sealAt } from './period.ts';
-import type { Answering, Asked } from './questions.ts';
+import type { CrossingsOf } from './serve-request.ts';
+import type { UnitRequestOf, UnitStream } from './unit-requests.ts';
 
 const NS_PER_MS = 1_000_000n;
 
@@ -31,9 +31,9 @@ const NS_PER_MS = 1_000_000n;
  */
 export function* cutEnd(
   { unit, store, saltKey, notes }: LoggedUnit,
-  { fromEpoch, epoch }: Asked<'cutEnd'>,
+  { fromEpoch, epoch }: UnitRequestOf<'cutEnd'>,
   crossingsOf?: CrossingsOf,
-): Answering<'cutEnd'> {
+): UnitStream<'cutEnd'> {
   store.base()?.assertKeeps(fromEpoch, 'continue the backup in the place that has them');
   const seal = sealAt(store, epoch);
   const crossings = crossingsOf?.(unit, seal.epoch);
@@ -49,7 +49,7 @@ export function* cutEnd(
     size: seal.leaf + 1,
     root: toBase64(headOf(store, seal).root),
   };
-  yield { path: CutFile.crossings(unit), bytes: packed(encodeCrossings(crossings)) };
+  yield { path: CutFile.crossings(unit), bytes: compressed(encodeCrossings(crossings)) };
   return {
     end,
     timeMs: Number(seal.timestamp / NS_PER_MS),
@@ -68,8 +68,8 @@ function firstAfter(store: AuditStore, epoch: number): number {
  */
 export function* blocksOf(
   logged: LoggedUnit,
-  { fromEpoch, epoch, blockBytes }: Asked<'blocks'>,
-): Answering<'blocks'> {
+  { fromEpoch, epoch, blockBytes }: UnitRequestOf<'blocks'>,
+): UnitStream<'blocks'> {
   const { store } = logged;
   const runs: LoggedEntries[] = [];
   let [bytes, count] = [0, 0];
@@ -98,13 +98,13 @@ function* filesOfBlock(
 ): Generator<BundlePart> {
   const { unit } = logged;
   const records = joinRows(runs.map((run) => run.records));
-  const notes = contentsOf(records, (keys) => logged.notes.notesAt(keys));
+  const notes = noteContentsOf(records, (keys) => logged.notes.notesAt(keys));
   const checked = notesOf(records, notes);
   if (checked === null)
     throw new Error(`a note in the books of unit ${unit} does not fit its hash`);
   const erasures = erasuresOf(records, checked, runs[0]!.first);
-  if (notes.length > 0) yield { path: notesFile(unit, block), bytes: packed(notes) };
-  if (erasures.length > 0) yield { path: erasuresFile(unit, block), bytes: packed(erasures) };
+  if (notes.length > 0) yield { path: notesFile(unit, block), bytes: compressed(notes) };
+  if (erasures.length > 0) yield { path: erasuresFile(unit, block), bytes: compressed(erasures) };
   const voids = voidsIn(records);
   const { time } = AuditRecordWord;
   const timestamps = joinRows(voids.map((at) => records.subarray(at + time, at + time + 2)));
@@ -113,7 +113,7 @@ function* filesOfBlock(
   const contents = runs.flatMap((run) => run.contents);
   yield {
     path: blockFile(unit, block),
-    bytes: packed(encodeBlock({ records, contents, zeroVoids })),
+    bytes: compressed(encodeBlock({ records, contents, zeroVoids })),
   };
 }
 
@@ -121,6 +121,6 @@ function* filesOfBlock(
  * Compresses with zstd. It is done in the export's thread, because every byte sent passes through
  * the main thread.
  */
-function packed(words: Uint32Array): Uint8Array {
+function compressed(words: Uint32Array): Uint8Array {
   return zstdCompressSync(bytesOf(words), { params: { [constants.ZSTD_c_compressionLevel]: 1 } });
 }

@@ -9,7 +9,7 @@ import type { ClusterLogs } from './bundle.ts';
 import type { CutAbout } from './cut-about.ts';
 import type { CutSettings } from './cut-settings.ts';
 import { promisedCheckpoint } from './period.ts';
-import { looking, whole } from './questions.ts';
+import { collect, tapChunks } from './unit-requests.ts';
 
 /**
  * The parameters of one backup increment (cut), and the data for it that only a running server has.
@@ -35,7 +35,9 @@ export function* exportCut(
   blockBytes = BLOCK_BYTES,
 ): Generator<BundlePart> {
   const manifest = new Manifest();
-  const generation = yield* looking(filesOf(logs, task, blockBytes), (part) => manifest.add(part));
+  const generation = yield* tapChunks(filesOf(logs, task, blockBytes), (part) =>
+    manifest.add(part),
+  );
   yield text(CutFile.manifest, manifest.sign(logs.keyOf(generation)));
 }
 
@@ -59,7 +61,7 @@ function* filesOf(
   // Fetch these first: replicas know the crossings of only their newest seals, and a cut may take
   // hours.
   const units = logs.unitsOf(null).map((unit) => {
-    const [answer, crossings] = whole(logs.ask(unit, { kind: 'cutEnd', fromEpoch, epoch }));
+    const [answer, crossings] = collect(logs.ask(unit, { kind: 'cutEnd', fromEpoch, epoch }));
     return { unit, crossings, ...answer };
   });
   const about: CutAbout = {

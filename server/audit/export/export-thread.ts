@@ -2,16 +2,16 @@ import { Worker } from 'node:worker_threads';
 import type { BundlePart, BundleRequest } from '../../../ledger/audit/bundle/request.ts';
 import { EXPORT_WORKER } from '../../../package/files.ts';
 import { EvenkeelError } from '../../core/error.ts';
-import type { Finding } from '../log/damage.ts';
-import type { CrossingsOf } from './answers.ts';
+import type { CorruptionReport } from '../log/corruption.ts';
 import type { CutTask } from './cut.ts';
-import type { LogsPlace } from './open-logs.ts';
+import type { LogsLocation } from './open-logs.ts';
+import type { CrossingsOf } from './serve-request.ts';
 
 /**
  * A job for an export thread: an audit bundle, a backup increment (cut), all units' log heads at an
  * epoch, or another server's request about one unit.
  */
-export type ExportTask = { readonly place: LogsPlace; readonly self: number } & (
+export type ExportTask = { readonly place: LogsLocation; readonly self: number } & (
   | { readonly request: BundleRequest; readonly sealed: number; readonly isUpgrading: boolean }
   | { readonly cut: CutTask }
   | { readonly headsAt: number }
@@ -25,7 +25,7 @@ export type ExportTask = { readonly place: LogsPlace; readonly self: number } & 
 export interface ExportHost {
   holders(unit: number): readonly number[];
   crossings: CrossingsOf;
-  found(finding: Finding): void;
+  found(finding: CorruptionReport): void;
   /**
    * Starts a request to another server that has a replica of `unit`, and cancels the previous
    * request.
@@ -70,22 +70,22 @@ export class ExportThread {
   readonly #replied = new Int32Array(new SharedArrayBuffer(4));
   readonly #unwanted = new Int32Array(new SharedArrayBuffer(4));
   #isBusy = false;
-  #asked = Promise.withResolvers<BundlePart | null>();
+  #pending = Promise.withResolvers<BundlePart | null>();
   #hasEnded = false;
 
   constructor(host: ExportHost, isBrief = false) {
     const workerData: ExportFlags = { replied: this.#replied, unwanted: this.#unwanted, isBrief };
     this.#worker = new Worker(EXPORT_WORKER, { workerData });
-    this.#asked.resolve(null);
+    this.#pending.resolve(null);
     this.#worker.on('message', (message: FromExport) => {
       if ('name' in message) void this.#serve(host[message.name], message.values);
-      else if ('piece' in message) this.#asked.resolve(message.piece);
-      else this.#asked.reject(new EvenkeelError(message.code, message.message));
+      else if ('piece' in message) this.#pending.resolve(message.piece);
+      else this.#pending.reject(new EvenkeelError(message.code, message.message));
     });
-    this.#worker.on('error', (error) => this.#asked.reject(error));
+    this.#worker.on('error', (error) => this.#pending.reject(error));
     this.#worker.on('exit', () => {
       this.#hasEnded = true;
-      this.#asked.reject(new Error('the thread of an export ended'));
+      this.#pending.reject(new Error('the thread of an export ended'));
     });
     // An export must not keep a stopping server alive.
     this.#worker.unref();
@@ -111,10 +111,10 @@ export class ExportThread {
    */
   next(): Promise<BundlePart | null> {
     if (this.#hasEnded) return Promise.reject(new Error('the thread of an export ended'));
-    this.#asked = Promise.withResolvers();
+    this.#pending = Promise.withResolvers();
     this.#post('next');
     this.#isBusy = true;
-    return this.#asked.promise.finally(() => {
+    return this.#pending.promise.finally(() => {
       this.#isBusy = false;
     });
   }
@@ -124,7 +124,7 @@ export class ExportThread {
     Atomics.store(this.#unwanted, 0, 1);
     // Wait until the worker is idle, or it would take the message for a reply from the main thread.
     const end = (): void => this.#post('close');
-    this.#asked.promise.then(end, end);
+    this.#pending.promise.then(end, end);
   }
 
   async #serve(work: (...values: never[]) => unknown, values: readonly unknown[]): Promise<void> {

@@ -9,12 +9,12 @@ import type { Repairs } from '../thread/repairs.ts';
 import { cutSettingsOf } from './cut-settings.ts';
 import { type ExportTask, ExportThread } from './export-thread.ts';
 import { hostOf } from './host.ts';
-import type { LogsPlace } from './open-logs.ts';
-import type { Answers } from './questions.ts';
+import type { LogsLocation } from './open-logs.ts';
+import type { UnitResults } from './unit-requests.ts';
 
 export interface ExportsOptions {
   readonly config: ServerConfig;
-  readonly place: LogsPlace;
+  readonly place: LogsLocation;
   readonly core: Pick<Server, 'units' | 'unit' | 'registry' | 'health' | 'version'>;
   readonly repairs: Repairs;
   readonly calls: {
@@ -33,7 +33,7 @@ export interface ExportsOptions {
   readonly epochs: () => number;
 }
 
-export type Pieces = Pick<ExportThread, 'next' | 'close'>;
+export type ExportChunks = Pick<ExportThread, 'next' | 'close'>;
 
 /**
  * How long an idle export thread is kept for reuse, because another server's requests come in
@@ -52,12 +52,12 @@ export class Exports {
    * reached it.
    */
   #sealed = 0;
-  #asking: { readonly epoch: number; readonly all: Promise<Answers['head'][]> } | null = null;
+  #fetching: { readonly epoch: number; readonly all: Promise<UnitResults['head'][]> } | null = null;
   /**
    * Cached result of `heads` for the last epoch. A seal never changes, and one archive horizon is
    * checked several times.
    */
-  #heads: { readonly epoch: number; readonly all: Answers['head'][] } | null = null;
+  #heads: { readonly epoch: number; readonly all: UnitResults['head'][] } | null = null;
   readonly #spares = new Map<ExportThread, NodeJS.Timeout>();
 
   constructor(options: ExportsOptions) {
@@ -88,7 +88,7 @@ export class Exports {
    * Starts the export of an audit bundle. Throws `not_keeper` if this server's log of epochs is not
    * ready.
    */
-  export(request: BundleRequest): Pieces {
+  export(request: BundleRequest): ExportChunks {
     this.#options.assertEpochs();
     const isUpgrading = !this.#options.core.version.supports(RuleVersion.linkedBundles);
     return this.#begin({ ...this.#own, request, sealed: this.#sealed, isUpgrading });
@@ -98,7 +98,7 @@ export class Exports {
    * Seals a new epoch, and starts the export of the backup increment (cut) up to it. Throws
    * `backup_foreign`, `no_base`, and the errors of `seal`.
    */
-  async backup({ clusterId, fromEpoch, withSettings }: BackupRequest): Promise<Pieces> {
+  async backup({ clusterId, fromEpoch, withSettings }: BackupRequest): Promise<ExportChunks> {
     const { place, core, config, assertEpochs } = this.#options;
     // A backup location that has only a base names no cluster. The backup job compares the logs'
     // roots instead.
@@ -135,24 +135,24 @@ export class Exports {
    * Returns each unit's audit log head at its seal of `epoch`, from unit 1 on. Throws
    * `unavailable`, and `overloaded` while a request for another epoch is in progress.
    */
-  async heads(epoch: number): Promise<Answers['head'][]> {
+  async heads(epoch: number): Promise<UnitResults['head'][]> {
     if (this.#heads?.epoch === epoch) return this.#heads.all;
-    this.#asking ??= { epoch, all: this.#askHeads(epoch).finally(() => (this.#asking = null)) };
-    if (this.#asking.epoch !== epoch) throw overloaded('this server is checking another horizon');
-    return this.#asking.all;
+    this.#fetching ??= { epoch, all: this.#askHeads(epoch).finally(() => (this.#fetching = null)) };
+    if (this.#fetching.epoch !== epoch) throw overloaded('this server is checking another horizon');
+    return this.#fetching.all;
   }
 
-  async #askHeads(epoch: number): Promise<Answers['head'][]> {
-    const pieces = this.#begin({ ...this.#own, headsAt: epoch });
+  async #askHeads(epoch: number): Promise<UnitResults['head'][]> {
+    const chunks = this.#begin({ ...this.#own, headsAt: epoch });
     try {
       // The heads fit into one chunk even with the maximum number of units.
-      const all: Answers['head'][] = JSON.parse(
-        Buffer.from((await pieces.next())!.bytes).toString(),
+      const all: UnitResults['head'][] = JSON.parse(
+        Buffer.from((await chunks.next())!.bytes).toString(),
       );
       this.#heads = { epoch, all };
       return all;
     } finally {
-      pieces.close();
+      chunks.close();
     }
   }
 
@@ -160,7 +160,7 @@ export class Exports {
    * Starts the response to another server's encoded request about `unit`. Throws `unavailable` if
    * there is no usable replica here.
    */
-  answer(unit: number, question: Uint8Array): Pieces {
+  answer(unit: number, question: Uint8Array): ExportChunks {
     const replica = this.#options.core.unit(unit);
     if (replica === undefined || !this.#options.repairs.isUsable(unit))
       throw new EvenkeelError('unavailable', `this server has no sound replica of unit ${unit}`);
@@ -186,7 +186,7 @@ export class Exports {
     return null;
   }
 
-  #begin(task: ExportTask): Pieces {
+  #begin(task: ExportTask): ExportChunks {
     const host = hostOf(this.#options);
     const thread = new ExportThread(host, 'headsAt' in task);
     thread.begin(task);

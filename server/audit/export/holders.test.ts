@@ -3,12 +3,12 @@ import type { BundlePart, BundleRequest } from '../../../ledger/audit/bundle/req
 import { madeUpLogs } from '../testing/made-up-logs.ts';
 import { notedBank } from '../testing/noted-bank.ts';
 import { filesOf, SCOPES, smallBank } from '../testing/small-bank.ts';
-import { answer } from './answers.ts';
 import type { ExportedLogs } from './bundle.ts';
-import { answerOfOther, askHolders, partsOfAnswer, unavailable } from './holders.ts';
-import { decodeQuestion, type Question } from './questions.ts';
+import { encodeResponse, requestRemote, unavailable, withFailover } from './holders.ts';
+import { serveRequest } from './serve-request.ts';
+import { decodeRequest, type UnitRequest } from './unit-requests.ts';
 
-type Line = (pieces: BundlePart[], server: number, question: Question) => Iterable<BundlePart>;
+type Line = (pieces: BundlePart[], server: number, question: UnitRequest) => Iterable<BundlePart>;
 
 /** Servers 1 and 2 hold every unit. What they send passes `line`, in pieces of 100 bytes. */
 function remote(logs: ExportedLogs, line: Line = (pieces) => pieces): ExportedLogs {
@@ -17,13 +17,13 @@ function remote(logs: ExportedLogs, line: Line = (pieces) => pieces): ExportedLo
       path,
       bytes: bytes.subarray(i * 100, (i + 1) * 100),
     }));
-  const ask = askHolders({
+  const ask = withFailover({
     of: () => [1, 2],
     pause: () => {},
     answer: (server, unit, asked) =>
-      answerOfOther(asked, (bytes) => {
-        const question = decodeQuestion(bytes);
-        const parts = [...partsOfAnswer(answer(logs.units[unit - 1]!, question))];
+      requestRemote(asked, (bytes) => {
+        const question = decodeRequest(bytes);
+        const parts = [...encodeResponse(serveRequest(logs.units[unit - 1]!, question))];
         return line(parts.flatMap(piecesOf), server, question);
       }),
   });
@@ -88,5 +88,5 @@ describe('a bundle from other servers', () => {
 });
 
 it('refuses an unknown request', () => {
-  expect(() => decodeQuestion(Uint8Array.of(1, 2, 3))).toThrow('question: it is malformed');
+  expect(() => decodeRequest(Uint8Array.of(1, 2, 3))).toThrow('question: it is malformed');
 });

@@ -1,23 +1,23 @@
 import type { BundlePart } from '../../../ledger/audit/bundle/request.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import {
-  type Answering,
-  type Ask,
-  encodeQuestion,
-  looking,
-  type Question,
+  encodeRequest,
+  type RequestUnit,
+  tapChunks,
   toJson,
-} from './questions.ts';
+  type UnitRequest,
+  type UnitStream,
+} from './unit-requests.ts';
 
 /** How an export reaches the servers that have a replica of a unit. */
-export interface Holders {
+export interface UnitReplicas {
   /** Returns the ids of the servers with a replica of `unit`, in order of preference. */
   of(unit: number): readonly number[];
   /**
    * Sends the request to one server, and streams its response. Throws `unavailable` if that server
    * can't serve it now.
    */
-  answer(server: number, unit: number, question: Question): Answering;
+  answer(server: number, unit: number, question: UnitRequest): UnitStream;
   pause(ms: number): void;
 }
 
@@ -25,7 +25,7 @@ export interface Holders {
 const WAIT_MS = 30_000;
 const PAUSE_MS = 200;
 /** Maximum size of a compressed request to another server, which accepts no much larger message. */
-const QUESTION_BYTES_MAX = 1_300_000;
+const REQUEST_BYTES_MAX = 1_300_000;
 /**
  * The path that marks the last chunks of a response, which hold the result or the error as JSON.
  */
@@ -37,10 +37,10 @@ const OUTCOME = '';
  * If one fails after sending any bytes, the export fails with `unavailable`, and the command starts
  * over.
  */
-export function askHolders(holders: Holders): Ask {
+export function withFailover(holders: UnitReplicas): RequestUnit {
   /** Servers that have failed a request, which are tried last. */
   const failed = new Set<number>();
-  function* askEach(unit: number, question: Question): Answering {
+  function* askEach(unit: number, question: UnitRequest): UnitStream {
     const untilMs = performance.now() + WAIT_MS;
     let why = 'it has no replica';
     for (; performance.now() < untilMs; holders.pause(PAUSE_MS)) {
@@ -48,7 +48,7 @@ export function askHolders(holders: Holders): Ask {
       for (const server of servers) {
         let sentBytes = 0;
         try {
-          return yield* looking(holders.answer(server, unit, question), ({ bytes }) => {
+          return yield* tapChunks(holders.answer(server, unit, question), ({ bytes }) => {
             sentBytes += bytes.length;
           });
         } catch (error) {
@@ -61,13 +61,13 @@ export function askHolders(holders: Holders): Ask {
     }
     throw unavailable(`no replica of unit ${unit} has answered in ${WAIT_MS / 1_000} s; ${why}`);
   }
-  return askEach as Ask;
+  return askEach as RequestUnit;
 }
 
 /**
  * Encodes a response for the requesting server: its file chunks, then its result or error as JSON.
  */
-export function* partsOfAnswer(answering: Answering): Generator<BundlePart> {
+export function* encodeResponse(answering: UnitStream): Generator<BundlePart> {
   let outcome: object;
   try {
     outcome = { answer: yield* answering };
@@ -82,19 +82,19 @@ export function* partsOfAnswer(answering: Answering): Generator<BundlePart> {
  * Sends a request to another server, yields the file chunks and returns the result. `send` returns
  * the chunks that `encodeResponse` produces there.
  */
-export function* answerOfOther(
-  question: Question,
+export function* requestRemote(
+  question: UnitRequest,
   send: (question: Uint8Array) => Iterable<BundlePart>,
-): Answering {
-  const encoded = encodeQuestion(question);
-  if (encoded.length > QUESTION_BYTES_MAX) {
+): UnitStream {
+  const encoded = encodeRequest(question);
+  if (encoded.length > REQUEST_BYTES_MAX) {
     const text = 'bad_range: one unit has too many notes for this bundle; export a shorter period';
     throw new EvenkeelError('bad_range', text);
   }
   const last: Uint8Array[] = [];
-  for (const piece of send(encoded)) {
-    if (piece.path === OUTCOME) last.push(piece.bytes);
-    else yield piece;
+  for (const chunk of send(encoded)) {
+    if (chunk.path === OUTCOME) last.push(chunk.bytes);
+    else yield chunk;
   }
   if (last.length === 0) throw unavailable('its files ended early');
   const { answer, code, message } = JSON.parse(Buffer.concat(last).toString());

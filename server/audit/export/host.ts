@@ -11,13 +11,13 @@ import type { ExportsOptions } from './exports.ts';
  */
 const SILENT_MS = 3_000;
 /** Timeout for one chunk from another server. The export command gives up soon after. */
-const PIECE_MS_MAX = 100_000;
+const CHUNK_MS_MAX = 100_000;
 /**
  * Timeout for one chunk from a server that has gone silent. It is long enough that a stall of
  * either server does not end a long backup.
  */
-const SILENT_PIECE_MS_MAX = 10_000;
-const LOOK_MS = 500;
+const SILENT_CHUNK_MS_MAX = 10_000;
+const POLL_MS = 500;
 
 /**
  * Returns the main thread's services for one export thread. `close` cancels the current request to
@@ -33,7 +33,7 @@ export function hostOf({
   const generations = new Map(core.units.map(({ unit }) => [unit, repairs.generationOf(unit)]));
   const isSilent = (id: number) =>
     !core.health.peers.some(({ server, heardMsAgo }) => server === id && heardMsAgo < SILENT_MS);
-  let call: { server: number; ending: AbortController; pieces: AsyncGenerator<BundlePart> };
+  let call: { server: number; ending: AbortController; chunks: AsyncGenerator<BundlePart> };
   const close = () => call?.ending.abort();
   return {
     close,
@@ -66,17 +66,17 @@ export function hostOf({
       call = {
         server,
         ending,
-        pieces: calls.exportUnit(row.address, unit, question, ending.signal),
+        chunks: calls.exportUnit(row.address, unit, question, ending.signal),
       };
     },
     async receive() {
-      const { server, ending, pieces } = call;
+      const { server, ending, chunks } = call;
       const startMs = performance.now();
       const timer = setInterval(() => {
-        const limitMs = isSilent(server) ? SILENT_PIECE_MS_MAX : PIECE_MS_MAX;
+        const limitMs = isSilent(server) ? SILENT_CHUNK_MS_MAX : CHUNK_MS_MAX;
         if (performance.now() - startMs > limitMs) ending.abort(new Error('it is silent'));
-      }, LOOK_MS).unref();
-      const { done, value } = await pieces.next().finally(() => clearInterval(timer));
+      }, POLL_MS).unref();
+      const { done, value } = await chunks.next().finally(() => clearInterval(timer));
       // Copy the bytes: posting a view would clone its whole buffer.
       return done === true ? null : { path: value.path, bytes: new Uint8Array(value.bytes) };
     },

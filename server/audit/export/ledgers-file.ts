@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { LogLine } from '../../core/log-line.ts';
 import type { LedgerDefinition } from '../../core/topology.ts';
-import { writeWhole } from '../../system/files/whole-file.ts';
+import { writeAtomic } from '../../system/files/atomic-file.ts';
 
 const RETRY_MS = 10_000;
 
@@ -33,7 +33,7 @@ export class LedgersFile {
     try {
       const folder = dirname(this.#file);
       mkdirSync(folder, { recursive: true });
-      writeWhole(folder, FILE, ledgers);
+      writeAtomic(folder, FILE, ledgers);
       this.#written = ledgers;
     } catch (error) {
       this.#dueMs = performance.now() + RETRY_MS;

@@ -2,7 +2,7 @@ import type { BundlePart } from '../../../ledger/audit/bundle/request.ts';
 import { type HashStore, TILE_HASHES } from '../../../ledger/audit/hash-store.ts';
 import { kindAt } from '../../../ledger/audit/log.ts';
 import { bytesOf } from '../../../ledger/audit/sum-node.ts';
-import { rootsBeside } from '../../../ledger/audit/tree.ts';
+import { multiproof } from '../../../ledger/audit/tree.ts';
 import {
   AUDIT_RECORD_WORDS,
   AuditRecordWord,
@@ -31,11 +31,11 @@ import { EvenkeelError } from '../../core/error.ts';
 import { asWords } from '../../core/words.ts';
 import { archived } from '../log/base.ts';
 import { entriesOf, type LoggedUnit, saltedEntries } from '../log/entries.ts';
-import type { Mark } from '../log/store.ts';
+import type { ReadMark } from '../log/store.ts';
 import { LogFolder } from './log-folder.ts';
 import { sealAt } from './period.ts';
-import type { Answering, Answers, Asked } from './questions.ts';
 import { idAt } from './scope.ts';
+import type { UnitRequestOf, UnitResults, UnitStream } from './unit-requests.ts';
 
 const { body } = AuditRecordWord;
 const ERASURES_AT_ONCE = 4_096;
@@ -55,7 +55,7 @@ export const STILL_SEARCHING: BundlePart = { path: 'README.txt', bytes: NOTHING 
 export class NotesFolder {
   readonly #logged: LoggedUnit;
   readonly #name: string;
-  #marks: readonly Mark[] | null = null;
+  #marks: readonly ReadMark[] | null = null;
   /**
    * Indexes in `#marks` of the ranges of leaves that must be read. Each range runs from its read
    * position (mark) to the next.
@@ -68,10 +68,10 @@ export class NotesFolder {
   }
 
   /** Finds the audit log entries of the pending transfers (holds) with these ids. */
-  *holds(asked: readonly string[]): Answering<'holds'> {
+  *holds(request: readonly string[]): UnitStream<'holds'> {
     const logged = this.#logged;
-    const ids = new Set(asked);
-    const found: Answers['holds'] = [];
+    const ids = new Set(request);
+    const found: UnitResults['holds'] = [];
     for (const id of ids) {
       const row = logged.rowOf(idAt(wordsOf(id), 0)) ?? 0n;
       this.#addRun(({ cursor }) => cursor.row < row);
@@ -91,7 +91,7 @@ export class NotesFolder {
     return found;
   }
 
-  sequences(keys: readonly string[]): Answers['sequences'] {
+  sequences(keys: readonly string[]): UnitResults['sequences'] {
     const notes = this.#logged.notes.notesAt(wordsOf(keys.join('')));
     return notes.map((note) => note && sequenceOfNote(note, 0));
   }
@@ -100,15 +100,15 @@ export class NotesFolder {
    * Yields the files of the notes folder. The checkpoint is chosen after the contents are read, so
    * that it covers their erasures.
    */
-  *parts({ epoch, ...asked }: Asked<'notes'>): Answering<'notes'> {
+  *parts({ epoch, ...request }: UnitRequestOf<'notes'>): UnitStream<'notes'> {
     const logged = this.#logged;
     const { store } = logged;
     const hashes = new Map<string, number>();
     const erased = new Map<string, number>();
-    const holdLeaves = new Set(sumsOf(asked.holdLeaves));
+    const holdLeaves = new Set(sumsOf(request.holdLeaves));
     for (const hold of holdLeaves) this.#addRun(({ leaf }) => leaf <= hold);
     yield this.#part('contents.bin', NOTHING);
-    for (const sequence of sumsOf(asked.sequences)) {
+    for (const sequence of sumsOf(request.sequences)) {
       const note = logged.notes.notesBetween(sequence - 1, sequence, 1);
       if (note.length === 0) throw new Error(`unit ${logged.unit} lacks note ${sequence}`);
       const key = noteKey(note, 0);
@@ -132,7 +132,7 @@ export class NotesFolder {
       if (kind === RECORD_KIND.note) {
         return hashes.get(key) === records[at + body + NoteWord.hash] && hashes.delete(key);
       }
-      const isAsked = records[at + body + ERASURE_REASON_WORD] === ErasureReason.asked;
+      const isAsked = records[at + body + ERASURE_REASON_WORD] === ErasureReason.requested;
       return isAsked && !hashes.has(key) && erased.delete(key);
     };
     for (const { first, records } of this.#read(log.size)) {
@@ -152,7 +152,7 @@ export class NotesFolder {
     yield log.checkpoint();
     yield* log.consistency(sealAt(store, epoch).leaf + 1);
     yield this.#part('entries.proof', NOTHING);
-    for (const root of rootsBeside(keepingTile(store.tiles, log.size), leaves, log.size)) {
+    for (const root of multiproof(cachingTile(store.tiles, log.size), leaves, log.size)) {
       yield this.#part('entries.proof', root);
     }
     return null;
@@ -183,7 +183,7 @@ export class NotesFolder {
    * Selects for reading the range of leaves that contains a record: the range after the last stored
    * read position (mark) for which `isBefore` holds. Throws `archived` if the record is archived.
    */
-  #addRun(isBefore: (mark: Mark) => boolean): void {
+  #addRun(isBefore: (mark: ReadMark) => boolean): void {
     this.#marks ??= this.#logged.store.marks();
     const base = isBefore(this.#marks[0]!) ? null : this.#logged.store.base();
     if (base !== null)
@@ -227,7 +227,7 @@ function* sumsOf(differences: readonly number[]): Generator<number> {
 function isHold(records: Uint32Array, at: number): boolean {
   return (
     kindAt(records, at) === RECORD_KIND.transfer &&
-    (records[at + AuditRecordWord.leg]! & 0xff) <= RowKind.creditSide &&
+    (records[at + AuditRecordWord.rowKind]! & 0xff) <= RowKind.creditSide &&
     (records[at + body + TransferWord.codeAndFlags]! & PENDING) !== 0
   );
 }
@@ -257,7 +257,7 @@ function contentItem(note: Uint32Array): Uint8Array {
  * Wraps a hash store with a cache of the last tile of leaves. A read-only store rehashes a whole
  * tile for each read, and a proof needs many reads.
  */
-function keepingTile(tiles: HashStore, size: number): HashStore {
+function cachingTile(tiles: HashStore, size: number): HashStore {
   let first = -1;
   let kept: Uint8Array = NOTHING;
   return {

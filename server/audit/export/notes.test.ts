@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { BundleRequest, BundleScope } from '../../../ledger/audit/bundle/request.ts';
 import { verifyBundle } from '../../../ledger/audit/bundle/verify.mjs';
-import { rootsBeside } from '../../../ledger/audit/tree.ts';
+import { multiproof } from '../../../ledger/audit/tree.ts';
 import { madeUpLogs } from '../testing/made-up-logs.ts';
 import { notedBank } from '../testing/noted-bank.ts';
 import { filesOf, inMemory } from '../testing/small-bank.ts';
@@ -74,7 +74,7 @@ describe('an operator who can sign manifests', () => {
     expect(kept).toHaveLength(rows.length - 1);
     const { store } = logs.units[0]!;
     const leaves = kept.map((row) => row.readUInt32LE(0));
-    const proof = Array.from(rootsBeside(store.tiles, leaves, store.checkpointSize), (root) =>
+    const proof = Array.from(multiproof(store.tiles, leaves, store.checkpointSize), (root) =>
       Buffer.from(root),
     );
     return new Map([

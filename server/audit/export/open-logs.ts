@@ -11,18 +11,18 @@ import { converting } from '../../books/upgrade/convert.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { slotOwners } from '../../core/topology.ts';
 import { u64At } from '../../core/words.ts';
-import { blamingBooks, inBooks } from '../log/damage.ts';
+import { blamingBooks, inBooks } from '../log/corruption.ts';
 import { attachBooks, type LoggedUnit } from '../log/entries.ts';
 import { provedSeal } from '../log/proved-seal.ts';
 import { AuditStore, EPOCHS_LOG, storeFile } from '../log/store.ts';
 import { AuditKeys, bundleName, originOf } from '../signing/keys.ts';
-import { askAtHand } from './answers.ts';
 import type { ClusterLogs, ExportedLogs } from './bundle.ts';
 import { readLedgers } from './ledgers-file.ts';
 import { wordsOfId } from './scope.ts';
+import { localRequests } from './serve-request.ts';
 
 /** Where one server's audit logs and secret are stored, and the cluster to which they belong. */
-export interface LogsPlace {
+export interface LogsLocation {
   readonly clusterId: string;
   readonly units: number;
   /**
@@ -48,7 +48,7 @@ export type OpenLogs = Closing<ExportedLogs>;
  * checkpoints reach furthest. `connect` overrides how the SQLite files are opened. Throws
  * `no_audit_log` and `other_secret`.
  */
-export function openLogs(places: readonly LogsPlace[], connect?: Connect): OpenLogs {
+export function openLogs(places: readonly LogsLocation[], connect?: Connect): OpenLogs {
   const logs = furthest(
     places,
     (place) => openEpochs(place, connect),
@@ -67,7 +67,7 @@ export function openLogs(places: readonly LogsPlace[], connect?: Connect): OpenL
           ({ store }) => store,
         ),
       );
-    return { ...logs, units, ask: askAtHand(units), close };
+    return { ...logs, units, ask: localRequests(units), close };
   } catch (error) {
     close();
     throw error;
@@ -79,17 +79,17 @@ export function openLogs(places: readonly LogsPlace[], connect?: Connect): OpenL
  * location can be opened.
  */
 function furthest<Log extends Closing<object>>(
-  places: readonly LogsPlace[],
-  open: (place: LogsPlace) => Log,
+  places: readonly LogsLocation[],
+  open: (place: LogsLocation) => Log,
   storeOf: (log: Log) => AuditStore,
 ): Log {
   const found: Log[] = [];
-  const troubles: EvenkeelError[] = [];
+  const errors: EvenkeelError[] = [];
   for (const place of places) {
     try {
       found.push(open(place));
     } catch (error) {
-      troubles.push(error as EvenkeelError);
+      errors.push(error as EvenkeelError);
     }
   }
   const [best, ...others] = found.sort(
@@ -97,11 +97,14 @@ function furthest<Log extends Closing<object>>(
   );
   for (const other of others) other.close();
   if (best !== undefined) return best;
-  throw troubles.find(({ code }) => code !== 'no_audit_log') ?? troubles[0]!;
+  throw errors.find(({ code }) => code !== 'no_audit_log') ?? errors[0]!;
 }
 
 /** Opens a server's log of epochs read-only, whether or not the server is running. */
-export function openEpochs(place: LogsPlace, connect?: Connect): Closing<Omit<ClusterLogs, 'ask'>> {
+export function openEpochs(
+  place: LogsLocation,
+  connect?: Connect,
+): Closing<Omit<ClusterLogs, 'ask'>> {
   const { clusterId, units, spareUnits } = place;
   const keys = AuditKeys.read(place.secretFile);
   const ledgers = place.ledgers ?? readLedgers(place.dataDir);
@@ -125,7 +128,7 @@ export function openEpochs(place: LogsPlace, connect?: Connect): Closing<Omit<Cl
  * Opens a server's audit log and books of one unit read-only, whether or not the server is running.
  */
 export function openUnit(
-  place: LogsPlace,
+  place: LogsLocation,
   unit: number,
   connect?: Connect,
   connectBooks: Connect | undefined = connect,
@@ -164,7 +167,12 @@ export function openUnit(
   };
 }
 
-function openStore(place: LogsPlace, keys: AuditKeys, log: number, connect?: Connect): AuditStore {
+function openStore(
+  place: LogsLocation,
+  keys: AuditKeys,
+  log: number,
+  connect?: Connect,
+): AuditStore {
   const file = storeFile(place.dataDir, log);
   if (!existsSync(file)) {
     throw new EvenkeelError('no_audit_log', `no_audit_log: there is no audit log at ${file}`);

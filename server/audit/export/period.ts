@@ -6,14 +6,14 @@ import { EvenkeelError } from '../../core/error.ts';
 import { archived } from '../log/base.ts';
 import type { AuditStore, StoredCheckpoint, StoredSeal } from '../log/store.ts';
 import type { ClusterLogs, ExportedLogs } from './bundle.ts';
-import { whole } from './questions.ts';
 import { isClearing } from './scope.ts';
+import { collect } from './unit-requests.ts';
 
 /**
  * The range of epochs that an audit bundle covers, and the state of the replicas from which it is
  * exported.
  */
-export interface Period {
+export interface ExportPeriod {
   /** The epoch after which the period starts. 0 means the beginning of the books. */
   readonly from: number;
   readonly to: number;
@@ -37,13 +37,13 @@ export function periodOf(
   units: readonly number[],
   request: BundleRequest,
   sealed: number,
-): Period {
+): ExportPeriod {
   const timeOf = (point: BundleRequest['to']) =>
     point && 'timeNs' in point ? point.timeNs : undefined;
   const isPeriod = ['all', 'ledger', 'account'].includes(request.scope.kind);
   const times = { fromNs: timeOf(isPeriod ? request.from : null), toNs: timeOf(request.to) };
   const epoch = sealed === 0 ? 0 : promisedCheckpoint(epochs, sealed).size;
-  const surveys = units.map((unit) => whole(ask(unit, { kind: 'survey', epoch, ...times }))[0]);
+  const surveys = units.map((unit) => collect(ask(unit, { kind: 'survey', epoch, ...times }))[0]);
   const newest = newestWithin(epochs, Math.min(...surveys.map(({ covered }) => covered)));
   if (newest < sealed)
     throw new EvenkeelError(
@@ -131,7 +131,7 @@ function unknownLog(origin: string): EvenkeelError {
  */
 export function entryOf({ epochs, unitsOf, ask }: ClusterLogs, epoch: number): Uint8Array {
   const headOf = (unit: number) => {
-    const [{ size, root }] = whole(ask(unit, { kind: 'head', epoch }));
+    const [{ size, root }] = collect(ask(unit, { kind: 'head', epoch }));
     return { size, root: Buffer.from(root, 'base64') };
   };
   return epochs.provedEntry(epoch) ?? epochEntry(epoch, unitsOf(null).map(headOf));

@@ -5,7 +5,7 @@ import {
   AUDIT_RECORD_WORDS,
   AuditRecordWord,
   RECORD_KIND,
-  StateWord,
+  SealedAccountWord,
 } from '../../../ledger/audit-layout.ts';
 import { AccountWord, TransferWord } from '../../../ledger/layout.ts';
 import { readU64 } from '../../../ledger/words.ts';
@@ -24,9 +24,9 @@ const SPREAD = 2n ** 64n - 2n;
  * scope.
  */
 export function includesState(scope: BundleScope, states: Uint32Array, at: number): boolean {
-  if (scope.kind === 'ledger') return states[at + StateWord.ledger] === scope.ledger;
+  if (scope.kind === 'ledger') return states[at + SealedAccountWord.ledger] === scope.ledger;
   if (scope.kind !== 'account' && scope.kind !== 'balance') return true;
-  return idAt(states, at + StateWord.id) === scope.account;
+  return idAt(states, at + SealedAccountWord.id) === scope.account;
 }
 
 /**

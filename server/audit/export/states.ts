@@ -4,8 +4,8 @@ import { MemoryHashes } from '../../../ledger/audit/memory-hashes.ts';
 import { SUBTREE_STATES } from '../../../ledger/audit/seal-state.ts';
 import { groupEntry, SealedStates } from '../../../ledger/audit/sealed-states.ts';
 import { bytesOf } from '../../../ledger/audit/sum-node.ts';
-import { addLeaves, rootsBeside } from '../../../ledger/audit/tree.ts';
-import { HASH_BYTES, STATE_WORDS } from '../../../ledger/audit-layout.ts';
+import { addLeaves, multiproof } from '../../../ledger/audit/tree.ts';
+import { HASH_BYTES, SEALED_ACCOUNT_WORDS } from '../../../ledger/audit-layout.ts';
 import { invariant } from '../../../ledger/invariant.ts';
 import type { LoggedUnit } from '../log/entries.ts';
 import type { SealStates } from '../log/seal-states.ts';
@@ -39,7 +39,7 @@ export function* exportStates(
   const isWhole = scope.kind === 'all';
   const pick = function* () {
     for (const states of atSeal.all()) {
-      for (let at = 0; at < states.length; at += STATE_WORDS, seen += 1) {
+      for (let at = 0; at < states.length; at += SEALED_ACCOUNT_WORDS, seen += 1) {
         if (!includesState(scope, states, at)) continue;
         picked[count] = seen;
         count += 1;
@@ -55,12 +55,12 @@ export function* exportStates(
   const sealed = new SealedStates(pick());
   const numbers = picked.subarray(0, count);
   for (const states of atSeal.all()) {
-    for (let at = 0; at < states.length; at += STATE_WORDS) {
+    for (let at = 0; at < states.length; at += SEALED_ACCOUNT_WORDS) {
       if (!includesState(scope, states, at)) continue;
-      yield { path: `${path}.bin`, bytes: bytesOf(states.slice(at, at + STATE_WORDS)) };
+      yield { path: `${path}.bin`, bytes: bytesOf(states.slice(at, at + SEALED_ACCOUNT_WORDS)) };
     }
   }
-  const beside = sealed.besideAccounts(numbers);
+  const beside = sealed.proveAccounts(numbers);
   yield { path: `${path}.proof`, bytes: rowsProof(accounts, numbers, beside) };
 }
 
@@ -81,19 +81,19 @@ function* exportOne(
   const subtrees = numbers.map((number) => number / SUBTREE_STATES);
   const upper = new MemoryHashes();
   addLeaves(upper, 0, roots);
-  const beside = [...rootsBeside(upper, subtrees, roots.length / HASH_BYTES)];
+  const beside = [...multiproof(upper, subtrees, roots.length / HASH_BYTES)];
   for (const subtree of subtrees) {
     const first = (subtree * SUBTREE_STATES) % REGION_ACCOUNTS;
     const states = atSeal
       .region(Math.floor(handle / REGION_ACCOUNTS))
-      .subarray(first * STATE_WORDS, (first + SUBTREE_STATES) * STATE_WORDS);
-    const place = handle % SUBTREE_STATES;
-    const state = states.slice(place * STATE_WORDS, (place + 1) * STATE_WORDS);
+      .subarray(first * SEALED_ACCOUNT_WORDS, (first + SUBTREE_STATES) * SEALED_ACCOUNT_WORDS);
+    const index = handle % SUBTREE_STATES;
+    const state = states.slice(index * SEALED_ACCOUNT_WORDS, (index + 1) * SEALED_ACCOUNT_WORDS);
     invariant(includesState(scope, state, 0), 'books and audit log number an account differently');
     yield { path: `${path}.bin`, bytes: bytesOf(state) };
     // Each 1 bit in the subtree's index means one proof hash to its left.
     const left = subtree.toString(2).replaceAll('0', '').length;
-    beside.splice(left, 0, ...new SealedStates([states]).besideAccounts(Uint32Array.of(place)));
+    beside.splice(left, 0, ...new SealedStates([states]).proveAccounts(Uint32Array.of(index)));
   }
   yield { path: `${path}.proof`, bytes: rowsProof(accounts, numbers, beside) };
 }
@@ -123,6 +123,6 @@ export function* exportTotals(
   const numbers = Uint32Array.from({ length: to - from }, (_, i) => from + i);
   const rows = groups.slice(from, to).map((group) => groupEntry(group));
   yield { path: `${path}.bin`, bytes: Buffer.concat(rows) };
-  const proof = rowsProof(groups.length, numbers, sealed.besideGroups(numbers));
+  const proof = rowsProof(groups.length, numbers, sealed.proveGroups(numbers));
   yield { path: `${path}.proof`, bytes: proof };
 }

@@ -12,10 +12,10 @@ import { TransferWord } from '../../../ledger/layout.ts';
 import { readU64 } from '../../../ledger/words.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { asWords } from '../../core/words.ts';
-import type { Reach } from '../log/base.ts';
+import type { ArchiveReach } from '../log/base.ts';
 import { entriesOf, type LoggedUnit, saltedEntries } from '../log/entries.ts';
-import type { Asked } from './questions.ts';
 import { idAt, wordsOfId } from './scope.ts';
+import type { UnitRequestOf } from './unit-requests.ts';
 
 interface FoundTransfer {
   readonly leaf: number;
@@ -32,7 +32,7 @@ export function findTransfer(
   logged: LoggedUnit,
   size: number,
   transfer: bigint,
-): FoundTransfer | Reach | null {
+): FoundTransfer | ArchiveReach | null {
   const row = logged.rowOf(transfer);
   const base = logged.store.base();
   if (row === null) return base?.horizon.retires(wordsOfId(transfer), 0) ? base.reach : null;
@@ -59,7 +59,7 @@ export function checkedTransfer(
   { unit, store: { tiles: own } }: LoggedUnit,
   size: number,
   transfer: bigint,
-  given: NonNullable<Asked<'folder'>['archived']>,
+  given: NonNullable<UnitRequestOf<'folder'>['archived']>,
 ): FoundTransfer {
   const { leaf } = given;
   const [entry, tile] = [Buffer.from(given.entry, 'base64'), Buffer.from(given.tile, 'base64')];

@@ -10,30 +10,33 @@ import { SealStates } from '../log/seal-states.ts';
 import type { StoredSeal } from '../log/store.ts';
 import { LogFolder } from './log-folder.ts';
 import { sealAt, sizeSince } from './period.ts';
-import type { Answering, Asked } from './questions.ts';
 import { includedRecords } from './scope.ts';
 import { exportStates, exportTotals } from './states.ts';
 import { checkedTransfer, findTransfer } from './transfer.ts';
+import type { UnitRequestOf, UnitStream } from './unit-requests.ts';
 
 /** Yields the files of one unit's folder in an audit bundle, and returns the folder's metadata. */
-export function* unitFolder(logged: LoggedUnit, asked: Asked<'folder'>): Answering<'folder'> {
+export function* unitFolder(
+  logged: LoggedUnit,
+  request: UnitRequestOf<'folder'>,
+): UnitStream<'folder'> {
   const { unit, store } = logged;
-  const { scope, fromEpoch } = asked;
-  const to = sealAt(store, asked.toEpoch);
+  const { scope, fromEpoch } = request;
+  const to = sealAt(store, request.toEpoch);
   const from = fromEpoch === 0 ? null : sealAt(store, fromEpoch);
   if (!hasAccount(logged, to, scope)) return null;
-  const sizes = asked.bound.map((epoch) => sealAt(store, epoch).leaf + 1);
+  const sizes = request.bound.map((epoch) => sealAt(store, epoch).leaf + 1);
   // The auditor's checkpoint commits to no leaf after the last epoch, though the unit's checkpoint
   // may have more.
   const bound = Math.max(...sizes);
-  sizes.push(...asked.since.map((note) => sizeSince(store, asked.clusterId, note)));
+  sizes.push(...request.since.map((note) => sizeSince(store, request.clusterId, note)));
   const base = store.base();
   for (const size of sizes) base?.assertProves(size);
   const log = new LogFolder(`unit-${unit}`, store, Math.max(...sizes));
   let transfer = '';
   if (scope.kind === 'transfer') {
-    const found = asked.archived
-      ? checkedTransfer(logged, log.size, scope.transfer, asked.archived)
+    const found = request.archived
+      ? checkedTransfer(logged, log.size, scope.transfer, request.archived)
       : findTransfer(logged, bound, scope.transfer);
     if (found === null || 'after' in found) return found;
     if (found.leaf >= bound) return null;
@@ -44,7 +47,7 @@ export function* unitFolder(logged: LoggedUnit, asked: Asked<'folder'>): Answeri
   for (const one of sizes) yield* log.consistency(one);
   const hasCut = scope.kind !== 'transfer' && scope.kind !== 'consistency';
   if (hasCut) yield* exportUnit(logged, log, scope, from, to);
-  for (const epoch of asked.linked ?? []) {
+  for (const epoch of request.linked ?? []) {
     const older = sealAt(store, epoch);
     yield* seal(logged, log, `seal-${epoch}`, older);
     if ((from?.leaf ?? -1) < older.leaf && older.leaf < to.leaf)

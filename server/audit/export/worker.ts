@@ -2,7 +2,7 @@ import { setPriority } from 'node:os';
 import { parentPort, receiveMessageOnPort, workerData } from 'node:worker_threads';
 import type { BundlePart } from '../../../ledger/audit/bundle/request.ts';
 import { EvenkeelError } from '../../core/error.ts';
-import type { Finding } from '../log/damage.ts';
+import type { CorruptionReport } from '../log/corruption.ts';
 import type {
   ExportFlags,
   ExportHost,
@@ -27,12 +27,12 @@ if (process.platform === 'linux' && !isBrief) setPriority(NICENESS);
 // Loading these modules takes longer than a small export, so the priority is lowered first.
 const { exportBundle } = await import('./bundle.ts');
 const { exportCut } = await import('./cut.ts');
-const { answerOfOther, askHolders, partsOfAnswer } = await import('./holders.ts');
+const { requestRemote, withFailover, encodeResponse } = await import('./holders.ts');
 const { openEpochs } = await import('./open-logs.ts');
-const { answerOfOwn, reported } = await import('./own-replica.ts');
+const { requestLocal, reportCorruption } = await import('./local-replica.ts');
 const { EPOCHS_LOG } = await import('../log/store.ts');
-const { inPieces } = await import('./pieces.ts');
-const { decodeQuestion, looking, toJson, whole } = await import('./questions.ts');
+const { inChunks } = await import('./chunks.ts');
+const { decodeRequest, tapChunks, toJson, collect } = await import('./unit-requests.ts');
 
 const isWanted = (): boolean => Atomics.load(unwanted, 0) === 0;
 
@@ -60,12 +60,12 @@ function host<Name extends keyof ExportHost>(name: Name, ...values: Parameters<E
 
 const server = {
   assertWanted,
-  found: (finding: Finding) => host('found', finding),
+  found: (finding: CorruptionReport) => host('found', finding),
   pause: (ms: number) => host('pause', ms),
   crossings: (unit: number, epoch: number) => host('crossings', unit, epoch),
 };
 
-function* piecesFrom(holder: number, unit: number, question: Uint8Array): Generator<BundlePart> {
+function* chunksFrom(holder: number, unit: number, question: Uint8Array): Generator<BundlePart> {
   host('send', holder, unit, question);
   for (let piece = host('receive'); piece !== null; piece = host('receive')) yield piece;
 }
@@ -73,20 +73,20 @@ function* piecesFrom(holder: number, unit: number, question: Uint8Array): Genera
 function* partsOf(task: ExportTask): Generator<BundlePart> {
   const { place } = task;
   if ('question' in task) {
-    const question = decodeQuestion(task.question);
-    return yield* partsOfAnswer(answerOfOwn(place, task.unit, question, server));
+    const question = decodeRequest(task.question);
+    return yield* encodeResponse(requestLocal(place, task.unit, question, server));
   }
-  const ask = askHolders({
+  const ask = withFailover({
     of: (unit) => host('holders', unit),
     answer: (holder, unit, question) =>
       holder === task.self
-        ? answerOfOwn(place, unit, question, server)
-        : answerOfOther(question, (bytes) => piecesFrom(holder, unit, bytes)),
+        ? requestLocal(place, unit, question, server)
+        : requestRemote(question, (bytes) => chunksFrom(holder, unit, bytes)),
     pause: server.pause,
   });
   if ('headsAt' in task) {
     const question = { kind: 'head', epoch: task.headsAt } as const;
-    const heads = Array.from({ length: place.units }, (_, i) => whole(ask(i + 1, question))[0]);
+    const heads = Array.from({ length: place.units }, (_, i) => collect(ask(i + 1, question))[0]);
     return yield { path: 'heads', bytes: Buffer.from(toJson(heads)) };
   }
   let epochs: ReturnType<typeof openEpochs> | undefined;
@@ -99,24 +99,24 @@ function* partsOf(task: ExportTask): Generator<BundlePart> {
   } catch (error) {
     // Other servers' refusals come with their codes, and say nothing about this server's files.
     if (epochs !== undefined && error instanceof EvenkeelError) throw error;
-    throw reported(error as Error, EPOCHS_LOG, server);
+    throw reportCorruption(error as Error, EPOCHS_LOG, server);
   } finally {
     epochs?.close();
   }
 }
 
-let pieces: Generator<BundlePart> | null = null;
+let chunks: Generator<BundlePart> | null = null;
 
 port.on('message', (message: ToExport) => {
   if (message === 'close') process.exit(0);
   if (message === 'next') return post(next());
-  pieces?.return(undefined);
-  pieces = message && inPieces(looking(partsOf(message), assertWanted));
+  chunks?.return(undefined);
+  chunks = message && inChunks(tapChunks(partsOf(message), assertWanted));
 });
 
 function next(): FromExport {
   try {
-    const { value, done } = pieces!.next();
+    const { value, done } = chunks!.next();
     return { piece: done === true ? null : value };
   } catch (error) {
     if (!isWanted()) return { piece: null };

@@ -3,12 +3,12 @@ import { Hasher } from '../../../ledger/audit/hasher.ts';
 import { AuditReader } from '../../books/read/audit-reader.ts';
 import { AgingUnit, Replica, SALT_KEY } from '../../books/testing/aging-unit.ts';
 import { newFile } from '../../books/testing/made-books.ts';
-import { Follower } from './follower.ts';
+import { UnitTailer } from './tailer.ts';
 
 const hasher = new Hasher();
 
-function followerOf({ file }: Replica): Follower {
-  const follower = new Follower({
+function followerOf({ file }: Replica): UnitTailer {
+  const follower = new UnitTailer({
     unit: 1,
     storeFile: newFile(),
     saltKey: SALT_KEY,

@@ -1,7 +1,7 @@
 import {
-  contentOf,
+  BasePartKind,
+  baseContentOf,
   PART_STATES,
-  PartKind,
   readBaseSeal,
   type StoredBase,
 } from '../../../ledger/audit/base.ts';
@@ -39,7 +39,7 @@ export interface BooksSource extends AuditSource {
  * How far a unit has archived: the archive horizon's epoch and time. The unit's seals up to the
  * epoch `after` are archived.
  */
-export type Reach = Readonly<Record<'after' | 'epoch' | 'timeMs', number>>;
+export type ArchiveReach = Readonly<Record<'after' | 'epoch' | 'timeMs', number>>;
 
 const { body } = AuditRecordWord;
 
@@ -48,19 +48,19 @@ const { body } = AuditRecordWord;
  * and hashes. The audit store holds only what follows, so an empty store starts here without
  * copying anything.
  */
-export class Base {
+export class AuditBase {
   /** The epoch seal at the archive horizon, without its content. */
   readonly seal: StoredSeal;
   readonly #stored: HorizonBase;
 
-  static of(books: BooksSource): Base | null {
+  static of(books: BooksSource): AuditBase | null {
     const stored = books.base();
-    return stored && new Base(stored);
+    return stored && new AuditBase(stored);
   }
 
   private constructor(stored: HorizonBase) {
     this.#stored = stored;
-    this.seal = this.#sealFrom(this.#need(PartKind.seal, 0, stored.sealEpoch));
+    this.seal = this.#sealFrom(this.#need(BasePartKind.seal, 0, stored.sealEpoch));
   }
 
   get horizon(): Horizon {
@@ -74,11 +74,14 @@ export class Base {
   sealOf(epoch: number): StoredSeal {
     const { read, sealEpoch } = this.#stored;
     for (let own = epoch; own < sealEpoch; own += 1) {
-      const words = read(PartKind.seal, 0, own);
+      const words = read(BasePartKind.seal, 0, own);
       if (words !== null) return this.#sealFrom(words);
     }
     const { seal } = this;
-    return { ...seal, content: contentOf(this.#stored, { ...seal, accountCount: seal.accounts }) };
+    return {
+      ...seal,
+      content: baseContentOf(this.#stored, { ...seal, accountCount: seal.accounts }),
+    };
   }
 
   /**
@@ -88,23 +91,23 @@ export class Base {
   states(first: number, count: number): Uint32Array {
     const parts: Uint32Array[] = [];
     for (let at = first; at < Math.min(first + count, this.seal.accounts); at += PART_STATES)
-      parts.push(this.#need(PartKind.states, this.#stored.epoch, at / PART_STATES));
+      parts.push(this.#need(BasePartKind.states, this.#stored.epoch, at / PART_STATES));
     return concat(parts);
   }
 
   tile(level: number, number: number): Uint8Array | null {
-    const words = this.#stored.read(PartKind.tile + level, 0, number);
+    const words = this.#stored.read(BasePartKind.tile + level, 0, number);
     return words && bytesOf(words);
   }
 
   slots(): LoggedEntries {
-    const words = this.#need(PartKind.slots, 0, 0);
+    const words = this.#need(BasePartKind.slots, 0, 0);
     const end = 2 + AUDIT_RECORD_WORDS;
     const [records, content] = [words.slice(2, end), words.slice(end)];
     return { first: readSafeU64(words, 0), records, contents: [content] };
   }
 
-  get reach(): Reach {
+  get reach(): ArchiveReach {
     const { epoch, time } = this.horizon;
     return { after: this.seal.after, epoch, timeMs: Number((time + 999_999n) / 1_000_000n) };
   }
@@ -149,7 +152,7 @@ export class Base {
  * Returns the error `archived`, for records that are only in the backup. `advice` says what can be
  * done without the backup.
  */
-export function archived({ epoch, timeMs }: Reach, advice?: string): EvenkeelError {
+export function archived({ epoch, timeMs }: ArchiveReach, advice?: string): EvenkeelError {
   const text = `archived: the records up to ${new Date(timeMs).toISOString()} (epoch ${epoch}) are in the backup only; ${advice === undefined ? '' : `${advice}, or `}restore the backup to an older cut and ask that cluster`;
   return new EvenkeelError('archived', text);
 }

@@ -1,5 +1,5 @@
 import { TILE_HASHES } from '../../../ledger/audit/hash-store.ts';
-import { assertSound } from './damage.ts';
+import { assertIntact } from './corruption.ts';
 import { assertMark, type LogWithBooks } from './entries.ts';
 import { checkGeneration, provedSeal } from './proved-seal.ts';
 import { SealStates } from './seal-states.ts';
@@ -9,7 +9,7 @@ import type { AuditStore } from './store.ts';
  * The sizes that an audit store's writer knows from memory, against which the check detects lost
  * rows.
  */
-export interface Written {
+export interface WrittenSizes {
   readonly sealedSize: number;
   readonly checkpointSize: number;
 }
@@ -19,11 +19,11 @@ export interface Written {
  * milliseconds, and throws if one is wrong or missing. A step may yield a key, which a later
  * process can pass as `from` to resume.
  */
-export type CheckPart = (from: number) => Generator<number | undefined>;
+export type CheckPhase = (from: number) => Generator<number | undefined>;
 
-export function unitParts(log: LogWithBooks, written: Written): CheckPart[] {
+export function unitPhases(log: LogWithBooks, written: WrittenSizes): CheckPhase[] {
   return [
-    ...treeParts(log.store, written),
+    ...treePhases(log.store, written),
     (from) => checkMarks(log, from, written),
     (from) => checkSeals(log, from, written),
   ];
@@ -33,20 +33,24 @@ export function unitParts(log: LogWithBooks, written: Written): CheckPart[] {
  * Returns the phases of the background check for the log of epochs, whose store has the entries
  * from epoch `first` on.
  */
-export function epochsParts(store: AuditStore, written: Written, first: number): CheckPart[] {
+export function epochsPhases(
+  store: AuditStore,
+  written: WrittenSizes,
+  first: number,
+): CheckPhase[] {
   function* entries(from: number): Generator<number> {
     for (let epoch = Math.max(from, first); epoch <= written.sealedSize; yield ++epoch)
-      assertSound(store.provedEntry(epoch) !== null, `the entry of epoch ${epoch} is lost`);
+      assertIntact(store.provedEntry(epoch) !== null, `the entry of epoch ${epoch} is lost`);
   }
-  return [...treeParts(store, written), entries];
+  return [...treePhases(store, written), entries];
 }
 
-function treeParts(store: AuditStore, { checkpointSize }: Written): CheckPart[] {
+function treePhases(store: AuditStore, { checkpointSize }: WrittenSizes): CheckPhase[] {
   function* checkpoints(from: number): Generator<number> {
-    assertSound(store.checkpointSize >= checkpointSize, `checkpoint ${checkpointSize} is lost`);
+    assertIntact(store.checkpointSize >= checkpointSize, `checkpoint ${checkpointSize} is lost`);
     for (let size = from; size < checkpointSize; yield size) {
       const checkpoint = store.checkpointOver(size + 1);
-      assertSound(checkpoint !== null, `checkpoint ${checkpointSize} is lost`);
+      assertIntact(checkpoint !== null, `checkpoint ${checkpointSize} is lost`);
       store.assertLeadsTo(checkpoint);
       size = checkpoint.size;
     }
@@ -63,7 +67,7 @@ function treeParts(store: AuditStore, { checkpointSize }: Written): CheckPart[] 
   return [checkpoints, tiles];
 }
 
-function* checkMarks(log: LogWithBooks, from: number, written: Written): Generator<number> {
+function* checkMarks(log: LogWithBooks, from: number, written: WrittenSizes): Generator<number> {
   for (let leaf = from; leaf < Math.max(written.sealedSize, written.checkpointSize); yield leaf) {
     // Reading 2 marks also checks that they are in order.
     const [, mark] = log.store.marks(leaf, 2);
@@ -76,7 +80,7 @@ function* checkMarks(log: LogWithBooks, from: number, written: Written): Generat
 function* checkSeals(
   log: LogWithBooks,
   from: number,
-  written: Written,
+  written: WrittenSizes,
 ): Generator<number | undefined> {
   const { store } = log;
   const first = Math.max(from, store.base()?.seal.epoch ?? 0);
@@ -84,7 +88,7 @@ function* checkSeals(
   while ((seal?.leaf ?? -1) + 1 < written.sealedSize) {
     const epoch: number = (seal?.epoch ?? 0) + 1;
     seal = provedSeal(log, epoch);
-    assertSound(seal !== null, `the seal of epoch ${epoch} is lost`);
+    assertIntact(seal !== null, `the seal of epoch ${epoch} is lost`);
     yield* checkGeneration(log, seal);
     yield* new SealStates(log, seal).check();
     yield seal.epoch;

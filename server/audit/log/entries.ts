@@ -10,11 +10,11 @@ import {
   SALT_BYTES,
   SealBodyWord,
 } from '../../../ledger/audit-layout.ts';
-import { BooksDamage } from '../../books/file/checksums/damage.ts';
+import { BooksDamage } from '../../books/file/checksums/corruption-error.ts';
 import type { Books } from '../../core/books/books.ts';
-import { Base, type BooksSource } from './base.ts';
-import { assertSound, BooksBehind, blameOf, isSame } from './damage.ts';
-import type { AuditStore, Mark } from './store.ts';
+import { AuditBase, type BooksSource } from './base.ts';
+import { assertIntact, BooksBehind, blameOf, isSame } from './corruption.ts';
+import type { AuditStore, ReadMark } from './store.ts';
 
 /**
  * What is needed to read one unit's audit log: the store has the hashes, and the books have the
@@ -74,7 +74,7 @@ const { body } = AuditRecordWord;
  */
 export function attachBooks(log: LogWithBooks): void {
   const { store, source } = log;
-  store.base = () => Base.of(source);
+  store.base = () => AuditBase.of(source);
   store.tiles.baseTile = (level, number) => store.base()?.tile(level, number) ?? null;
   store.tiles.hashLeaves = (from, to) => hashLeaves(log, from, to);
 }
@@ -97,14 +97,14 @@ export function* entriesOf(log: LogWithBooks, from: number, to: number): Generat
 
 export function assertLeaf(log: LogWithBooks, leaf: number, record: Uint32Array): void {
   const hash = leafHash(saltedEntries(log, leaf, record));
-  assertSound(isSame(hash, log.store.tiles.read(0, leaf, 1)), `leaf ${leaf} is not its record's`);
+  assertIntact(isSame(hash, log.store.tiles.read(0, leaf, 1)), `leaf ${leaf} is not its record's`);
 }
 
 /**
  * Verifies a stored read position (mark): throws `audit_damaged` unless reading the books from the
  * previous mark arrives at it.
  */
-export function assertMark(log: LogWithBooks, mark: Mark): void {
+export function assertMark(log: LogWithBooks, mark: ReadMark): void {
   if (mark.leaf === log.store.firstMark().leaf) return;
   let { leaf, cursor } = readable(log, log.store.markBefore(mark.leaf - 1));
   while (leaf < mark.leaf) {
@@ -113,7 +113,7 @@ export function assertMark(log: LogWithBooks, mark: Mark): void {
     cursor = batch.cursor;
   }
   const fits = cursor.row === mark.cursor.row && cursor.event === mark.cursor.event;
-  assertSound(fits, `leaf ${leaf} has another place in the books`);
+  assertIntact(fits, `leaf ${leaf} has another place in the books`);
 }
 
 /**
@@ -121,21 +121,21 @@ export function assertMark(log: LogWithBooks, mark: Mark): void {
  * position makes intact books look corrupt or archived. Checksum failures can't come from a
  * position, and are blamed on the books.
  */
-function readable({ store, source }: LogWithBooks, mark: Mark): Mark {
+function readable({ store, source }: LogWithBooks, mark: ReadMark): ReadMark {
   const first = store.firstMark();
   if (mark.leaf <= first.leaf) return mark;
   const text = `the books can't be read from the place of leaf ${mark.leaf}`;
-  assertSound(mark.cursor.event >= first.cursor.event, text);
+  assertIntact(mark.cursor.event >= first.cursor.event, text);
   try {
     source.read(mark.cursor, 1);
   } catch (error) {
     if (error instanceof BooksDamage && /checksum|malformed/.test(error.text)) throw error;
-    assertSound(blameOf(error as Error) === null, text);
+    assertIntact(blameOf(error as Error) === null, text);
   }
   return mark;
 }
 
-function batchAt({ source }: LogWithBooks, { leaf, cursor }: Mark, to: number): AuditBatch {
+function batchAt({ source }: LogWithBooks, { leaf, cursor }: ReadMark, to: number): AuditBatch {
   const batch = source.read(cursor, Math.min(RECORDS_AT_ONCE, to - leaf));
   if (batch.records.length > 0) return batch;
   throw new BooksBehind(`the books end at leaf ${leaf}, the audit log does not`);
@@ -143,7 +143,7 @@ function batchAt({ source }: LogWithBooks, { leaf, cursor }: Mark, to: number): 
 
 function* unprovedEntries(
   log: LogWithBooks,
-  mark: Mark,
+  mark: ReadMark,
   from: number,
   to: number,
 ): Generator<LoggedEntries> {
@@ -214,7 +214,7 @@ function complete(store: AuditStore, records: Uint32Array): void {
     const record = store.sealOf(epoch)?.record;
     const hash = body + SealBodyWord.contentHash;
     const fits = record !== undefined && record[hash] === records[at + hash];
-    assertSound(fits, `the seal of epoch ${epoch} is lost, or is not that of the books`);
+    assertIntact(fits, `the seal of epoch ${epoch} is lost, or is not that of the books`);
     records.set(record, at);
   }
 }

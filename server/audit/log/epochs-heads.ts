@@ -12,7 +12,7 @@ export type UnitStores = readonly (AuditStore | null)[];
  * One server's view of an epoch: each unit's audit log head (size and root) from unit 1 on, with
  * the size 0 where it is unknown.
  */
-export interface Vote {
+export interface HeadsVote {
   readonly zone: string;
   readonly heads: readonly TreeHead[];
 }
@@ -39,7 +39,7 @@ export function ownHeads(epoch: number, units: UnitStores): TreeHead[] {
  * Returns for each unit the log head on which servers in 2 zones agree, or null if any unit has
  * none yet.
  */
-export function agreedHeads(votes: readonly Vote[]): TreeHead[] | null {
+export function agreedHeads(votes: readonly HeadsVote[]): TreeHead[] | null {
   const agreed = votes[0]!.heads.map((_, i) => {
     const known = votes.filter(({ heads }) => heads[i]!.size > 0);
     const isAgreed = ({ size, root }: TreeHead): boolean => {

@@ -8,7 +8,7 @@ import {
   SealBodyWord,
 } from '../../../ledger/audit-layout.ts';
 import { readU64 } from '../../../ledger/words.ts';
-import { assertSound, isSame, unlessBehind } from './damage.ts';
+import { assertIntact, isSame, unlessBehind } from './corruption.ts';
 import { assertLeaf, assertMark, entriesOf, type LogWithBooks } from './entries.ts';
 import type { StoredSeal } from './store.ts';
 
@@ -33,7 +33,7 @@ export function provedSeal(log: LogWithBooks, epoch: number): StoredSeal | null 
     seal.timestamp === readU64(body, SealBodyWord.timestamp) &&
     isSame(sha256(bytesOf(seal.content)), bytesOf(contentHash)) &&
     store.tiles.hasLeaf(seal.leaf);
-  assertSound(fits, `the seal of epoch ${epoch} is lost, or differs from its record`);
+  assertIntact(fits, `the seal of epoch ${epoch} is lost, or differs from its record`);
   assertLeaf(log, seal.leaf, seal.record);
   unlessBehind(() => {
     assertMark(log, { leaf: seal.leaf + 1, cursor: seal.cursor });
@@ -56,7 +56,7 @@ export function* checkGeneration(log: LogWithBooks, seal: StoredSeal): Generator
         generation = records[at + AuditRecordWord.body]!;
     yield;
   }
-  assertSound(generation === seal.generation, `the seal of epoch ${seal.epoch} names a wrong key`);
+  assertIntact(generation === seal.generation, `the seal of epoch ${seal.epoch} names a wrong key`);
 }
 
 function sealBefore(

@@ -2,7 +2,7 @@ import { rootOfAll } from '../../../ledger/audit/hash.ts';
 import { type HashStore, TILE_HASHES } from '../../../ledger/audit/hash-store.ts';
 import { rootAt, type TreeHead } from '../../../ledger/audit/tree.ts';
 import { HASH_BYTES } from '../../../ledger/audit-layout.ts';
-import { assertSound, isSame } from './damage.ts';
+import { assertIntact, isSame } from './corruption.ts';
 import { TileStore } from './tile-store.ts';
 
 /** Maximum number of verified tiles (256 hashes each) in the cache, which then takes 512 KiB. */
@@ -46,7 +46,7 @@ export class ProvedTiles extends TileStore {
   #fullTile(level: number, number: number): Uint8Array {
     const tile = super.read(level, number * TILE_HASHES, TILE_HASHES).slice();
     const fits = isSame(rootOfAll(tile), this.read(level + 1, number, 1));
-    assertSound(fits, `tile ${number} of level ${level} does not fit the hash above it`);
+    assertIntact(fits, `tile ${number} of level ${level} does not fit the hash above it`);
     return tile;
   }
 
@@ -61,7 +61,7 @@ export class ProvedTiles extends TileStore {
     }
     const read: HashStore['read'] = (level, ...which) => hashesIn(edge[level]!, ...which);
     const root = rootAt({ read, write: () => {} }, head.size);
-    assertSound(isSame(root, head.root), `the hashes do not lead to checkpoint ${head.size}`);
+    assertIntact(isSame(root, head.root), `the hashes do not lead to checkpoint ${head.size}`);
     [this.#size, this.#edge] = [head.size, edge];
     return true;
   }

@@ -9,7 +9,7 @@ import { bytesOf } from '../../../ledger/audit/sum-node.ts';
 import { AUDIT_RECORD_WORDS } from '../../../ledger/audit-layout.ts';
 import { booksFile } from '../../books/file/connection.ts';
 import { AuditReader } from '../../books/read/audit-reader.ts';
-import { type Commit, openFeed } from '../../books/storage/commit-feed.ts';
+import { type FeedCommit, openFeed } from '../../books/storage/commit-feed.ts';
 import { StorageThread } from '../../books/storage/storage-thread.ts';
 import { commit } from '../../core/books/books.conformance.ts';
 import { WriteBatchMaker } from '../../core/books/books.fixture.ts';
@@ -21,7 +21,7 @@ const BEGINNING: AuditCursor = { row: 0n, event: 0 };
 const folder = mkdtempSync(join(tmpdir(), 'evenkeel-recent-commits-'));
 const books = new AuditReader(booksFile(folder, UNIT));
 /** A real storage thread has handed these on. It has left out small ones before the last. */
-const commits: Commit[] = [];
+const commits: FeedCommit[] = [];
 
 beforeAll(async () => {
   const { sender, receiver } = openFeed();
@@ -36,7 +36,7 @@ beforeAll(async () => {
   for (const batch of writeBatches) {
     await commit(written, batch);
     const received = receiveMessageOnPort(receiver.port);
-    if (received !== undefined) commits.push(received.message as Commit);
+    if (received !== undefined) commits.push(received.message as FeedCommit);
   }
   await thread.close();
 });
@@ -58,7 +58,7 @@ test('batches are those of the books, whichever commits are missing or late', ()
       fc.integer({ min: 50, max: 2_000 }),
       fc.nat(3),
       (some, limit, late) => {
-        const released: Commit[] = [];
+        const released: FeedCommit[] = [];
         const recent = new RecentCommits((one) => released.push(one));
         let cursor = BEGINNING;
         for (let step = 0, count = 1; count > 0; step += 1) {

@@ -10,13 +10,13 @@ import {
   TransferRowWord,
 } from '../../../ledger/layout.ts';
 import { readU64 } from '../../../ledger/words.ts';
-import type { Commit } from '../../books/storage/commit-feed.ts';
+import type { FeedCommit } from '../../books/storage/commit-feed.ts';
 
 /**
  * Scratch buffer for a batch of records, shared by all units because the thread processes one batch
  * at a time.
  */
-let room = new Uint32Array(0);
+let buffer = new Uint32Array(0);
 
 /**
  * Caches one unit's recent commits until its audit log has hashed them, which saves reading them
@@ -24,15 +24,15 @@ let room = new Uint32Array(0);
  * comes next.
  */
 export class RecentCommits {
-  readonly #commits: Commit[] = [];
-  readonly #release: (commit: Commit) => void;
+  readonly #commits: FeedCommit[] = [];
+  readonly #release: (commit: FeedCommit) => void;
 
-  constructor(release: (commit: Commit) => void) {
+  constructor(release: (commit: FeedCommit) => void) {
     this.#release = release;
   }
 
   /** Adds a commit. Commits must be added in the order in which they were written to the books. */
-  add(commit: Commit): void {
+  add(commit: FeedCommit): void {
     this.#commits.push(commit);
   }
 
@@ -49,8 +49,8 @@ export class RecentCommits {
     if (commit === undefined) return null;
     if (!hasBegun(commit, after) && !hasBegun(commit, books.read(after, 1).cursor)) return null;
     const words = limit * AUDIT_RECORD_WORDS;
-    if (room.length < words) room = new Uint32Array(words);
-    return mergeRecords(after, restOf(commit, after), limit, room);
+    if (buffer.length < words) buffer = new Uint32Array(words);
+    return mergeRecords(after, restOf(commit, after), limit, buffer);
   }
 
   clear(): void {
@@ -61,7 +61,7 @@ export class RecentCommits {
 /**
  * Whether the cursor has passed a record of the commit, and hence all records of earlier commits.
  */
-function hasBegun(commit: Commit, cursor: AuditCursor): boolean {
+function hasBegun(commit: FeedCommit, cursor: AuditCursor): boolean {
   return sizeOf(restOf(commit, cursor)) < sizeOf(commit);
 }
 
@@ -69,7 +69,7 @@ function sizeOf({ rows, events }: BookedAfter): number {
   return rows.length + events.length;
 }
 
-function restOf({ rows, requested, events }: Commit, { row, event }: AuditCursor): BookedAfter {
+function restOf({ rows, requested, events }: FeedCommit, { row, event }: AuditCursor): BookedAfter {
   return {
     rows: rowsAfter(rows, TRANSFER_ROW_WORDS, TransferRowWord.rowTimestamp, row),
     requested: rowsAfter(requested, REQUESTED_ROW_WORDS, RequestedRowWord.timestamp, row),

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { accountsDue, type SealState } from './seal-pace.ts';
+import { accountsDue, type SealPace } from './seal-pace.ts';
 
-const state: SealState = {
+const state: SealPace = {
   accounts: 100_000,
   waitedMs: 0,
   elapsedMs: 2_000,
@@ -11,7 +11,7 @@ const state: SealState = {
   isCrowded: true,
 };
 
-it.each<[string, Partial<SealState>, number]>([
+it.each<[string, Partial<SealPace>, number]>([
   ['evenly over ten seconds', {}, 20_000],
   ['no later', { elapsedMs: 10_000 }, 100_000],
   ['sooner if it is small', { accounts: 5_000 }, 4_000],

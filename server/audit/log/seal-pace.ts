@@ -20,7 +20,7 @@ const ACCOUNTS_A_MS_MIN = 2;
 const QUIET_MS = 2_500;
 
 /** The inputs for pacing the hashing of an epoch seal (balance snapshot). */
-export interface SealState {
+export interface SealPace {
   /** Number of changed accounts that the seal must hash. */
   readonly accounts: number;
   /**
@@ -45,13 +45,13 @@ export interface SealState {
  * Returns how many of an epoch seal's accounts should have been hashed by now. That is all of them,
  * unless a large seal competes with transfers for the CPU.
  */
-export function accountsDue(state: SealState): number {
+export function accountsDue(state: SealPace): number {
   const { accounts, elapsedMs, behind } = state;
   const pacedMs = PACED_MS_MAX - state.waitedMs;
   const hasCustomers = behind > 0 && state.quietMs < QUIET_MS;
   if (!state.isCrowded || !hasCustomers || accounts < PACED_ACCOUNTS_MIN || pacedMs <= 0)
     return accounts;
   const behindMax = Math.min(PACED_BEHIND_MAX, state.lagMax / 2);
-  const share = Math.max(elapsedMs / pacedMs, behind / behindMax);
-  return Math.min(accounts, Math.ceil(Math.max(share * accounts, elapsedMs * ACCOUNTS_A_MS_MIN)));
+  const ratio = Math.max(elapsedMs / pacedMs, behind / behindMax);
+  return Math.min(accounts, Math.ceil(Math.max(ratio * accounts, elapsedMs * ACCOUNTS_A_MS_MIN)));
 }

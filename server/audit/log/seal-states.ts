@@ -11,10 +11,10 @@ import { addLeaves, rootAt } from '../../../ledger/audit/tree.ts';
 import {
   AuditRecordWord,
   HASH_BYTES,
+  SEALED_ACCOUNT_WORDS,
   SealBodyWord,
-  STATE_WORDS,
 } from '../../../ledger/audit-layout.ts';
-import { assertSound, isSame } from './damage.ts';
+import { assertIntact, isSame } from './corruption.ts';
 import { type LogWithBooks, RECORDS_AT_ONCE } from './entries.ts';
 import { REGION_ACCOUNTS } from './state-store.ts';
 import type { StoredSeal } from './store.ts';
@@ -63,22 +63,22 @@ export class SealStates {
     }
     const kept = store.keptUpTo(epoch);
     const isKept = store.sealOf(kept)?.epoch === kept && store.keptUpTo(kept) === kept;
-    assertSound(isKept, `no seal before that of epoch ${epoch} has its states`);
+    assertIntact(isKept, `no seal before that of epoch ${epoch} has its states`);
   }
 
   *#proveRoots<T>(progress: T): Generator<T> {
     if (this.#roots !== null) return;
     const { epoch, accounts, record } = this.seal;
-    const known = this.#replayed?.roots ?? this.#log.store.stateRoots(epoch);
+    const cached = this.#replayed?.roots ?? this.#log.store.stateRoots(epoch);
     const computed: Uint8Array[] = [];
-    for (let number = 0; known === null && number * REGION_ACCOUNTS < accounts; number += 1) {
+    for (let number = 0; cached === null && number * REGION_ACCOUNTS < accounts; number += 1) {
       computed.push(rootsOf(this.#unproved(number)));
       yield progress;
     }
-    const roots = known ?? Buffer.concat(computed);
+    const roots = cached ?? Buffer.concat(computed);
     const body = record.subarray(AuditRecordWord.body);
     const root = bytesOf(body.subarray(SealBodyWord.accountsRoot, SealBodyWord.totalsRoot));
-    assertSound(isSame(rootOver(roots), root), `the states at epoch ${epoch} have another root`);
+    assertIntact(isSame(rootOver(roots), root), `the states at epoch ${epoch} have another root`);
     this.#roots = roots;
   }
 
@@ -120,7 +120,7 @@ export class SealStates {
       rootsOf(states),
       this.roots().subarray(number * bytes, (number + 1) * bytes),
     );
-    assertSound(fits, `region ${number} has wrong states at epoch ${this.seal.epoch}`);
+    assertIntact(fits, `region ${number} has wrong states at epoch ${this.seal.epoch}`);
     return states;
   }
 
@@ -148,11 +148,11 @@ const KNOWN_ROOTS_MAX = 4_096;
 /** Returns the Merkle root of each group of SUBTREE_STATES account states. */
 function rootsOf(states: Uint32Array): Uint8Array {
   const digest = hash('sha256', states, 'base64');
-  const known = KNOWN_ROOTS.get(digest);
-  if (known !== undefined) return known;
+  const cached = KNOWN_ROOTS.get(digest);
+  if (cached !== undefined) return cached;
   const leaves: Uint8Array[] = [];
-  for (let at = 0; at < states.length; at += STATE_WORDS)
-    leaves.push(leafHash(bytesOf(states.subarray(at, at + STATE_WORDS))));
+  for (let at = 0; at < states.length; at += SEALED_ACCOUNT_WORDS)
+    leaves.push(leafHash(bytesOf(states.subarray(at, at + SEALED_ACCOUNT_WORDS))));
   const roots: Uint8Array[] = [];
   while (leaves.length > 0) roots.push(rootOver(Buffer.concat(leaves.splice(0, SUBTREE_STATES))));
   if (KNOWN_ROOTS.size === KNOWN_ROOTS_MAX) KNOWN_ROOTS.clear();

@@ -2,17 +2,17 @@ import Sqlite from 'better-sqlite3';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { bytesOf } from '../../../ledger/audit/sum-node.ts';
-import { STATE_WORDS } from '../../../ledger/audit-layout.ts';
+import { SEALED_ACCOUNT_WORDS } from '../../../ledger/audit-layout.ts';
 import { REGION_ACCOUNTS, STATES_TABLE, StateStore } from './state-store.ts';
 
 const FIRST_TABLE = `CREATE TABLE state (account, epoch, state, PRIMARY KEY (account, epoch))`;
 
 /** A state's first and last word tell the account, and the epoch of its change. */
 function statesOf(accounts: readonly number[], epochOf: (account: number) => number): Uint32Array {
-  const states = new Uint32Array(accounts.length * STATE_WORDS);
+  const states = new Uint32Array(accounts.length * SEALED_ACCOUNT_WORDS);
   for (const [i, account] of accounts.entries()) {
-    states[i * STATE_WORDS] = account;
-    states[(i + 1) * STATE_WORDS - 1] = epochOf(account);
+    states[i * SEALED_ACCOUNT_WORDS] = account;
+    states[(i + 1) * SEALED_ACCOUNT_WORDS - 1] = epochOf(account);
   }
   return states;
 }

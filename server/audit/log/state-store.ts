@@ -4,9 +4,9 @@ import { copyState } from '../../../ledger/audit/account-states.ts';
 import { AuditError } from '../../../ledger/audit/error.ts';
 import type { StateChunk } from '../../../ledger/audit/seal-state.ts';
 import { bytesOf } from '../../../ledger/audit/sum-node.ts';
-import { STATE_WORDS } from '../../../ledger/audit-layout.ts';
+import { SEALED_ACCOUNT_WORDS } from '../../../ledger/audit-layout.ts';
 import { wordsOf } from '../../../ledger/words.ts';
-import type { Base } from './base.ts';
+import type { AuditBase } from './base.ts';
 
 /**
  * Accounts per region, the range of account numbers whose states are stored together. A full region
@@ -65,7 +65,7 @@ const SINGLE_STATES = `
  */
 export class StateStore {
   readonly #database: Database;
-  readonly #base: () => Base | null;
+  readonly #base: () => AuditBase | null;
   /**
    * Statements for writing. They are prepared lazily, because an upgrade may create the table while
    * the file is open.
@@ -76,7 +76,7 @@ export class StateStore {
    * `base` returns the books' current base (their state at the archive horizon). Rows up to its
    * seal are never read, because they may be stale or half deleted.
    */
-  constructor(database: Database, base: () => Base | null = () => null) {
+  constructor(database: Database, base: () => AuditBase | null = () => null) {
     this.#database = database;
     this.#base = base;
   }
@@ -97,7 +97,11 @@ export class StateStore {
     const add = this.#database.prepare('INSERT OR REPLACE INTO state VALUES (?, ?, ?)');
     for (const { accounts, states } of changed) {
       for (const [i, account] of accounts.entries())
-        add.run(account, epoch, bytesOf(states.subarray(i * STATE_WORDS, (i + 1) * STATE_WORDS)));
+        add.run(
+          account,
+          epoch,
+          bytesOf(states.subarray(i * SEALED_ACCOUNT_WORDS, (i + 1) * SEALED_ACCOUNT_WORDS)),
+        );
     }
   }
 
@@ -192,8 +196,10 @@ export class StateStore {
       WHERE region = ? AND epoch > ? AND epoch <= ? ORDER BY epoch DESC`;
     const rows = this.#database.prepare(sql).raw().iterate(region.number, after, epoch);
     for (const row of rows as Iterable<[Buffer, Buffer]>) {
-      const states = row[0].length % 4 === 0 ? expanded(row[1], row[0].length * STATE_WORDS) : null;
-      if (states === null) throw this.#damage(`has broken states from account ${region.first} on`);
+      const states =
+        row[0].length % 4 === 0 ? decompressed(row[1], row[0].length * SEALED_ACCOUNT_WORDS) : null;
+      if (states === null)
+        throw this.#corruption(`has broken states from account ${region.first} on`);
       region.fill({ accounts: wordsOf(row[0]), states: wordsOf(states) });
       if (region.missing === 0) return;
     }
@@ -211,13 +217,15 @@ export class StateStore {
     const single = database.prepare(SINGLE_STATES).pluck().all(range) as (Buffer | null)[];
     for (const [i, state] of single.entries()) {
       if (region.has(i)) continue;
-      const bytes = state ?? bytesOf(ofBase.subarray(i * STATE_WORDS, (i + 1) * STATE_WORDS));
-      if (bytes.length !== STATE_WORDS * 4) throw this.#damage(`lacks account ${region.first + i}`);
-      region.states.set(wordsOf(bytes), i * STATE_WORDS);
+      const bytes =
+        state ?? bytesOf(ofBase.subarray(i * SEALED_ACCOUNT_WORDS, (i + 1) * SEALED_ACCOUNT_WORDS));
+      if (bytes.length !== SEALED_ACCOUNT_WORDS * 4)
+        throw this.#corruption(`lacks account ${region.first + i}`);
+      region.states.set(wordsOf(bytes), i * SEALED_ACCOUNT_WORDS);
     }
   }
 
-  #damage(text: string): AuditError {
+  #corruption(text: string): AuditError {
     return new AuditError('audit_damaged', `${this.#database.name} ${text}`);
   }
 }
@@ -238,13 +246,13 @@ class Region {
     this.number = number;
     this.first = number * REGION_ACCOUNTS;
     this.size = size;
-    this.states = new Uint32Array(size * STATE_WORDS);
+    this.states = new Uint32Array(size * SEALED_ACCOUNT_WORDS);
     this.#filled = new Uint8Array(size);
     this.missing = size;
   }
 
-  has(place: number): boolean {
-    return this.#filled[place] === 1;
+  has(index: number): boolean {
+    return this.#filled[index] === 1;
   }
 
   /**
@@ -252,21 +260,21 @@ class Region {
    */
   filled(): StateChunk {
     const accounts = new Uint32Array(this.size - this.missing);
-    for (let place = 0, i = 0; i < accounts.length; place += 1) {
-      if (!this.has(place)) continue;
-      copyState(this.states, place * STATE_WORDS, this.states, i * STATE_WORDS);
-      accounts[i] = this.first + place;
+    for (let index = 0, i = 0; i < accounts.length; index += 1) {
+      if (!this.has(index)) continue;
+      copyState(this.states, index * SEALED_ACCOUNT_WORDS, this.states, i * SEALED_ACCOUNT_WORDS);
+      accounts[i] = this.first + index;
       i += 1;
     }
-    return { accounts, states: this.states.subarray(0, accounts.length * STATE_WORDS) };
+    return { accounts, states: this.states.subarray(0, accounts.length * SEALED_ACCOUNT_WORDS) };
   }
 
   fill({ accounts, states }: StateChunk): void {
     for (let i = 0; i < accounts.length; i += 1) {
-      const place = accounts[i]! - this.first;
-      if (this.#filled[place] !== 0) continue;
-      copyState(states, i * STATE_WORDS, this.states, place * STATE_WORDS);
-      this.#filled[place] = 1;
+      const index = accounts[i]! - this.first;
+      if (this.#filled[index] !== 0) continue;
+      copyState(states, i * SEALED_ACCOUNT_WORDS, this.states, index * SEALED_ACCOUNT_WORDS);
+      this.#filled[index] = 1;
       this.missing -= 1;
     }
   }
@@ -286,7 +294,7 @@ function compressed(states: Uint32Array): Uint8Array {
  * Decompresses a blob of account states if necessary. Returns null unless the result has exactly
  * `bytes` bytes.
  */
-function expanded(blob: Buffer, bytes: number): Buffer | null {
+function decompressed(blob: Buffer, bytes: number): Buffer | null {
   if (blob.length === bytes) return blob;
   try {
     const states = zstdDecompressSync(blob, { maxOutputLength: bytes, chunkSize: CHUNK_BYTES });
@@ -312,7 +320,7 @@ function* byRegion(changed: Iterable<StateChunk>): Generator<StateChunk> {
   let length = 0;
   const taken = (): StateChunk => ({
     accounts: ACCOUNTS.subarray(0, length),
-    states: STATES.subarray(0, length * STATE_WORDS),
+    states: STATES.subarray(0, length * SEALED_ACCOUNT_WORDS),
   });
   for (const { accounts, states } of changed) {
     for (let from = 0, end = 0; from < accounts.length; from = end) {
@@ -323,7 +331,10 @@ function* byRegion(changed: Iterable<StateChunk>): Generator<StateChunk> {
       }
       end = endOfRegion(accounts, from);
       ACCOUNTS.set(accounts.subarray(from, end), length);
-      STATES.set(states.subarray(from * STATE_WORDS, end * STATE_WORDS), length * STATE_WORDS);
+      STATES.set(
+        states.subarray(from * SEALED_ACCOUNT_WORDS, end * SEALED_ACCOUNT_WORDS),
+        length * SEALED_ACCOUNT_WORDS,
+      );
       length += end - from;
     }
   }
@@ -342,4 +353,4 @@ function endOfRegion(accounts: Uint32Array, from: number): number {
  * synchronously.
  */
 const ACCOUNTS = new Uint32Array(REGION_ACCOUNTS);
-const STATES = new Uint32Array(REGION_ACCOUNTS * STATE_WORDS);
+const STATES = new Uint32Array(REGION_ACCOUNTS * SEALED_ACCOUNT_WORDS);

@@ -14,11 +14,11 @@ import { bytesOf } from '../../../ledger/audit/sum-node.ts';
 import { rootAt, type TreeHead } from '../../../ledger/audit/tree.ts';
 import { invariant } from '../../../ledger/invariant.ts';
 import { wordsOf } from '../../../ledger/words.ts';
-import { takeInWal } from '../../books/file/leftover-wal.ts';
-import { type Pages, pagesOf } from '../../books/file/pages.ts';
+import { recoverWal } from '../../books/file/leftover-wal.ts';
+import { type PageUsage, pagesOf } from '../../books/file/pages.ts';
 import { EvenkeelError } from '../../core/error.ts';
-import { archived, type Base } from './base.ts';
-import { assertSound, isDamage, isSame } from './damage.ts';
+import { type AuditBase, archived } from './base.ts';
+import { assertIntact, isSame, isStoreCorrupt } from './corruption.ts';
 import { EpochEntries } from './epochs-entries.ts';
 import { ProvedTiles } from './proved-tiles.ts';
 import { REGION_ACCOUNTS, STATES_TABLE, StateStore } from './state-store.ts';
@@ -120,7 +120,7 @@ const ROOTS_TABLE =
  * An entry of the audit store's sparse index: reading the books after `cursor` returns the records
  * from leaf `leaf` on.
  */
-export interface Mark {
+export interface ReadMark {
   readonly leaf: number;
   readonly cursor: AuditCursor;
 }
@@ -164,7 +164,7 @@ export class AuditStore {
    * Returns the books' current base (what they keep of archived records), or null if nothing is
    * archived. Set by `attachBooks`.
    */
-  base: () => Base | null = () => null;
+  base: () => AuditBase | null = () => null;
   /**
    * Returns the seal of an epoch, or null. It is unverified by default, and a reader that has the
    * books replaces it by a function that verifies.
@@ -174,7 +174,7 @@ export class AuditStore {
    * Description of the corruption found in this store, or null. Once it is set, the writer rebuilds
    * the store.
    */
-  damage: string | null = null;
+  corruption: string | null = null;
   readonly #firstKey: string;
   readonly #database: Database;
   readonly #inTransaction: Transaction<(work: () => unknown) => unknown>;
@@ -221,7 +221,7 @@ export class AuditStore {
    */
   static openToWrite(file: string, firstKey: string): AuditStore {
     mkdirSync(dirname(file), { recursive: true });
-    takeInWal(file);
+    recoverWal(file);
     const database = open(file, false);
     return closedOnError(database, () => AuditStore.#prepare(database, file, firstKey));
   }
@@ -283,9 +283,12 @@ export class AuditStore {
     try {
       return work();
     } catch (error) {
-      if (!isDamage(error as Error)) throw error;
-      this.damage ??= (error as Error).message;
-      throw new EvenkeelError('unavailable', `${this.#database.name} is corrupt: ${this.damage}`);
+      if (!isStoreCorrupt(error as Error)) throw error;
+      this.corruption ??= (error as Error).message;
+      throw new EvenkeelError(
+        'unavailable',
+        `${this.#database.name} is corrupt: ${this.corruption}`,
+      );
     }
   }
 
@@ -296,7 +299,7 @@ export class AuditStore {
   provedEntry(epoch: number): Uint8Array | null {
     const entry = this.entries.of(epoch);
     const fits = entry === null || isSame(leafHash(entry), this.tiles.read(0, epoch - 1, 1));
-    assertSound(fits, `the entry of epoch ${epoch} does not fit its leaf`);
+    assertIntact(fits, `the entry of epoch ${epoch} does not fit its leaf`);
     return entry;
   }
 
@@ -307,7 +310,7 @@ export class AuditStore {
   assertLeadsTo(checkpoint: StoredCheckpoint | null): void {
     if (checkpoint === null || checkpoint.size < this.firstMark().leaf) return;
     const { size, root } = signedHead(checkpoint);
-    assertSound(isSame(rootAt(this.tiles, size), root), `checkpoint ${size} has another root`);
+    assertIntact(isSame(rootAt(this.tiles, size), root), `checkpoint ${size} has another root`);
   }
 
   /** The table of entries, which only the log of epochs uses. */
@@ -371,7 +374,7 @@ export class AuditStore {
    * Returns the last stored read position (mark) at or before `leaf`, or else the start of the
    * books. Throws `archived` for a leaf before the archive horizon.
    */
-  markBefore(leaf: number): Mark {
+  markBefore(leaf: number): ReadMark {
     const first = this.firstMark();
     if (leaf < first.leaf) throw archived(this.base()!.reach);
     const sql = 'SELECT leaf, row, event FROM mark WHERE leaf <= ? ORDER BY leaf DESC LIMIT 1';
@@ -379,7 +382,7 @@ export class AuditStore {
       | Record<'leaf' | 'row' | 'event', bigint>
       | undefined;
     if (found === undefined || found.leaf <= first.leaf) return first;
-    assertSound(found.leaf <= leaf, 'the marks are out of order');
+    assertIntact(found.leaf <= leaf, 'the marks are out of order');
     return { leaf: Number(found.leaf), cursor: { row: found.row, event: Number(found.event) } };
   }
 
@@ -387,7 +390,7 @@ export class AuditStore {
    * Returns the position of the first record that the books still have: just after the archive
    * horizon's seal, or leaf 0.
    */
-  firstMark(): Mark {
+  firstMark(): ReadMark {
     const seal = this.base()?.seal;
     return { leaf: (seal?.leaf ?? -1) + 1, cursor: seal?.cursor ?? { row: 0n, event: 0 } };
   }
@@ -396,7 +399,7 @@ export class AuditStore {
    * Returns the start of the books, followed by up to `limit` stored read positions (marks) after
    * the leaf `after`, in order. By default, all of them.
    */
-  marks(after = 0, limit = -1): Mark[] {
+  marks(after = 0, limit = -1): ReadMark[] {
     const first = this.firstMark();
     const sql = 'SELECT leaf, row, event FROM mark WHERE leaf > ? ORDER BY leaf LIMIT ?';
     const from = Math.max(after, first.leaf);
@@ -406,7 +409,7 @@ export class AuditStore {
       bigint,
     ][];
     const marks = rows.map(([leaf, row, event], i) => {
-      assertSound(leaf > (rows[i - 1]?.[0] ?? from), 'the marks are out of order');
+      assertIntact(leaf > (rows[i - 1]?.[0] ?? from), 'the marks are out of order');
       return { leaf: Number(leaf), cursor: { row, event: Number(event) } };
     });
     return [first, ...marks];
@@ -422,7 +425,7 @@ export class AuditStore {
     const first = this.firstMark().leaf;
     if (leaf <= first) return first;
     const mark = this.markBefore(leaf);
-    assertSound(mark.leaf === leaf && mark.cursor.row < row, 'the marks are out of order');
+    assertIntact(mark.leaf === leaf && mark.cursor.row < row, 'the marks are out of order');
     return leaf;
   }
 
@@ -491,7 +494,7 @@ export class AuditStore {
       const isAround =
         (epoch === 0 || this.provedSeal(epoch)!.timestamp <= timeNs) &&
         (next === null || next.timestamp > timeNs);
-      assertSound(isAround, `the seals around epoch ${epoch} are out of order`);
+      assertIntact(isAround, `the seals around epoch ${epoch} are out of order`);
       return side === 'from' ? epoch : next && epoch + 1;
     });
   }
@@ -568,7 +571,7 @@ export class AuditStore {
    * Returns the books' base, and throws `audit_damaged` if the store was trimmed beyond it. A power
    * cut, or a snapshot from a slower replica, may give the books an older archive horizon again.
    */
-  #checkedBase(): Base | null {
+  #checkedBase(): AuditBase | null {
     if (!this.#mayBeThinned()) return this.base();
     const trimmed = this.#database.prepare('SELECT epoch FROM trimmed').pluck().get() as number;
     const base = this.base();
@@ -628,7 +631,7 @@ export class AuditStore {
       timestamp > 0
         ? signedHead({ size, note }).size === size
         : timestamp === this.#checksum(size, note);
-    assertSound(fits && size >= sizeMin, `checkpoint ${size} fails its checksum`);
+    assertIntact(fits && size >= sizeMin, `checkpoint ${size} fails its checksum`);
     return { size, note };
   }
 
@@ -646,10 +649,10 @@ export class AuditStore {
     if (this.#hasSeal(this.#checkpointSize, size)) this.tiles.storeLeaf(size - 1);
     this.tiles.flush();
     this.tiles.forgetBefore(size - 1);
-    const former = this.#sizeBefore(this.#checkpointSize);
+    const previous = this.#sizeBefore(this.#checkpointSize);
     this.#insertCheckpoint.run(size, this.#checksum(size, note), note);
     this.#checkpointSize = size;
-    if (!this.#hasSeal(this.#sizeBefore(former), former)) this.#removeCheckpoint.run(former);
+    if (!this.#hasSeal(this.#sizeBefore(previous), previous)) this.#removeCheckpoint.run(previous);
   }
 
   /** Whether one of the leaves [from, to) is a seal. */
@@ -666,7 +669,7 @@ export class AuditStore {
     this.#database.close();
   }
 
-  get pages(): Pages {
+  get pages(): PageUsage {
     return pagesOf(this.#database);
   }
 }
@@ -716,7 +719,7 @@ export function isOfOtherSecret(stored: unknown, firstKey: string): boolean {
 function assertKey(database: Database, firstKey: string): void {
   const stored = database.prepare('SELECT key FROM log').pluck().get();
   if (stored === firstKey) return;
-  assertSound(isOfOtherSecret(stored, firstKey), `${database.name} lacks the key of its log`);
+  assertIntact(isOfOtherSecret(stored, firstKey), `${database.name} lacks the key of its log`);
   const text = `${database.name} was made with another secret: put the former first line of audit.secretFile back, or remove the folder, which begins a new audit log`;
   throw new EvenkeelError('other_secret', `other_secret: ${text}`);
 }

@@ -86,7 +86,7 @@ export class Notary {
     const untilMs = performance.now() + COSIGN_WAIT_MS;
     const isFar = ({ log, size }: LogHead) => (openLog(log)?.size ?? 0) >= size;
     while (!heads.every(isFar) && performance.now() < untilMs) await sleep(POLL_MS);
-    const verdicts = heads.map((head) => this.#judge(head));
+    const verdicts = heads.map((head) => this.#compare(head));
     signedSizes.raise(heads.filter((_, i) => verdicts[i] === 'same'));
     return heads.map((head, i) =>
       verdicts[i] === 'same'
@@ -123,7 +123,7 @@ export class Notary {
   sign(items: readonly CosignedHead[]): string[] {
     const { signedSizes } = this.#options;
     const right = items.filter(
-      ({ head }) => head.size >= this.#largest(head.log) && this.#judge(head) === 'same',
+      ({ head }) => head.size >= this.#largest(head.log) && this.#compare(head) === 'same',
     );
     signedSizes.raise(right.map(({ head }) => head));
     return right.map(({ head, cosignatures }) => {
@@ -155,7 +155,7 @@ export class Notary {
       if (signersOf(parsed, this.#options.signatures.logKeys(log)).length === 0) {
         throw new AuditError('not_signed', `${origin} has not signed a checkpoint that was sent`);
       }
-      const verdict = this.#judge({ log, size, root });
+      const verdict = this.#compare({ log, size, root });
       // 2 signatures are one server signing alone, with the log's key and its own. More mean that a
       // cosigner agrees.
       if (verdict === 'differs' && parsed.signatures.length > 2) this.#options.outvoted(log);
@@ -203,7 +203,7 @@ export class Notary {
     store.guarded(() => store.transaction(() => store.addCheckpoint({ size, note })));
   }
 
-  #judge({ log, size, root }: LogHead): 'same' | 'early' | 'differs' {
+  #compare({ log, size, root }: LogHead): 'same' | 'early' | 'differs' {
     const open = this.#options.openLog(log);
     if (open === null || open.size < size) return 'early';
     if (Buffer.compare(open.rootAt(size), root) === 0) {

@@ -8,8 +8,8 @@ import {
 } from '../../../ledger/audit/key.ts';
 import { keyChange } from '../../../ledger/audit/key-change.ts';
 import { formatNote, parseSignature, signatureLine, signText } from '../../../ledger/audit/note.ts';
+import { cosignerSeed } from './cosigner-seed.ts';
 import { AuditKeys, cosignerName, originOf } from './keys.ts';
-import { ownSeed } from './own-seed.ts';
 
 /** The identity of a server that signs audit logs, and the path of the cluster's secret file. */
 export interface Signer {
@@ -53,7 +53,7 @@ export class Signatures {
     this.#signer = signer;
     this.#keys = AuditKeys.read(signer.secretFile);
     const name = cosignerName(clusterId, zone, server);
-    this.#cosigner = signerKey(name, KEY_TYPE.cosignature, ownSeed(folder, onRepair));
+    this.#cosigner = signerKey(name, KEY_TYPE.cosignature, cosignerSeed(folder, onRepair));
   }
 
   saltKey(log: number): Uint8Array {
@@ -70,8 +70,8 @@ export class Signatures {
    */
   logKey(log: number, generation: number): SignerKey {
     const id = `${log}/${generation}`;
-    const known = this.#logKeys.get(id);
-    if (known !== undefined) return known;
+    const cached = this.#logKeys.get(id);
+    if (cached !== undefined) return cached;
     if (generation >= this.#keys.generations) this.#keys = AuditKeys.read(this.#signer.secretFile);
     const key = this.#keys.logKey(originOf(this.#signer.clusterId, log), generation);
     this.#logKeys.set(id, key);

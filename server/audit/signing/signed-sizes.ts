@@ -35,9 +35,9 @@ export class SignedSizes {
     readSync(this.#fd, bytes, 0, bytes.length, 0);
     const sizeAt = (at: number): number => Number(bytes.readBigUInt64LE(at));
     const slots = Array.from({ length: logs }, (_, log) => log * SLOT_BYTES);
-    const isSound = (at: number): boolean =>
+    const isIntact = (at: number): boolean =>
       Number.isSafeInteger(sizeAt(at)) && sizeAt(at) === sizeAt(at + SLOT_BYTES / 2);
-    if (!slots.every(isSound)) {
+    if (!slots.every(isIntact)) {
       bytes.fill(0);
       onRepair(file);
     }

@@ -11,8 +11,8 @@ import {
   addLeaves,
   consistencyProof,
   inclusionProof,
+  multiproof,
   rootAt,
-  rootsBeside,
   type TreeHead,
 } from '../../../ledger/audit/tree.ts';
 import { AuditKeys } from '../signing/keys.ts';
@@ -150,7 +150,7 @@ export function forge(content: Files, { units, epochs }: Claimed, generation = 0
       put(path, Buffer.concat(rows));
       put(
         `${folder}/entries.proof`,
-        Buffer.concat([...rootsBeside(unit.hashes, leaves, unit.entries.length)]),
+        Buffer.concat([...multiproof(unit.hashes, leaves, unit.entries.length)]),
       );
     }
   }

@@ -1,4 +1,4 @@
-import { makeBase, type ReadPart } from '../../../ledger/audit/base.ts';
+import { makeBase, type ReadBasePart } from '../../../ledger/audit/base.ts';
 import { formatCheckpoint } from '../../../ledger/audit/checkpoint.ts';
 import { cosign } from '../../../ledger/audit/cosignature.ts';
 import { epochEntry } from '../../../ledger/audit/epochs.ts';
@@ -26,8 +26,8 @@ import {
   OpenRowWord,
   RECORD_WORDS,
   RowKind,
+  SEAL_CHUNK_WORDS,
   SEAL_HEADER_WORDS,
-  SEAL_PART_WORDS,
   SealWord,
   SLOT_COUNT,
   TOTAL_ROW_WORDS,
@@ -40,8 +40,8 @@ import type { CrossingRows } from '../../../ledger/state/channels.ts';
 import { packNote } from '../../../ledger/testing/notes.ts';
 import { writeU64 } from '../../../ledger/words.ts';
 import { EvenkeelError } from '../../core/error.ts';
-import { askAtHand } from '../export/answers.ts';
 import type { ExportedLogs } from '../export/bundle.ts';
+import { localRequests } from '../export/serve-request.ts';
 import type { BooksSource, HorizonBase } from '../log/base.ts';
 import { attachBooks, type LoggedUnit } from '../log/entries.ts';
 import { AuditStore, StoreVersion } from '../log/store.ts';
@@ -150,7 +150,7 @@ export class MadeUpUnit implements UnitBooks {
       flags = 0,
     } = transfer;
     const record = this.#add(transfer.kind ?? RECORD_KIND.transfer);
-    record[AuditRecordWord.leg] = leg | (number << 9) | (otherUnit << 16);
+    record[AuditRecordWord.rowKind] = leg | (number << 9) | (otherUnit << 16);
     record.set(
       transferRecord({ ...transfer, ledger, flags }, transfer.timestamp ?? this.#clock),
       body,
@@ -213,7 +213,8 @@ export class MadeUpUnit implements UnitBooks {
       return row;
     });
     const rows = [...totals, ...opened, ...decided].flatMap((row) => [...row]);
-    const length = Math.ceil((SEAL_HEADER_WORDS + rows.length) / SEAL_PART_WORDS) * SEAL_PART_WORDS;
+    const length =
+      Math.ceil((SEAL_HEADER_WORDS + rows.length) / SEAL_CHUNK_WORDS) * SEAL_CHUNK_WORDS;
     const content = new Uint32Array(length);
     content[SealWord.epoch] = epoch;
     content[SealWord.after] = this.#epoch;
@@ -270,7 +271,7 @@ export class MadeUpUnit implements UnitBooks {
       for (const { words, ...key } of some)
         parts.set([key.kind, key.epoch, key.number].join(), words.slice());
     }
-    const read: ReadPart = (...key) => parts.get(key.join()) ?? former?.read(...key) ?? null;
+    const read: ReadBasePart = (...key) => parts.get(key.join()) ?? former?.read(...key) ?? null;
     this.#base = { epoch, sealEpoch, horizon, read };
     this.#first = cursor.event;
   }
@@ -278,7 +279,7 @@ export class MadeUpUnit implements UnitBooks {
   rowOf(transfer: bigint): bigint | null {
     const isIt = (record: Uint32Array) =>
       kindOf(record) === RECORD_KIND.transfer &&
-      (record[AuditRecordWord.leg]! & 255) < RowKind.reservation &&
+      (record[AuditRecordWord.rowKind]! & 255) < RowKind.reservation &&
       Buffer.compare(bytesOf(record.subarray(body, body + 4)), bytesOf(u128(transfer))) === 0;
     const found = this.records.find(isIt);
     return found === undefined ? null : timeOf(found);
@@ -381,7 +382,7 @@ export function madeUpLogs(
     units: logged,
     // Made-up books may have an account in any unit.
     unitsOf: () => units.map(({ unit }) => unit),
-    ask: askAtHand(logged),
+    ask: localRequests(logged),
     ledgers: ['CNY', 'EUR', 'USD'].map((currency, i) => ({ ledger: i + 1, currency, scale: 2 })),
     policy: madeUpPolicy(keys, units.length),
     keyOf: (generation) => keys.logKey(`evenkeel/${CLUSTER}/bundle`, generation),
@@ -394,7 +395,10 @@ export function withCrossings(
   logs: ExportedLogs,
   crossings: readonly ReadonlyMap<number, CrossingRows>[],
 ): ExportedLogs {
-  return { ...logs, ask: askAtHand(logs.units, (unit, epoch) => crossings[unit - 1]!.get(epoch)) };
+  return {
+    ...logs,
+    ask: localRequests(logs.units, (unit, epoch) => crossings[unit - 1]!.get(epoch)),
+  };
 }
 
 /** Returns an auditor's policy that requires cosignatures from 2 of 3 zones. */

@@ -2,13 +2,13 @@ import { Worker } from 'node:worker_threads';
 import { AUDIT_WORKER } from '../../../package/files.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { LogLine } from '../../core/log-line.ts';
-import type { Finding } from '../log/damage.ts';
+import type { CorruptionReport } from '../log/corruption.ts';
 import type { LogProgress } from '../log/progress.ts';
 import { EPOCHS_LOG } from '../log/store.ts';
-import type { AuditTask, FromAudit, Questions, ToAudit } from './messages.ts';
+import type { AuditRpc, AuditTask, FromAudit, ToAudit } from './messages.ts';
 
-type Asked = PromiseWithResolvers<unknown>;
-export type OnFound = (finding: Finding, generation: number) => void;
+type Pending = PromiseWithResolvers<unknown>;
+export type OnFound = (finding: CorruptionReport, generation: number) => void;
 
 const NOTHING_YET: LogProgress = {
   log: EPOCHS_LOG,
@@ -29,7 +29,7 @@ const NOTHING_YET: LogProgress = {
  */
 export class AuditThread {
   readonly #worker: Worker;
-  readonly #asked = new Map<number, Asked>();
+  readonly #pending = new Map<number, Pending>();
   readonly #exited: Promise<void>;
   #lastId = 0;
   #death: EvenkeelError | null = null;
@@ -66,7 +66,7 @@ export class AuditThread {
   }
 
   /** Reports that the books of these units have new commits. */
-  news(units: readonly number[]): void {
+  notify(units: readonly number[]): void {
     this.#post({ kind: 'news', units });
   }
 
@@ -74,16 +74,16 @@ export class AuditThread {
    * Sends a request to the audit thread, and returns its result. Rejects with the thread's error,
    * or with `audit_off` if the thread has ended.
    */
-  async ask<Name extends keyof Questions>(
+  async ask<Name extends keyof AuditRpc>(
     name: Name,
-    about: Parameters<Questions[Name]>[0],
-  ): Promise<ReturnType<Questions[Name]>> {
+    about: Parameters<AuditRpc[Name]>[0],
+  ): Promise<ReturnType<AuditRpc[Name]>> {
     if (this.#death !== null) throw this.#death;
     const id = ++this.#lastId;
-    const asked = Promise.withResolvers<unknown>();
-    this.#asked.set(id, asked);
+    const pending = Promise.withResolvers<unknown>();
+    this.#pending.set(id, pending);
     this.#post({ kind: 'ask', id, name, about });
-    return (await asked.promise) as ReturnType<Questions[Name]>;
+    return (await pending.promise) as ReturnType<AuditRpc[Name]>;
   }
 
   async close(): Promise<void> {
@@ -112,10 +112,10 @@ export class AuditThread {
     }
   }
 
-  #take(id: number): Asked | undefined {
-    const asked = this.#asked.get(id);
-    this.#asked.delete(id);
-    return asked;
+  #take(id: number): Pending | undefined {
+    const pending = this.#pending.get(id);
+    this.#pending.delete(id);
+    return pending;
   }
 
   /**
@@ -129,8 +129,8 @@ export class AuditThread {
     this.#progress = (this.#progress.length === 0 ? [NOTHING_YET] : this.#progress).map(
       (progress) => ({ ...progress, error }),
     );
-    for (const { reject } of this.#asked.values()) reject(this.#death);
-    this.#asked.clear();
+    for (const { reject } of this.#pending.values()) reject(this.#death);
+    this.#pending.clear();
     this.#onProgress();
   }
 

@@ -2,15 +2,15 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { Hasher } from '../../../ledger/audit/hasher.ts';
 import { booksFile } from '../../books/file/connection.ts';
-import type { Pages } from '../../books/file/pages.ts';
-import { type Commit, release } from '../../books/storage/commit-feed.ts';
+import type { PageUsage } from '../../books/file/pages.ts';
+import { type FeedCommit, releaseCommit } from '../../books/storage/commit-feed.ts';
 import { EvenkeelError } from '../../core/error.ts';
-import type { Finding } from '../log/damage.ts';
-import { EpochsFollower, type HeardEntries } from '../log/epochs-follower.ts';
+import type { CorruptionReport } from '../log/corruption.ts';
 import type { UnitStores } from '../log/epochs-heads.ts';
-import { type FollowedBooks, Follower } from '../log/follower.ts';
+import { EpochsTailer, type HeardEntries } from '../log/epochs-tailer.ts';
 import type { LogProgress } from '../log/progress.ts';
 import { type AuditStore, EPOCHS_LOG, storeFile } from '../log/store.ts';
+import { type TailedBooks, UnitTailer } from '../log/tailer.ts';
 import { Notary, type OpenLog } from '../signing/notary.ts';
 import { Signatures } from '../signing/signatures.ts';
 import { SignedSizes } from '../signing/signed-sizes.ts';
@@ -18,12 +18,12 @@ import { lanesWith } from './lanes.ts';
 import type { AuditTask, BooksState, KnownHeads, NextKeys } from './messages.ts';
 
 export interface AuditorDeps {
-  readonly openBooks: (file: string) => FollowedBooks;
+  readonly openBooks: (file: string) => TailedBooks;
   /**
    * Reports corruption: of an audit file, which is being repaired, or of the unit's books of this
    * `generation`.
    */
-  readonly found: (finding: Finding, generation: number) => void;
+  readonly found: (finding: CorruptionReport, generation: number) => void;
   readonly nowMs: () => number;
   readonly isCrowded: () => boolean;
   readonly log: (level: 'info' | 'warn' | 'error', text: string) => void;
@@ -54,10 +54,10 @@ export class Auditor {
   readonly #hasher = new Hasher(lanesWith(process.execArgv));
   readonly #signedSizes: SignedSizes;
   /** The tailer that keeps each hosted unit's audit log up to date, by unit. */
-  readonly #byUnit = new Map<number, Follower>();
+  readonly #byUnit = new Map<number, UnitTailer>();
   /** The units' tailers, ascending by unit. */
-  #followers: readonly Follower[] = [];
-  #epochs: EpochsFollower | null = null;
+  #tailers: readonly UnitTailer[] = [];
+  #epochs: EpochsTailer | null = null;
   /**
    * The number of key generations of each unit, from unit 1 on, as reported by other servers. 0
    * means unknown.
@@ -71,7 +71,7 @@ export class Auditor {
   readonly #outvoted = new Set<number>();
   #checked = { atMs: 0, tookMs: 0 };
   #isChecking = false;
-  #turn = 0;
+  #next = 0;
   #shrunkMs = 0;
   #isShrinking = false;
   #sealsAreDue = true;
@@ -113,43 +113,43 @@ export class Auditor {
    */
   hold(logs: readonly number[]): null {
     const units = logs.filter((log) => log !== EPOCHS_LOG);
-    for (const [unit, follower] of this.#byUnit) {
+    for (const [unit, tailer] of this.#byUnit) {
       if (units.includes(unit)) continue;
-      follower.close();
+      tailer.close();
       this.#byUnit.delete(unit);
       this.#books.delete(unit);
     }
     for (const unit of units)
       if (!this.#byUnit.has(unit)) this.#byUnit.set(unit, this.#follow(unit));
-    this.#followers = units.map((unit) => this.#byUnit.get(unit)!);
+    this.#tailers = units.map((unit) => this.#byUnit.get(unit)!);
     if (logs.includes(EPOCHS_LOG)) {
-      this.#epochs ??= new EpochsFollower({
+      this.#epochs ??= new EpochsTailer({
         storeFile: storeFile(this.#task.dataDir, EPOCHS_LOG),
         firstKey: this.signatures.firstKey(EPOCHS_LOG),
         zone: this.#task.zone,
         checkMs: this.#task.checkMs,
         nowMs: this.#deps.nowMs,
-        found: (finding) => this.#tell(finding),
+        found: (finding) => this.#report(finding),
         log: this.#deps.log,
       });
     } else {
       this.#epochs?.close();
       this.#epochs = null;
     }
-    this.#turn = 0;
+    this.#next = 0;
     this.#sealsAreDue = true;
     return null;
   }
 
   /** Reports that the books of these units have new commits. */
-  news(units: readonly number[]): void {
-    for (const unit of units) this.#byUnit.get(unit)?.news();
+  notify(units: readonly number[]): void {
+    for (const unit of units) this.#byUnit.get(unit)?.notify();
   }
 
   booksChanged(books: BooksState): null {
     const { unit, generation, isUsable } = books;
-    const former = this.#books.get(unit) ?? { generation: 0, isUsable: true };
-    if (generation === former.generation && isUsable === former.isUsable) return null;
+    const previous = this.#books.get(unit) ?? { generation: 0, isUsable: true };
+    if (generation === previous.generation && isUsable === previous.isUsable) return null;
     this.#books.set(unit, books);
     this.#outvoted.delete(unit);
     this.#byUnit.get(unit)?.booksChanged(isUsable);
@@ -157,10 +157,10 @@ export class Auditor {
   }
 
   /** Marks a corrupt store for a rebuild, or starts a check if it is only suspect. */
-  found({ log, what, message }: Finding): null {
-    const follower = this.#followerOf(log);
-    if (what === 'suspect') follower?.checker.suspect();
-    else if (follower?.open) follower.open.store.damage ??= message;
+  found({ log, what, message }: CorruptionReport): null {
+    const tailer = this.#tailerOf(log);
+    if (what === 'suspect') tailer?.checker.suspect();
+    else if (tailer?.open) tailer.open.store.corruption ??= message;
     return null;
   }
 
@@ -170,27 +170,27 @@ export class Auditor {
    */
   outvoted(log: number): null {
     // A store that has a checkpoint again has agreed with other servers since its rebuild.
-    const store = this.#followerOf(log)?.open?.store;
+    const store = this.#tailerOf(log)?.open?.store;
     if (store === undefined || (this.#outvoted.has(log) && store.checkpointSize === 0)) return null;
     this.#outvoted.add(log);
     // The log of epochs is derived from the units' stores, so check those too.
-    if (log === EPOCHS_LOG) for (const { checker } of this.#followers) checker.suspect();
+    if (log === EPOCHS_LOG) for (const { checker } of this.#tailers) checker.suspect();
     return this.found({ log, what: 'store', message: 'other servers have another root' });
   }
 
   /** Whether a store is marked as corrupt, and waits for `work` to rebuild it. */
-  get hasDamage(): boolean {
-    return this.#all.some(({ open }) => open !== null && open.store.damage !== null);
+  get hasCorruption(): boolean {
+    return this.#all.some(({ open }) => open !== null && open.store.corruption !== null);
   }
 
   /**
    * Accepts a commit's rows from the storage thread. Releases them if the unit is no longer hosted
    * here.
    */
-  committed(commit: Commit): void {
-    const follower = this.#byUnit.get(commit.unit);
-    if (follower === undefined) release(this.#task.feed, commit);
-    else follower.committed(commit);
+  committed(commit: FeedCommit): void {
+    const tailer = this.#byUnit.get(commit.unit);
+    if (tailer === undefined) releaseCommit(this.#task.feed, commit);
+    else tailer.committed(commit);
   }
 
   /**
@@ -201,12 +201,12 @@ export class Auditor {
     this.#followEpochs();
     this.#shrink();
     const isLate = this.#check();
-    for (let tried = 0; tried < this.#followers.length; tried += 1) {
-      const follower = this.#followers[this.#turn]!;
-      this.#turn = (this.#turn + 1) % this.#followers.length;
-      const { sealedSize } = follower.progress;
-      const isMore = follower.work();
-      if (follower.progress.sealedSize !== sealedSize) this.#sealsAreDue = true;
+    for (let tried = 0; tried < this.#tailers.length; tried += 1) {
+      const tailer = this.#tailers[this.#next]!;
+      this.#next = (this.#next + 1) % this.#tailers.length;
+      const { sealedSize } = tailer.progress;
+      const isMore = tailer.work();
+      if (tailer.progress.sealedSize !== sealedSize) this.#sealsAreDue = true;
       if (isMore) return true;
     }
     this.notary.keepEarly();
@@ -222,7 +222,7 @@ export class Auditor {
       this.#isShrinking ||
       this.#isChecking ||
       this.#sealsAreDue ||
-      this.#followers.some(({ hasNews }) => hasNews)
+      this.#tailers.some(({ hasWork }) => hasWork)
     );
   }
 
@@ -230,8 +230,8 @@ export class Auditor {
    * The size of each unit's audit store in SQLite pages, omitting stores that are still being built
    * from the books.
    */
-  get pages(): Map<number, Pages> {
-    const pages = new Map<number, Pages>();
+  get pages(): Map<number, PageUsage> {
+    const pages = new Map<number, PageUsage>();
     for (const [unit, { open, progress }] of this.#byUnit)
       if (open !== null && progress.wasLevel) pages.set(unit, open.store.pages);
     return pages;
@@ -262,7 +262,7 @@ export class Auditor {
   }
 
   lackingEpochs(isBehind: boolean): number[] {
-    return (this.#isOpening ? null : this.#epochs)?.lacking(this.#stores, isBehind) ?? [];
+    return (this.#isOpening ? null : this.#epochs)?.missing(this.#stores, isBehind) ?? [];
   }
 
   knownHeads(epochs: readonly number[]): KnownHeads {
@@ -303,20 +303,20 @@ export class Auditor {
   }
 
   close(): void {
-    for (const follower of this.#followers) follower.close();
+    for (const tailer of this.#tailers) tailer.close();
     this.#epochs?.close();
     this.#signedSizes.close();
   }
 
-  get #all(): readonly (Follower | EpochsFollower)[] {
-    return this.#epochs === null ? this.#followers : [this.#epochs, ...this.#followers];
+  get #all(): readonly (UnitTailer | EpochsTailer)[] {
+    return this.#epochs === null ? this.#tailers : [this.#epochs, ...this.#tailers];
   }
 
-  #followerOf(log: number): Follower | EpochsFollower | null {
+  #tailerOf(log: number): UnitTailer | EpochsTailer | null {
     return log === EPOCHS_LOG ? this.#epochs : (this.#byUnit.get(log) ?? null);
   }
 
-  #tell(finding: Finding): void {
+  #report(finding: CorruptionReport): void {
     if (finding.log !== EPOCHS_LOG) this.#outvoted.delete(EPOCHS_LOG);
     this.#deps.found(finding, this.#books.get(finding.log)?.generation ?? 0);
   }
@@ -333,7 +333,7 @@ export class Auditor {
     const pauseMs = Math.min(Math.max(tookMs, CHECK_MS) * CHECK_PAUSES, CHECK_PAUSE_MS_MAX);
     if (!isLate && Math.abs(beganMs - atMs) < pauseMs) return false;
     const all = this.#all.toSorted((a, b) => a.checker.checkedMs - b.checker.checkedMs);
-    do this.#isChecking = all.some((follower) => follower.check());
+    do this.#isChecking = all.some((tailer) => tailer.check());
     while (this.#isChecking && Math.abs(nowMs() - beganMs) < CHECK_MS);
     this.#checked = { atMs: nowMs(), tookMs: nowMs() - beganMs };
     return isLate;
@@ -342,25 +342,25 @@ export class Auditor {
   #shrink(): void {
     const { nowMs } = this.#deps;
     if (Math.abs(nowMs() - this.#shrunkMs) < SHRINK_PAUSE_MS) return;
-    this.#isShrinking = this.#followers.some((follower) => follower.shrink());
+    this.#isShrinking = this.#tailers.some((tailer) => tailer.shrink());
     this.#shrunkMs = nowMs();
   }
 
-  #follow(unit: number): Follower {
+  #follow(unit: number): UnitTailer {
     const { dataDir, feed, lagMax } = this.#task;
     const { openBooks, nowMs, isCrowded, log } = this.#deps;
-    return new Follower({
+    return new UnitTailer({
       unit,
       storeFile: storeFile(dataDir, unit),
       saltKey: this.signatures.saltKey(unit),
       hasher: this.#hasher,
       firstKey: this.signatures.firstKey(unit),
       openBooks: () => openBooks(booksFile(join(dataDir, 'books'), unit)),
-      release: (commit) => release(feed, commit),
+      release: (commit) => releaseCommit(feed, commit),
       nowMs,
       lagMax,
       checkMs: this.#task.checkMs,
-      found: (finding) => this.#tell(finding),
+      found: (finding) => this.#report(finding),
       isCrowded,
       log,
     });
@@ -376,7 +376,7 @@ export class Auditor {
    * treated as a server with only some units.
    */
   get #isOpening(): boolean {
-    return this.#followers.length === this.#task.units && this.#stores.includes(null);
+    return this.#tailers.length === this.#task.units && this.#stores.includes(null);
   }
 
   /** The number of key generations of each unit, from unit 1 on. 0 means unknown. */
@@ -388,7 +388,7 @@ export class Auditor {
   }
 
   #followEpochs(): void {
-    if (!this.#sealsAreDue && !this.#epochs?.open?.store.damage) return;
+    if (!this.#sealsAreDue && !this.#epochs?.open?.store.corruption) return;
     this.#sealsAreDue = !this.#isOpening && this.#epochs?.follow(this.#stores) === true;
   }
 
@@ -424,7 +424,7 @@ function openLog(
   log: { readonly size: number; rootAt(size: number): Uint8Array },
   generation: number,
 ): OpenLog | null {
-  if (store.damage !== null) return null;
+  if (store.corruption !== null) return null;
   return {
     store,
     size: log.size,

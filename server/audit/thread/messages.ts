@@ -1,7 +1,7 @@
-import type { Pages } from '../../books/file/pages.ts';
+import type { PageUsage } from '../../books/file/pages.ts';
 import type { FeedEnd } from '../../books/storage/commit-feed.ts';
-import type { Finding } from '../log/damage.ts';
-import type { HeardEntries } from '../log/epochs-follower.ts';
+import type { CorruptionReport } from '../log/corruption.ts';
+import type { HeardEntries } from '../log/epochs-tailer.ts';
 import type { LogProgress } from '../log/progress.ts';
 import type { Cosignature, CosignedHead, LogHead } from '../signing/cosignature.ts';
 import type { ServerKeys, Signer } from '../signing/signatures.ts';
@@ -46,7 +46,7 @@ export interface KnownHeads {
  * The requests that the main thread sends to the audit thread. Each method's parameter is the
  * request, and its return type the result.
  */
-export interface Questions {
+export interface AuditRpc {
   /**
    * Sets the logs to maintain, which must ascend. The files of all other logs are closed before the
    * response.
@@ -54,7 +54,7 @@ export interface Questions {
   hold(logs: readonly number[]): null;
   booksChanged(books: BooksState): null;
   /** Reports corruption that an export has found in an audit store. */
-  found(finding: Finding): null;
+  found(finding: CorruptionReport): null;
   /** Reports that 2 other servers have a different root for this log, which is then rebuilt. */
   outvoted(log: number): null;
   /**
@@ -73,7 +73,7 @@ export interface Questions {
   lackingEpochs(isBehind: boolean): readonly number[];
   knownHeads(epochs: readonly number[]): KnownHeads;
   takeHeads(heard: HeardEntries & KnownHeads): null;
-  pages(nothing: null): ReadonlyMap<number, Pages>;
+  pages(nothing: null): ReadonlyMap<number, PageUsage>;
   keys(nothing: null): ServerKeys;
   /**
    * Returns the key rotation records for the units that have not reached the next key generation.
@@ -88,7 +88,7 @@ export type ToAudit =
   | {
       readonly kind: 'ask';
       readonly id: number;
-      readonly name: keyof Questions;
+      readonly name: keyof AuditRpc;
       readonly about: unknown;
     }
   | { readonly kind: 'close' };
@@ -98,7 +98,7 @@ export type FromAudit =
    * Reports corruption. `generation` is the last generation of the unit's books that the thread was
    * told of.
    */
-  | { readonly kind: 'found'; readonly finding: Finding; readonly generation: number }
+  | { readonly kind: 'found'; readonly finding: CorruptionReport; readonly generation: number }
   | { readonly kind: 'progress'; readonly logs: readonly LogProgress[] }
   | { readonly kind: 'answer'; readonly id: number; readonly answer: unknown }
   | {

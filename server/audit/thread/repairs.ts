@@ -1,6 +1,6 @@
 import type { SqliteBooks } from '../../books/storage/sqlite-books.ts';
 import type { Server } from '../../core/server/server.ts';
-import type { Finding } from '../log/damage.ts';
+import type { CorruptionReport } from '../log/corruption.ts';
 import type { AuditThread } from './audit-thread.ts';
 
 /**
@@ -13,7 +13,7 @@ export class Repairs {
   readonly #core: Pick<Server, 'units' | 'unit'>;
   readonly #thread: Pick<AuditThread, 'ask'>;
   readonly #hasOtherReplica: (unit: number) => boolean;
-  readonly #told = new WeakMap<object, string>();
+  readonly #notified = new WeakMap<object, string>();
 
   constructor(
     core: Pick<Server, 'units' | 'unit'>,
@@ -39,12 +39,12 @@ export class Repairs {
   }
 
   /** Notifies the audit thread of books that were found corrupt or were replaced. */
-  tellBooks(): void {
+  notifyBooks(): void {
     for (const { unit, books } of this.#core.units) {
       const [generation, isUsable] = [this.generationOf(unit), this.isUsable(unit)];
       const state = `${generation} ${isUsable}`;
-      if (this.#told.get(books) === state) continue;
-      this.#told.set(books, state);
+      if (this.#notified.get(books) === state) continue;
+      this.#notified.set(books, state);
       // A thread that has ended has reported that itself.
       this.#thread.ask('booksChanged', { unit, generation, isUsable }).catch(() => {});
     }
@@ -54,12 +54,12 @@ export class Repairs {
    * Handles corruption that the audit thread has found. Its own files are only counted, because it
    * repairs them. Books are marked as corrupt unless they were replaced since `generation`.
    */
-  foundByThread({ log, what, message }: Finding, generation: number): void {
+  foundByThread({ log, what, message }: CorruptionReport, generation: number): void {
     if (what !== 'books') this.corruptions += 1;
-    else if (generation === this.generationOf(log)) this.#booksOf(log)?.noteCorruption(message);
+    else if (generation === this.generationOf(log)) this.#booksOf(log)?.recordCorruption(message);
   }
 
-  foundByExport(finding: Finding, generation: number): void {
+  foundByExport(finding: CorruptionReport, generation: number): void {
     if (finding.what === 'books') this.foundByThread(finding, generation);
     else this.#thread.ask('found', finding).catch(() => {});
   }

@@ -128,8 +128,8 @@ export class AccountPacker {
     // One byte per balance, with its width in unary, so that `|` yields the wider of two.
     let bits = 0;
     let count = 0;
-    let room = roomAt(0);
-    for (let from = at + FIXED_WORDS; from < rows.length && count < room; count += 1) {
+    let capacity = capacityAt(0);
+    for (let from = at + FIXED_WORDS; from < rows.length && count < capacity; count += 1) {
       const wider =
         bits |
         bitsOf(rows, from) |
@@ -137,8 +137,8 @@ export class AccountPacker {
         (bitsOf(rows, from + 2 * COLUMN_WORDS) << 16) |
         (bitsOf(rows, from + 3 * COLUMN_WORDS) << 24);
       if (wider !== bits) {
-        room = roomAt(widthsOf(wider));
-        if (count >= room) break;
+        capacity = capacityAt(widthsOf(wider));
+        if (count >= capacity) break;
         bits = wider;
       }
       from += BALANCE_ROW_WORDS;
@@ -160,7 +160,7 @@ function isStored(widths: number, word: number): boolean {
   return ofBalances < 0 || ofBalances % COLUMN_WORDS < widthOf(widths, ofBalances >> 2);
 }
 
-function roomAt(widths: number): number {
+function capacityAt(widths: number): number {
   return Math.floor((BLOCK_WORDS_MAX - FRAME_WORDS) / entryWords(widths));
 }
 

@@ -1,7 +1,7 @@
 import type { Database } from 'better-sqlite3';
 import { type AccountBlock, checkBlock } from './account-block.ts';
-import { BooksDamage } from './checksums/damage.ts';
-import type { Range } from './checksums/table.ts';
+import { BooksDamage } from './checksums/corruption-error.ts';
+import type { KeyRange } from './checksums/table.ts';
 import { tableOf } from './checksums/tables.ts';
 
 // Reads the table account_block, an append-only log of account balances. A commit appends the
@@ -13,18 +13,18 @@ export const BLOCKS_TABLE = 'account_block';
  * Number of entries per read in a backward scan. Each batch is read forwards and then reversed,
  * because disks read ahead only forwards.
  */
-const STRETCH_ENTRIES = 200_000;
+const BATCH_ENTRIES = 200_000;
 
 /**
  * A range of entry positions in the log of balances (account_block): `first` is included, `next` is
  * not.
  */
-export interface Span {
+export interface EntrySpan {
   readonly first: number;
   readonly next: number;
 }
 
-export function readSpan(database: Database): Span {
+export function readSpan(database: Database): EntrySpan {
   const [oldest] = blocksOf(database, {});
   const newest = newestBlock(database);
   return { first: oldest?.place ?? 0, next: newest ? newest.place + newest.count : 0 };
@@ -34,7 +34,10 @@ export function readSpan(database: Database): Span {
  * Yields the blocks of balances from position `first` to the end of the table. Throws if there is a
  * gap, or the table does not end at `next`.
  */
-export function* oldestFirst(database: Database, { first, next }: Span): Generator<AccountBlock> {
+export function* oldestFirst(
+  database: Database,
+  { first, next }: EntrySpan,
+): Generator<AccountBlock> {
   let end = first;
   for (const block of blocksOf(database, { start: [first] })) {
     if (block.place !== end) throw gap(database, end, block.place);
@@ -45,14 +48,17 @@ export function* oldestFirst(database: Database, { first, next }: Span): Generat
 }
 
 /** Yields all blocks of balances, newest first. Throws unless they cover exactly the given span. */
-export function* newestFirst(database: Database, { first, next }: Span): Generator<AccountBlock> {
+export function* newestFirst(
+  database: Database,
+  { first, next }: EntrySpan,
+): Generator<AccountBlock> {
   let begin = next;
-  for (let end = next, isLast = false; !isLast; end -= STRETCH_ENTRIES) {
-    isLast = end - STRETCH_ENTRIES <= first;
-    const start = isLast ? undefined : [end - STRETCH_ENTRIES];
-    const stretch = [...blocksOf(database, { start, end: end === next ? undefined : [end - 1] })];
-    if (stretch.length === 0) break;
-    for (const block of stretch.reverse()) {
+  for (let end = next, isLast = false; !isLast; end -= BATCH_ENTRIES) {
+    isLast = end - BATCH_ENTRIES <= first;
+    const start = isLast ? undefined : [end - BATCH_ENTRIES];
+    const batch = [...blocksOf(database, { start, end: end === next ? undefined : [end - 1] })];
+    if (batch.length === 0) break;
+    for (const block of batch.reverse()) {
       if (block.place + block.count !== begin)
         throw gap(database, block.place + block.count, begin);
       begin = block.place;
@@ -68,7 +74,7 @@ export function newestBlock(database: Database): AccountBlock | null {
   return block ?? null;
 }
 
-function* blocksOf(database: Database, range: Range): Generator<AccountBlock> {
+function* blocksOf(database: Database, range: KeyRange): Generator<AccountBlock> {
   for (const [place, stored] of tableOf(database, BLOCKS_TABLE).each<[bigint, Buffer]>(range)) {
     const block = checkBlock(Number(place), stored);
     if (block === null) {

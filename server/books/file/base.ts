@@ -8,7 +8,7 @@ import { clearsCredit, clearsDebit } from '../../../ledger/row-kind.ts';
 import { wordsOf } from '../../../ledger/words.ts';
 import { type BooksBase, decodeBase, encodeBase } from '../../core/books/base.ts';
 import { u64At } from '../../core/words.ts';
-import { BooksDamage } from './checksums/damage.ts';
+import { BooksDamage } from './checksums/corruption-error.ts';
 import { tableOf } from './checksums/tables.ts';
 import { keyOf } from './columns.ts';
 import { appendCrc, stripCrc } from './with-crc.ts';

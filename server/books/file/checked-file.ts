@@ -1,5 +1,5 @@
 import type { Database } from 'better-sqlite3';
-import { BooksDamage } from './checksums/damage.ts';
+import { BooksDamage } from './checksums/corruption-error.ts';
 import { openToRead } from './connection.ts';
 
 /**
@@ -24,11 +24,11 @@ export class CheckedFile {
       return read();
     } catch (error) {
       if (!(error instanceof Error) || error.message.startsWith(this.file)) throw error;
-      throw this.damage(table, error.message, error);
+      throw this.corrupt(table, error.message, error);
     }
   }
 
-  damage(table: string, text: string, cause?: unknown): BooksDamage {
+  corrupt(table: string, text: string, cause?: unknown): BooksDamage {
     return new BooksDamage(this.file, table, text, cause);
   }
 }

@@ -9,15 +9,15 @@ import { WORD_BYTES } from '../../../ledger/layout.ts';
 import { copyWords, WordBuffer, wordsOf } from '../../../ledger/words.ts';
 
 const MASK_BITS = 32;
-let room = new Uint32Array(0);
+let scratch = new Uint32Array(0);
 
 /**
  * Delta-encodes rows of `rowWords` words into one block with a CRC-32. The result is valid until
  * the next call.
  */
 export function packDeltas(rows: Uint32Array, rowWords: number): Uint8Array {
-  if (room.length <= 2 * rows.length) room = new Uint32Array(2 * rows.length + 1);
-  const block = room;
+  if (scratch.length <= 2 * rows.length) scratch = new Uint32Array(2 * rows.length + 1);
+  const block = scratch;
   copyWords(rows, 0, block, 0, rowWords);
   let to = rowWords;
   for (let row = rowWords; row < rows.length; row += rowWords) {

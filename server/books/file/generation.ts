@@ -56,12 +56,12 @@ export function dropOtherGenerations(file: string): void {
   const next = basename(nextGeneration(file));
   const prefix = `${stem(file)}.generation-`;
   for (const name of readdirSync(dirname(file))) {
-    const former = name.startsWith(prefix) && !name.startsWith(current) && !name.startsWith(next);
+    const isOld = name.startsWith(prefix) && !name.startsWith(current) && !name.startsWith(next);
     // Once a later generation is in use, the first one's WAL and check result are obsolete.
     const ofFirst =
       current !== basename(file) &&
       ['-wal', '-shm', CHECKED_ENDING].includes(name.slice(basename(file).length));
-    if (former || (ofFirst && name.startsWith(basename(file))))
+    if (isOld || (ofFirst && name.startsWith(basename(file))))
       rmSync(join(dirname(file), name), { force: true });
   }
 }

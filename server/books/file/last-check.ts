@@ -28,7 +28,7 @@ export function readLastCheck(file: string): LastCheck | null {
  * Records the result of a corruption check that has just ended (null: intact). A failed write is
  * ignored, because it only causes another check.
  */
-export function noteCheck(file: string, corruption: string | null): LastCheck {
+export function recordCheck(file: string, corruption: string | null): LastCheck {
   try {
     writeFileSync(realpathSync(file) + CHECKED_ENDING, corruption ?? '', {
       flush: corruption !== null,

@@ -16,7 +16,7 @@ import { commit } from '../../core/books/books.conformance.ts';
 import { emptyWriteBatch, WriteBatchMaker } from '../../core/books/books.fixture.ts';
 import { StorageThread } from '../storage/storage-thread.ts';
 import { booksFile, openToRead, openToWrite } from './connection.ts';
-import { takeInWal } from './leftover-wal.ts';
+import { recoverWal } from './leftover-wal.ts';
 import { waitForLocks } from './wait-for-locks.ts';
 
 const EARLIER = new Date('2020-01-01');
@@ -47,7 +47,7 @@ function accountsIn(path: string): unknown {
 }
 
 test('the WAL that a dead process left is checkpointed before anything else happens', () => {
-  takeInWal(file);
+  recoverWal(file);
   expect(existsSync(wal)).toBe(false);
   expect(accountsIn(file)).toBe(3);
 });
@@ -55,7 +55,7 @@ test('the WAL that a dead process left is checkpointed before anything else happ
 test('nothing is checkpointed before the WAL is rewritten', () => {
   const before = readFileSync(file);
   mkdirSync(`${wal}.tmp`);
-  expect(() => takeInWal(file)).toThrow('EISDIR');
+  expect(() => recoverWal(file)).toThrow('EISDIR');
   expect(readFileSync(file)).toEqual(before);
   expect(existsSync(wal)).toBe(true);
 });
@@ -64,7 +64,7 @@ test('while another program reads the books, the WAL is kept and rewritten in pl
   const reader = openToRead(file);
   reader.prepare('SELECT * FROM meta').get();
   const before = readFileSync(wal);
-  takeInWal(file);
+  recoverWal(file);
   expect(readFileSync(wal)).toEqual(before);
   expect(statSync(wal).mtime > EARLIER).toBe(true);
   expect(reader.prepare('SELECT count(*) FROM account_row').pluck().get()).toBe(3);
@@ -74,7 +74,7 @@ test('while another program reads the books, the WAL is kept and rewritten in pl
 test('a server waits for another program that writes the books, and logs that', async () => {
   const writer = openToWrite(file);
   writer.exec('BEGIN IMMEDIATE');
-  expect(() => takeInWal(file)).toThrow('database is locked');
+  expect(() => recoverWal(file)).toThrow('database is locked');
   const log = vi.fn(() => writer.exec('ROLLBACK'));
   await waitForLocks([file, join(folder, 'none.sqlite')], log);
   expect(log.mock.calls).toEqual([['warn', expect.stringContaining(`locked ${file}`)]]);
@@ -91,7 +91,7 @@ test('a lock taken after the wait at startup does not keep the books from being 
   const takenIn = await waitForLocks([opened], () => {});
   expect(existsSync(`${opened}-wal`)).toBe(true);
   other.exec('BEGIN IMMEDIATE');
-  const next = new StorageThread({ takenIn });
+  const next = new StorageThread({ recovered: takenIn });
   try {
     expect(next.open(1, folder, 'c').index()).toBe(2);
   } finally {

@@ -29,7 +29,7 @@ const CHUNK_BYTES = 1 << 20;
  * the same bytes, and not checkpointed. If that program is writing, this throws an error for which
  * `isLocked` is true.
  */
-export function takeInWal(file: string): void {
+export function recoverWal(file: string): void {
   if (sizeOf(file) === 0) return;
   const path = realpathSync(file);
   const wal = `${path}-wal`;
@@ -37,14 +37,14 @@ export function takeInWal(file: string): void {
   const database = openToTouch(path);
   let isDurable = false;
   try {
-    const isAlone = holdAlone(database);
+    const isAlone = lockExclusive(database);
     if (isAlone) replace(wal);
     else copy(wal, wal);
     isDurable = true;
     if (isAlone) checkpoint(database);
   } finally {
     if (isDurable) database.close();
-    else leave(database);
+    else closeKeepingWal(database);
   }
 }
 
@@ -56,7 +56,7 @@ function sizeOf(path: string): number {
  * Tries to lock the file exclusively, and returns true on success. If another program has the file
  * open, it takes only the write lock and returns false.
  */
-function holdAlone(database: Database): boolean {
+function lockExclusive(database: Database): boolean {
   database.pragma('locking_mode = EXCLUSIVE');
   try {
     database.exec('BEGIN IMMEDIATE');
@@ -89,7 +89,7 @@ function touch(database: Database): void {
  * Closes the connection without a checkpoint. SQLite checkpoints when the last connection closes,
  * unless that one is read-only, so a temporary reader is closed last.
  */
-function leave(database: Database): void {
+function closeKeepingWal(database: Database): void {
   if (database.inTransaction) database.exec('ROLLBACK');
   database.pragma('locking_mode = NORMAL');
   touch(database);

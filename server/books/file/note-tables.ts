@@ -20,7 +20,7 @@ import { IS_ASKED_ERASURE } from './checksums/layouts.ts';
 export function isAskedErasure(events: Uint32Array, at: number): boolean {
   return (
     (events[at + EventRowWord.kind]! & 0xff) === RECORD_KIND.erasure &&
-    (events[at + EventRowWord.body + ERASURE_REASON_WORD]! & 0xff) === ErasureReason.asked
+    (events[at + EventRowWord.body + ERASURE_REASON_WORD]! & 0xff) === ErasureReason.requested
   );
 }
 

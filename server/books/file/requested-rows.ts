@@ -36,7 +36,7 @@ export function insertRequested(database: Database, rows: Uint32Array): void {
   const table = tableOf(database, TABLE);
   const { timestamp, amount } = RequestedRowWord;
   for (let at = 0; at < withCrc.length; at += REQUESTED_ROW_WORDS + 1)
-    table.listWords(
+    table.trackWords(
       u64At(withCrc, at + timestamp),
       withCrc,
       at + amount,
@@ -82,6 +82,6 @@ function rowOf(file: CheckedFile, [timestamp, amount]: Columns): Uint32Array {
   const fits = amount.byteLength === STORED_BYTES - AMOUNT_AT;
   if (fits) stored.set(amount, AMOUNT_AT);
   const row = fits ? stripCrc(stored, REQUESTED_ROW_WORDS) : null;
-  if (row === null) throw file.damage(TABLE, `row ${timestamp} fails its CRC-32`);
+  if (row === null) throw file.corrupt(TABLE, `row ${timestamp} fails its CRC-32`);
   return row;
 }

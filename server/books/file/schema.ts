@@ -229,12 +229,12 @@ const META_COLUMNS = `unit, cluster_id AS clusterId, format_version AS formatVer
  * is among `formats`.
  */
 export function readMeta(database: Database, formats: readonly number[] = [FORMAT_VERSION]): Meta {
-  const meta = readUnlisted(database, formats);
+  const meta = readRowOnly(database, formats);
   if (meta.formatVersion !== FORMAT_VERSION) return meta;
   // Reread the row in the transaction in which the Merkle trees verify it.
   const { inTransaction } = database;
   return tablesOf(database).atomically(() =>
-    inTransaction ? meta : readUnlisted(database, formats),
+    inTransaction ? meta : readRowOnly(database, formats),
   );
 }
 
@@ -242,7 +242,7 @@ export function readMeta(database: Database, formats: readonly number[] = [FORMA
  * Reads the row of `meta`, verified only by its own CRC-32. That also works for older formats,
  * which have no Merkle trees.
  */
-function readUnlisted(database: Database, formats: readonly number[]): Meta {
+function readRowOnly(database: Database, formats: readonly number[]): Meta {
   const row = readMetaRow(database, formats);
   if (row === undefined) throw corruptBooks(`${database.name}: table meta is empty`);
   if (!hasItsTypes(row))
@@ -325,7 +325,7 @@ function otherFormat({ name }: Database, format: number): EvenkeelError {
 
 export function writeMeta(database: Database, meta: Meta): void {
   const tables = tablesOf(database);
-  tables.atomically(() => tables.get('meta').list(1, putMetaRow(database, meta)));
+  tables.atomically(() => tables.get('meta').track(1, putMetaRow(database, meta)));
 }
 
 /** Writes the row of `meta` without updating its Merkle tree, and returns the row's CRC-32. */

@@ -28,7 +28,7 @@ export function views(): string[] {
  * Returns SQL for `count` bytes of the blob `row`, starting at byte `byte` of word `word` (both
  * counted from 0).
  */
-function cut(word: number, byte: number, count = 1): string {
+function bytesAt(word: number, byte: number, count = 1): string {
   return `substr(row, ${word * WORD_BYTES + byte + 1}, ${count})`;
 }
 
@@ -51,7 +51,7 @@ function accountView(rows: string): string {
   return view('account', columns, rows);
 }
 
-const kindBytes = (leg: number): string => `x'0${leg}'`;
+const kindBytes = (kind: number): string => `x'0${kind}'`;
 
 /** SQL for the name of a pending transfer's state, or NULL if the transfer has none. */
 const STATE = `CASE pending_row.state ${Object.entries(PendingState)
@@ -88,12 +88,12 @@ function transferView(table: string): string {
     `${table}.timestamp AS row_timestamp`,
   ];
   const states = `LEFT JOIN pending_row ON pending_row.timestamp = ${table}.timestamp`;
-  const legs = [RowKind.both, RowKind.debitSide, RowKind.creditSide].map(kindBytes).join(', ');
+  const kinds = [RowKind.both, RowKind.debitSide, RowKind.creditSide].map(kindBytes).join(', ');
   return view(
     'transfer',
     columns,
     table,
-    `${states} WHERE ${cut(TransferRowWord.kind, 0)} IN (${legs})`,
+    `${states} WHERE ${bytesAt(TransferRowWord.kind, 0)} IN (${kinds})`,
   );
 }
 
@@ -122,10 +122,10 @@ function expiryView(table: string): string {
     ...transferColumns(),
     `${u64(TransferWord.timestamp)} AS pending_timestamp`,
   ];
-  const legs = [RowKind.expiry, RowKind.debitSideExpiry, RowKind.creditSideExpiry]
+  const kinds = [RowKind.expiry, RowKind.debitSideExpiry, RowKind.creditSideExpiry]
     .map(kindBytes)
     .join(', ');
-  return view('expiry', columns, table, `WHERE ${cut(TransferRowWord.kind, 0)} IN (${legs})`);
+  return view('expiry', columns, table, `WHERE ${bytesAt(TransferRowWord.kind, 0)} IN (${kinds})`);
 }
 
 function view(name: string, columns: string[], table: string, rest = ''): string {
@@ -136,13 +136,13 @@ function view(name: string, columns: string[], table: string, rest = ''): string
 }
 
 export function bigEndianHex(word: number): string {
-  const bytes = Array.from({ length: 16 }, (_, byte) => `hex(${cut(word, 15 - byte)})`);
+  const bytes = Array.from({ length: 16 }, (_, byte) => `hex(${bytesAt(word, 15 - byte)})`);
   return `lower(${bytes.join(' || ')})`;
 }
 
 export function integer(word: number, byteCount: number, firstByte = 0): string {
   const terms = Array.from({ length: byteCount }, (_, byte) => {
-    const value = `(instr(b, ${cut(word, firstByte + byte)}) - 1)`;
+    const value = `(instr(b, ${bytesAt(word, firstByte + byte)}) - 1)`;
     return byte === 0 ? value : `(${value} << ${8 * byte})`;
   });
   return `(${terms.join(' + ')})`;
@@ -153,13 +153,13 @@ export function integer(word: number, byteCount: number, firstByte = 0): string 
  * and as '0x...' text from there on.
  */
 function u64(word: number): string {
-  const hex = Array.from({ length: 8 }, (_, byte) => `hex(${cut(word, 7 - byte)})`);
-  return `CASE WHEN ${cut(word, 7)} < x'80' THEN ${integer(word, 8)}
+  const hex = Array.from({ length: 8 }, (_, byte) => `hex(${bytesAt(word, 7 - byte)})`);
+  return `CASE WHEN ${bytesAt(word, 7)} < x'80' THEN ${integer(word, 8)}
       ELSE lower('0x' || ${hex.join(' || ')}) END`;
 }
 
 function amount(word: number): string {
-  return `CASE WHEN ${cut(word + 2, 0, 8)} = x'0000000000000000'
-        AND ${cut(word, 7)} < x'80' THEN ${integer(word, 8)}
+  return `CASE WHEN ${bytesAt(word + 2, 0, 8)} = x'0000000000000000'
+        AND ${bytesAt(word, 7)} < x'80' THEN ${integer(word, 8)}
       ELSE '0x' || ${bigEndianHex(word)} END`;
 }

@@ -3,10 +3,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import Sqlite from 'better-sqlite3';
 import type { LogLine } from '../../core/log-line.ts';
 import { isLocked } from './connection.ts';
-import { takeInWal } from './leftover-wal.ts';
+import { recoverWal } from './leftover-wal.ts';
 
 const POLL_MS = 100;
-const POLLS_A_WORD = 100;
+const POLLS_PER_WARNING = 100;
 
 /**
  * At startup, waits until no other program's lock keeps the server from opening these SQLite files.
@@ -17,12 +17,12 @@ export async function waitForLocks(
   files: readonly string[],
   log: LogLine,
 ): Promise<ReadonlySet<string>> {
-  const takenIn = new Set<string>();
+  const recovered = new Set<string>();
   const isHeldUp = (file: string) => {
     try {
       if (!existsSync(file)) return false;
       prepareToOpen(file);
-      takenIn.add(file);
+      recovered.add(file);
       return false;
     } catch (error) {
       return isLocked(error);
@@ -30,11 +30,11 @@ export async function waitForLocks(
   };
   for (const file of files) {
     for (let polls = 0; isHeldUp(file); polls += 1) {
-      if (polls % POLLS_A_WORD === 0) log('warn', lockedText(file));
+      if (polls % POLLS_PER_WARNING === 0) log('warn', lockedText(file));
       await sleep(POLL_MS);
     }
   }
-  return takenIn;
+  return recovered;
 }
 
 export function lockedText(file: string): string {
@@ -43,7 +43,7 @@ export function lockedText(file: string): string {
 
 /** Recovers the WAL that a previous process left, and throws unless the file can be read. */
 export function prepareToOpen(file: string): void {
-  takeInWal(file);
+  recoverWal(file);
   // Open for writing: a read-only connection would leave WAL files behind, and a server that fails
   // to start must change nothing.
   const database = new Sqlite(file, { timeout: 0 });

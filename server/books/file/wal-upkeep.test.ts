@@ -3,7 +3,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { BooksDamage } from './checksums/damage.ts';
+import { BooksDamage } from './checksums/corruption-error.ts';
 import { openToRead, openToWrite } from './connection.ts';
 import {
   CHECKPOINT_BYTES_MAX,

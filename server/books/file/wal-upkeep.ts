@@ -2,7 +2,7 @@ import { randomInt } from 'node:crypto';
 import { existsSync, realpathSync } from 'node:fs';
 import type { Database } from 'better-sqlite3';
 import { syncPath } from '../../system/files/sync-path.ts';
-import { BooksDamage } from './checksums/damage.ts';
+import { BooksDamage } from './checksums/corruption-error.ts';
 import { PAGE_BYTES } from './connection.ts';
 
 /**

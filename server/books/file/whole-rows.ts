@@ -54,7 +54,7 @@ const WORDS_AND_PLACES = `transfer_row.timestamp AS key,
         ELSE row END AS BLOB) AS words`;
 
 /** Returns SQL for `count` bytes, from byte `byte`, of word `word` of a transfer row in a block. */
-function cut(word: number, byte: number, count: number): string {
+function bytesAt(word: number, byte: number, count: number): string {
   const end = `unicode(substr(places, ${word + 1}, 1)) * ${WORD_BYTES}`;
   return `substr(words, ${end} - ${WORD_BYTES - 1 - byte}, ${count})`;
 }
@@ -62,13 +62,15 @@ function cut(word: number, byte: number, count: number): string {
 function timestampOfBlock(): string {
   const bytes = Array.from({ length: 2 * WORD_BYTES }, (_, byte) => {
     const word = TransferRowWord.rowTimestamp + Math.floor(byte / WORD_BYTES);
-    return `((instr(b, ${cut(word, byte % WORD_BYTES, 1)}) - 1) << ${8 * byte})`;
+    return `((instr(b, ${bytesAt(word, byte % WORD_BYTES, 1)}) - 1) << ${8 * byte})`;
   });
   return bytes.join(' + ');
 }
 
 const TIMESTAMP = `CASE WHEN places IS NULL THEN key ELSE ${timestampOfBlock()} END`;
-const WORDS = Array.from({ length: TransferRowWord.crc }, (_, word) => cut(word, 0, WORD_BYTES));
+const WORDS = Array.from({ length: TransferRowWord.crc }, (_, word) =>
+  bytesAt(word, 0, WORD_BYTES),
+);
 const ROW = `CASE WHEN places IS NULL THEN words ELSE CAST(${WORDS.join(' || ')} AS BLOB) END`;
 
 /** Query that unpacks the table transfer_row into one `timestamp` and `row` per transfer row. */

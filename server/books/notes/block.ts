@@ -71,7 +71,7 @@ export class NoteBlock {
    */
   readonly words: Uint32Array;
   /** Offset of each note in `words`. */
-  readonly places: number[] = [];
+  readonly offsets: number[] = [];
   /**
    * Whether the notes' audit events are derived from this block. False for a single note stored by
    * an earlier release, whose event is in the table `event`.
@@ -82,17 +82,17 @@ export class NoteBlock {
    * Builds a block from the notes that start at `offsets` in `notes`, which is either packed notes
    * or another block's words.
    */
-  static of(notes: Uint32Array, places: readonly number[], rowTimestamp: Uint32Array): NoteBlock {
-    const length = places.reduce((sum, at) => sum + storedWords(notes, at), 0);
+  static of(notes: Uint32Array, offsets: readonly number[], rowTimestamp: Uint32Array): NoteBlock {
+    const length = offsets.reduce((sum, at) => sum + storedWords(notes, at), 0);
     const words = new Uint32Array(length + TRAILER_WORDS);
-    for (let i = 0, first = 0, to = 0; i < places.length; i += 1) {
-      const at = places[i]!;
+    for (let i = 0, first = 0, to = 0; i < offsets.length; i += 1) {
+      const at = offsets[i]!;
       // Copy adjacent notes in one step. An erased note ends the run, because its packed form has
       // no content.
       const end = at + storedWords(notes, at);
-      if (end === places[i + 1] && !isErased(notes, at)) continue;
-      words.set(notes.subarray(places[first], noteEnd(notes, at)), to);
-      to += end - places[first]!;
+      if (end === offsets[i + 1] && !isErased(notes, at)) continue;
+      words.set(notes.subarray(offsets[first], noteEnd(notes, at)), to);
+      to += end - offsets[first]!;
       first = i + 1;
     }
     words.set(rowTimestamp, length);
@@ -113,7 +113,7 @@ export class NoteBlock {
     this.words = words;
     this.hasEvents = hasEvents;
     for (let at = 0; at < words.length - TRAILER_WORDS; at += storedWords(words, at))
-      this.places.push(at);
+      this.offsets.push(at);
   }
 
   encode(): Uint32Array {
@@ -125,7 +125,7 @@ export class NoteBlock {
 
   /** The block's key in note_row: the event sequence number of its last note. */
   get sequence(): number {
-    return sequenceOfNote(this.words, this.places.at(-1)!);
+    return sequenceOfNote(this.words, this.offsets.at(-1)!);
   }
 
   /**
@@ -139,7 +139,7 @@ export class NoteBlock {
 
   /** Returns the offsets of the notes whose sequence numbers are in (`after`, `through`]. */
   between(after: number, through: number): number[] {
-    return this.places.filter((at) => {
+    return this.offsets.filter((at) => {
       const sequence = sequenceOfNote(this.words, at);
       return sequence > after && sequence <= through;
     });
@@ -149,20 +149,20 @@ export class NoteBlock {
    * Returns views of the notes at `offsets` in packed form, where an erased note has no content.
    * Adjacent notes share one view.
    */
-  packed(places: readonly number[]): Uint32Array[] {
+  packed(offsets: readonly number[]): Uint32Array[] {
     const views: Uint32Array[] = [];
-    for (let i = 0, first = 0; i < places.length; i += 1) {
-      const end = noteEnd(this.words, places[i]!);
-      if (end === places[i + 1]) continue;
-      views.push(this.words.subarray(places[first], end));
+    for (let i = 0, first = 0; i < offsets.length; i += 1) {
+      const end = noteEnd(this.words, offsets[i]!);
+      if (end === offsets[i + 1]) continue;
+      views.push(this.words.subarray(offsets[first], end));
       first = i + 1;
     }
     return views;
   }
 
   /** Returns a new block with only the notes at `offsets`. Requires `hasEvents`. */
-  only(places: readonly number[]): NoteBlock {
-    return NoteBlock.of(this.words, places, this.words.subarray(-TRAILER_WORDS, -1));
+  only(offsets: readonly number[]): NoteBlock {
+    return NoteBlock.of(this.words, offsets, this.words.subarray(-TRAILER_WORDS, -1));
   }
 
   /**
@@ -182,7 +182,7 @@ export class NoteBlock {
     copyWords(words, at + NoteWord.sequence, rows, to + EventRowWord.sequence, 2);
     copyWords(words, words.length - TRAILER_WORDS, rows, to + EventRowWord.rowTimestamp, 2);
     rows[to + EventRowWord.kind] = RECORD_KIND.note;
-    rows[to + EventRowWord.parts] = 1;
+    rows[to + EventRowWord.chunks] = 1;
     copyWords(words, at, rows, to + EventRowWord.body, NOTE_BODY_WORDS);
   }
 }

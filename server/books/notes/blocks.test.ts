@@ -153,7 +153,7 @@ test("a write batch is refused if its events can't be derived from its notes", (
   const commit = (changes: Partial<typeof fold>) => () =>
     books.writer.commit({ ...fold, ...changes });
   expect(commit({ notes: new Uint32Array(0) })).toThrow('an event without its note');
-  for (const word of [EventRowWord.leg, EventRowWord.body, 2 * EVENT_ROW_WORDS - 1]) {
+  for (const word of [EventRowWord.rowKind, EventRowWord.body, 2 * EVENT_ROW_WORDS - 1]) {
     expect(commit({ events: fold.events.with(word, 9) })).toThrow('a note differs from its event');
   }
 });

@@ -1,11 +1,11 @@
 import type { Database } from 'better-sqlite3';
 import { noteEnd } from '../../../ledger/note.ts';
 import { sequenceOfNote } from '../../core/books/notes.ts';
-import type { Range, Table } from '../file/checksums/table.ts';
+import type { CheckedTable, KeyRange } from '../file/checksums/table.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 import { PAGE_BYTES } from '../file/connection.ts';
 import type { NoteBlock } from './block.ts';
-import { PART_PIECES, PART_SEQUENCES, partOf, removeEntries } from './references.ts';
+import { PART_CHUNKS, PART_SEQUENCES, partOf, removeEntries } from './references.ts';
 import { blocksBetween, lastSequence, readNotes } from './rows.ts';
 import { insertBlock } from './writer.ts';
 
@@ -40,8 +40,8 @@ export function deleteNotes(
     const hasNotes = readNotes(database, first - 1, first + PART_SEQUENCES - 1, 1).length > 0;
     if (hasNotes && number < newest) removeEntries(database, number, parts.get(number)!);
     else {
-      const places = Array.from({ length: PART_PIECES }, (_, i) => number * PART_PIECES + i);
-      deleteWithoutTrace(tableOf(database, 'note_reference'), places);
+      const offsets = Array.from({ length: PART_CHUNKS }, (_, i) => number * PART_CHUNKS + i);
+      deleteWithoutTrace(tableOf(database, 'note_reference'), offsets);
       deleteWithoutTrace(tableOf(database, 'note_part'), [number]);
     }
   }
@@ -56,12 +56,12 @@ function deleteFromBlocks(database: Database, sequences: readonly number[]): voi
   const keys: number[] = [];
   const rests: NoteBlock[] = [];
   for (const block of blocksBetween(database, sequences[0]! - 1, sequences.at(-1)!)) {
-    const places = block.places.filter((at) => !gone.has(sequenceOfNote(block.words, at)));
-    if (places.length === block.places.length) continue;
+    const offsets = block.offsets.filter((at) => !gone.has(sequenceOfNote(block.words, at)));
+    if (offsets.length === block.offsets.length) continue;
     const entry = [block.timestamp, block.sequence];
-    tableOf(database, 'note_time').unlist({ start: entry, end: entry });
+    tableOf(database, 'note_time').untrack({ start: entry, end: entry });
     keys.push(block.sequence);
-    if (places.length > 0) rests.push(block.only(places));
+    if (offsets.length > 0) rests.push(block.only(offsets));
   }
   const table = tableOf(database, 'note_row');
   deleteWithoutTrace(table, keys, () => {
@@ -77,7 +77,7 @@ function deleteFromBlocks(database: Database, sequences: readonly number[]): voi
  * rows too, so `insertBlanks` runs in between, to add zero-filled rows in the gap.
  */
 function deleteWithoutTrace(
-  table: Table,
+  table: CheckedTable,
   gone: readonly number[],
   insertBlanks?: () => void,
 ): void {
@@ -94,7 +94,7 @@ function deleteWithoutTrace(
   for (const row of rows) if (!deleted.has(Number(row[0]))) table.put(...row);
 }
 
-function* neighbours(table: Table, range: Range): Generator<Row> {
+function* neighbours(table: CheckedTable, range: KeyRange): Generator<Row> {
   let bytes = 0;
   for (const row of table.each<Row>(range)) {
     yield row;

@@ -15,7 +15,7 @@ import { NoteWord, noteEnd, referenceOf } from '../../../ledger/note.ts';
 import { copyWords } from '../../../ledger/words.ts';
 import { sequenceOfNote } from '../../core/books/notes.ts';
 import { concat } from '../../core/words.ts';
-import { BooksDamage } from '../file/checksums/damage.ts';
+import { BooksDamage } from '../file/checksums/corruption-error.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 import { u64Of } from '../file/columns.ts';
 import { crc32OfBytes } from '../file/crc32.ts';
@@ -27,12 +27,12 @@ import { readNotes } from './rows.ts';
  * covers.
  */
 export const PART_SEQUENCES = 1 << 13;
-const PLACE_BITS = PART_SEQUENCES - 1;
-const PIECE_ENTRIES = 1_000;
-export const PART_PIECES = Math.ceil(PART_SEQUENCES / PIECE_ENTRIES);
+const POSITION_MASK = PART_SEQUENCES - 1;
+const CHUNK_ENTRIES = 1_000;
+export const PART_CHUNKS = Math.ceil(PART_SEQUENCES / CHUNK_ENTRIES);
 export const NO_ENTRY = 0xffff_ffff;
 
-export interface Part {
+export interface IndexPart {
   readonly firstTimestamp: bigint;
   readonly lastTimestamp: bigint;
   readonly entries: Uint32Array;
@@ -46,9 +46,9 @@ export function partOf(sequence: number): number {
  * Computes, from the stored notes, one part (partition) of the index of notes by reference. The
  * part must have notes.
  */
-export function computePart(database: Database, number: number): Part {
+export function computePart(database: Database, number: number): IndexPart {
   const first = number * PART_SEQUENCES;
-  const notes = readNotes(database, first - 1, first + PLACE_BITS, PART_SEQUENCES);
+  const notes = readNotes(database, first - 1, first + POSITION_MASK, PART_SEQUENCES);
   const builder = new PartBuilder();
   for (let at = 0; at < notes.length; at = noteEnd(notes, at)) builder.add(notes, at);
   return builder.finish();
@@ -74,7 +74,7 @@ export class PartBuilder {
     if (isEarlier(this.#latest, 0, notes, time)) copyWords(notes, time, this.#latest, 0, 2);
   }
 
-  finish(): Part {
+  finish(): IndexPart {
     return {
       firstTimestamp: u64Of(this.#earliest[0]!, this.#earliest[1]!),
       lastTimestamp: u64Of(this.#latest[0]!, this.#latest[1]!),
@@ -90,11 +90,11 @@ export class PartBuilder {
 export function addPart(
   database: Database,
   number: number,
-  part: Part = computePart(database, number),
+  part: IndexPart = computePart(database, number),
 ): void {
   const { firstTimestamp, lastTimestamp, entries } = part;
   tableOf(database, 'note_part').insert(number, firstTimestamp, lastTimestamp, fencesOf(entries));
-  putPieces(database, number, entries);
+  putChunks(database, number, entries);
 }
 
 /**
@@ -105,10 +105,10 @@ export function removeEntries(database: Database, number: number, sequences: num
   const places = new Set(sequences.map((sequence) => sequence % PART_SEQUENCES));
   const before = readEntries(database, number);
   const entries = new Uint32Array(before.length).fill(NO_ENTRY);
-  entries.set(before.filter((entry) => !places.has(entry & PLACE_BITS)));
+  entries.set(before.filter((entry) => !places.has(entry & POSITION_MASK)));
   const parts = tableOf(database, 'note_part');
   parts.put(...parts.get(number)!.with(-1, fencesOf(entries)));
-  putPieces(database, number, entries);
+  putChunks(database, number, entries);
 }
 
 /**
@@ -122,7 +122,7 @@ export function candidatesIn(
   reference: Uint8Array,
 ): number[] {
   const lowest = hashOf(reference);
-  const highest = lowest + PLACE_BITS;
+  const highest = lowest + POSITION_MASK;
   const fences = checkedWords(database, 'note_part', storedFences);
   const from = fences.findLastIndex((fence) => fence < lowest);
   const to = fences.findLastIndex((fence) => fence <= highest);
@@ -130,7 +130,7 @@ export function candidatesIn(
   const sequences: number[] = [];
   for (const entry of readEntries(database, number, Math.max(from, 0), to)) {
     if (entry < lowest || entry > highest) continue;
-    sequences.push(number * PART_SEQUENCES + (entry & PLACE_BITS));
+    sequences.push(number * PART_SEQUENCES + (entry & POSITION_MASK));
   }
   return sequences;
 }
@@ -145,13 +145,13 @@ export function readEntries(
   from = 0,
   to: number | null = null,
 ): Uint32Array {
-  const first = number * PART_PIECES;
-  const range = { start: [first + from], end: [first + (to ?? PART_PIECES - 1)] };
-  const pieces = tableOf(database, 'note_reference').rows<[bigint, Buffer]>(range);
-  if (to !== null && pieces.length !== to - from + 1) {
+  const first = number * PART_CHUNKS;
+  const range = { start: [first + from], end: [first + (to ?? PART_CHUNKS - 1)] };
+  const chunks = tableOf(database, 'note_reference').rows<[bigint, Buffer]>(range);
+  if (to !== null && chunks.length !== to - from + 1) {
     throw new BooksDamage(database.name, 'note_reference', `a piece of part ${number} is lost`);
   }
-  return concat(pieces.map(([, piece]) => checkedWords(database, 'note_reference', piece)));
+  return concat(chunks.map(([, chunk]) => checkedWords(database, 'note_reference', chunk)));
 }
 
 /**
@@ -159,16 +159,16 @@ export function readEntries(
  * the first entry of each chunk, then a CRC-32.
  */
 export function fencesOf(entries: Uint32Array): Uint32Array {
-  const length = Math.ceil(entries.length / PIECE_ENTRIES);
-  const fences = Uint32Array.from({ length }, (_, piece) => entries[piece * PIECE_ENTRIES]!);
+  const length = Math.ceil(entries.length / CHUNK_ENTRIES);
+  const fences = Uint32Array.from({ length }, (_, chunk) => entries[chunk * CHUNK_ENTRIES]!);
   return appendCrc(fences, length);
 }
 
-function putPieces(database: Database, number: number, entries: Uint32Array): void {
-  for (let piece = 0; piece * PIECE_ENTRIES < entries.length; piece += 1) {
-    const words = entries.subarray(piece * PIECE_ENTRIES, (piece + 1) * PIECE_ENTRIES);
+function putChunks(database: Database, number: number, entries: Uint32Array): void {
+  for (let chunk = 0; chunk * CHUNK_ENTRIES < entries.length; chunk += 1) {
+    const words = entries.subarray(chunk * CHUNK_ENTRIES, (chunk + 1) * CHUNK_ENTRIES);
     tableOf(database, 'note_reference').put(
-      number * PART_PIECES + piece,
+      number * PART_CHUNKS + chunk,
       appendCrc(words, words.length),
     );
   }
@@ -187,7 +187,7 @@ function entryOf(notes: Uint32Array, at: number): number {
 }
 
 function hashOf(reference: Uint8Array): number {
-  return (crc32OfBytes(reference) & ~PLACE_BITS) >>> 0;
+  return (crc32OfBytes(reference) & ~POSITION_MASK) >>> 0;
 }
 
 function isEarlier(a: Uint32Array, aAt: number, b: Uint32Array, bAt: number): boolean {

@@ -2,8 +2,8 @@ import type { Database } from 'better-sqlite3';
 import { NoteWord } from '../../../ledger/note.ts';
 import { sameId } from '../../core/books/row.ts';
 import { concat, u64At } from '../../core/words.ts';
-import { BooksDamage } from '../file/checksums/damage.ts';
-import type { Range } from '../file/checksums/table.ts';
+import { BooksDamage } from '../file/checksums/corruption-error.ts';
+import type { KeyRange } from '../file/checksums/table.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 import { TRAILER_WORDS } from '../file/note-tables.ts';
 import { NoteBlock, storedWords, valueWords, windowOf } from './block.ts';
@@ -24,9 +24,9 @@ export function readNotes(
   const notes: Uint32Array[] = [];
   let count = 0;
   for (const block of blocksBetween(database, after, through)) {
-    const places = block.between(after, through).slice(0, limit - count);
-    notes.push(...block.packed(places));
-    count += places.length;
+    const offsets = block.between(after, through).slice(0, limit - count);
+    notes.push(...block.packed(offsets));
+    count += offsets.length;
     if (count >= limit) break;
   }
   return concat(notes);
@@ -61,12 +61,12 @@ export function* blocksBetween(
  */
 export function scanNotes(database: Database, first: number): [Uint32Array, number[]] {
   const values = tableOf(database, 'note_row').joined({ start: [first] }, valueWords);
-  const places: number[] = [];
+  const offsets: number[] = [];
   for (let start = 0; start < values.length; start += valueWords(values, start)) {
     const end = start + valueWords(values, start) - TRAILER_WORDS;
-    for (let at = start; at < end; at += storedWords(values, at)) places.push(at);
+    for (let at = start; at < end; at += storedWords(values, at)) offsets.push(at);
   }
-  return [values, places];
+  return [values, offsets];
 }
 
 /** Returns the event sequence number of the newest stored note, or 0 if there is none. */
@@ -102,7 +102,7 @@ export class NoteFinder {
     const ofEarlierReleases = timestamp === window ? [] : this.#blocksAt(timestamp);
     const found: [NoteBlock, number][] = [];
     for (const block of [...ofEarlierReleases, ...this.#last.blocks]) {
-      for (const at of block.places) {
+      for (const at of block.offsets) {
         if (!sameId(block.words, at + NoteWord.id, keys, key + NoteWord.id)) continue;
         if (u64At(block.words, at + NoteWord.timestamp) === timestamp) found.push([block, at]);
       }
@@ -117,7 +117,7 @@ export class NoteFinder {
   }
 }
 
-function readBlocks(database: Database, range: Range): NoteBlock[] {
+function readBlocks(database: Database, range: KeyRange): NoteBlock[] {
   const values = tableOf(database, 'note_row').joined(range, valueWords);
   const blocks: NoteBlock[] = [];
   for (let at = 0; at < values.length; ) {

@@ -9,7 +9,7 @@ import { tableOf } from '../file/checksums/tables.ts';
 import { PAGE_BYTES } from '../file/connection.ts';
 import { TRAILER_WORDS } from '../file/note-tables.ts';
 import { NoteBlock, shareWindow, storedWords } from './block.ts';
-import { addPart, type Part, PartBuilder, partOf, removeEntries } from './references.ts';
+import { addPart, type IndexPart, PartBuilder, partOf, removeEntries } from './references.ts';
 import { lastSequence, NoteFinder } from './rows.ts';
 
 const INSERT = 'INSERT OR FAIL INTO note_row VALUES (?, ?, ?)';
@@ -61,7 +61,7 @@ export class NoteWriter {
     let last = lastSequence(database);
     // A mismatch means that a transaction was rolled back.
     if (this.#newest?.sequence !== last) this.#newest = null;
-    const complete = new Map<number, Part | undefined>();
+    const complete = new Map<number, IndexPart | undefined>();
     for (const at of added) {
       const sequence = sequenceOfNote(notes, at);
       if (sequence <= last) throw new Error(`the note of event ${sequence} comes twice or late`);
@@ -76,7 +76,7 @@ export class NoteWriter {
       const block = this.#nextBlock(notes, added, from, events);
       if (events !== null) assertEvents(block, events);
       insertBlock(database, block, block.encode());
-      from += block.places.length;
+      from += block.offsets.length;
     }
     for (const [number, part] of complete) addPart(database, number, part);
     for (const [part, sequences] of Map.groupBy(this.#erase(notes, erasures), partOf)) {
@@ -96,21 +96,21 @@ export class NoteWriter {
    */
   #nextBlock(
     notes: Uint32Array,
-    places: readonly number[],
+    offsets: readonly number[],
     from: number,
     events: Uint32Array | null,
   ): NoteBlock {
     const times = events ?? NO_ROW_TIMESTAMP;
     const timeOf = (at: number): number =>
       events === null ? 0 : eventOf(notes, at, events) + EventRowWord.rowTimestamp;
-    const first = places[from]!;
+    const first = offsets[from]!;
     const time = timeOf(first);
     const part = partOf(sequenceOfNote(notes, first));
     let words = BLOCK_EXTRA_WORDS + storedWords(notes, first);
     if (words > this.#freeWords) this.#freeWords = PAGE_WORDS;
     let end = from + 1;
-    for (; end < places.length; end += 1) {
-      const at = places[end]!;
+    for (; end < offsets.length; end += 1) {
+      const at = offsets[end]!;
       if (words + storedWords(notes, at) > this.#freeWords || !shareWindow(notes, first, at)) break;
       if (partOf(sequenceOfNote(notes, at)) !== part) break;
       const own = timeOf(at);
@@ -118,17 +118,17 @@ export class NoteWriter {
       words += storedWords(notes, at);
     }
     this.#freeWords -= words;
-    return NoteBlock.of(notes, places.slice(from, end), times.subarray(time, time + 2));
+    return NoteBlock.of(notes, offsets.slice(from, end), times.subarray(time, time + 2));
   }
 
   /**
    * Applies the erasures that start at `offsets` in `erasures`, and returns the sequence numbers of
    * the notes erased.
    */
-  #erase(erasures: Uint32Array, places: readonly number[]): number[] {
+  #erase(erasures: Uint32Array, offsets: readonly number[]): number[] {
     const finder = new NoteFinder(this.#database);
     const hit: number[] = [];
-    for (const erasure of places) {
+    for (const erasure of offsets) {
       for (const [block, at] of finder.find(erasures, erasure)) {
         const sequence = sequenceOfNote(block.words, at);
         if (isErased(block.words, at) || sequence > sequenceOfNote(erasures, erasure)) continue;
@@ -145,8 +145,8 @@ export class NoteWriter {
 export function insertBlock(database: Database, block: NoteBlock, value: Uint32Array): void {
   const { sequence, timestamp } = block;
   prepared(database, INSERT).run(sequence, timestamp, value);
-  tableOf(database, 'note_row').list(sequence, value);
-  tableOf(database, 'note_time').list(timestamp, sequence);
+  tableOf(database, 'note_row').track(sequence, value);
+  tableOf(database, 'note_time').track(timestamp, sequence);
 }
 
 export function putErasedIndex(database: Database, index: number): void {
@@ -164,7 +164,7 @@ function eventOf(notes: Uint32Array, at: number, events: Uint32Array): number {
  * because those events are stored nowhere else.
  */
 function assertEvents(block: NoteBlock, events: Uint32Array): void {
-  for (const at of block.places) {
+  for (const at of block.offsets) {
     block.copyEvent(at, derivedEvent, 0);
     const event = eventOf(block.words, at, events);
     let word = 0;

@@ -26,7 +26,7 @@ import {
 import { isArchived, lookupNotes } from '../../core/reads/notes.ts';
 import type { AccountTransfersRequest, TransferQuery } from '../../core/reads/query.ts';
 import { rowTimestampOf } from '../../core/reads/row.ts';
-import { type Source, TIMESTAMP_MAX } from '../../core/reads/source.ts';
+import { type ReadSource, TIMESTAMP_MAX } from '../../core/reads/source.ts';
 import { concat } from '../../core/words.ts';
 import { AgingUnit, KEPT, noteOf, Replica } from '../testing/aging-unit.ts';
 
@@ -40,7 +40,7 @@ type Read = (context: GatewayContext) => Promise<Outcome>;
 const YOUNG = 71n;
 const ALL = { fromTimestamp: 0n, toTimestamp: TIMESTAMP_MAX, reversed: false, limit: 7 };
 
-function sourceOf({ machine, reader }: Replica): Source {
+function sourceOf({ machine, reader }: Replica): ReadSource {
   const { notes } = reader;
   const books = Object.assign(reader, {
     notesAt: notes.at.bind(notes),
@@ -209,11 +209,11 @@ it('finds a transfer and its note, or says that they are archived', async () => 
 
 it('serves a feed from the horizon on, and ends one that is behind it', () => {
   const { unit, horizon, plain, whole, pruned } = agedUnits();
-  const from = (source: Source, row: bigint) => new Feed(1, source, { account: row, row });
+  const from = (source: ReadSource, row: bigint) => new Feed(1, source, { account: row, row });
   const [truth, ...others] = [plain, whole, pruned].map(([source]) => {
     const feed = from(source!, horizon.row);
     const events = [];
-    while (feed.hasNews) events.push(...feed.next());
+    while (feed.hasMore) events.push(...feed.next());
     return events;
   });
   expect(truth!.length).toBeGreaterThan(50);

@@ -55,7 +55,7 @@ export class AuditReader implements AuditSource {
   }
 
   read(after: AuditCursor, limit: number): AuditBatch {
-    return this.#inForce().read(after, limit);
+    return this.#current().read(after, limit);
   }
 
   /**
@@ -63,13 +63,13 @@ export class AuditReader implements AuditSource {
    * only to report progress.
    */
   transfers(): number {
-    return (this.#open ?? this.#inForce()).transfers();
+    return (this.#open ?? this.#current()).transfers();
   }
 
   /** Returns the number of transfer rows after the row timestamp `row`, unverified. */
   transfersAfter(row: bigint): number {
     if (row === 0n) return this.transfers();
-    return this.#inForce().rows.countAfter(row);
+    return this.#current().rows.countAfter(row);
   }
 
   /**
@@ -77,7 +77,7 @@ export class AuditReader implements AuditSource {
    * the file.
    */
   get notes(): NoteReader {
-    return this.#inForce().notes;
+    return this.#current().notes;
   }
 
   /**
@@ -85,7 +85,7 @@ export class AuditReader implements AuditSource {
    * none. Don't keep it, because it may be replaced.
    */
   base(): (StoredBase & { readonly horizon: Horizon }) | null {
-    const { archive } = this.#inForce();
+    const { archive } = this.#current();
     const { base } = archive;
     return base && { ...archive.stored(base), horizon: base.horizon };
   }
@@ -96,7 +96,7 @@ export class AuditReader implements AuditSource {
    */
   handleOf(account: bigint): number | null {
     const id = Buffer.from(account.toString(16).padStart(32, '0'), 'hex');
-    return findHandle(this.#inForce().file, idWords(id));
+    return findHandle(this.#current().file, idWords(id));
   }
 
   /**
@@ -104,10 +104,10 @@ export class AuditReader implements AuditSource {
    * may replace the file.
    */
   get archive(): BaseReader {
-    return this.#inForce().archive;
+    return this.#current().archive;
   }
 
-  #inForce(): OpenFile {
+  #current(): OpenFile {
     // A snapshot may have replaced the file with a new generation, which has the same rows and
     // more.
     const path = realpathSync.native(this.#path);
@@ -162,7 +162,7 @@ class OpenFile {
     }
     // A seal ends its batch, so read rows only as far as the events show that no seal comes first.
     let events: Uint32Array = new Uint32Array(0);
-    const pieces: Uint32Array[] = [];
+    const chunks: Uint32Array[] = [];
     let [last, rowCount] = [after.row, 0];
     for (let count = Math.min(limit, FIRST_EVENTS); ; count *= 4) {
       const more = readEvents(this.file, after.event + events.length / EVENT_ROW_WORDS, count);
@@ -170,14 +170,14 @@ class OpenFile {
       const whole = wholeEvents(events);
       const isAll = more.length < count * EVENT_ROW_WORDS;
       const to = isAll && !whole.isSealed ? TIMESTAMP_MAX : whole.lastRow;
-      const piece = this.rows.within({ from: last + 1n, to, limit: limit - rowCount });
-      if (piece.length > 0) {
-        pieces.push(piece);
-        last = timeOf(piece, piece.length - TRANSFER_ROW_WORDS);
-        rowCount += piece.length / TRANSFER_ROW_WORDS;
+      const chunk = this.rows.within({ from: last + 1n, to, limit: limit - rowCount });
+      if (chunk.length > 0) {
+        chunks.push(chunk);
+        last = timeOf(chunk, chunk.length - TRANSFER_ROW_WORDS);
+        rowCount += chunk.length / TRANSFER_ROW_WORDS;
       }
       if (!isAll && !whole.isSealed && rowCount + whole.count < limit) continue;
-      const rows = pieces.length === 1 ? pieces[0]! : joinRows(pieces);
+      const rows = chunks.length === 1 ? chunks[0]! : joinRows(chunks);
       const requested = rowCount === 0 ? rows : requestedBetween(this.file, after.row, last);
       return mergeRecords(after, { rows, requested, events: whole.rows }, limit);
     }
@@ -199,7 +199,7 @@ interface WholeEvents {
 function wholeEvents(rows: Uint32Array): WholeEvents {
   let [end, count, isSealed] = [0, 0, false];
   for (let at = 0; at < rows.length && !isSealed; at += EVENT_ROW_WORDS) {
-    if (rows[at + EventRowWord.part] !== rows[at + EventRowWord.parts]! - 1) continue;
+    if (rows[at + EventRowWord.chunk] !== rows[at + EventRowWord.chunks]! - 1) continue;
     isSealed = rows[end + EventRowWord.kind] === RECORD_KIND.seal;
     end = at + EVENT_ROW_WORDS;
     count += 1;

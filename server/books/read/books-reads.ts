@@ -5,14 +5,14 @@ import type {
   LookUp,
   ScanQuery,
 } from '../../core/books/books.ts';
-import { corruptBooks, DIFFERS } from '../../core/books/corruption.ts';
+import { corruptBooks, REPLICA_DIFFERS } from '../../core/books/corruption.ts';
 import type { ReferencePage, ReferenceQuery } from '../../core/books/notes.ts';
 import { isCorruption } from '../file/corruption.ts';
 import type { BooksReader } from './reader.ts';
 
 /**
  * Implements the read methods of `Books` (a unit's durable state) for servers and the simulator. A
- * read that meets corruption reports it to `noteCorruption`, which starts the repair.
+ * read that meets corruption reports it to `recordCorruption`, which starts the repair.
  */
 export abstract class BooksReads {
   abstract readonly corruption: string | null;
@@ -20,15 +20,15 @@ export abstract class BooksReads {
   /** The reader of the unit's SQLite file. Throws if the file can't be opened. */
   protected abstract get reader(): BooksReader;
 
-  abstract noteCorruption(corruption: string): void;
+  abstract recordCorruption(corruption: string): void;
 
   load(): BooksImage {
-    if (this.corruption?.startsWith(DIFFERS)) throw corruptBooks(this.corruption);
+    if (this.corruption?.startsWith(REPLICA_DIFFERS)) throw corruptBooks(this.corruption);
     const image = this.reading(() => this.reader.image());
     return {
       ...image,
-      accounts: this.#pieces(image.accounts),
-      timeouts: this.#pieces(image.timeouts),
+      accounts: this.#chunks(image.accounts),
+      timeouts: this.#chunks(image.timeouts),
     };
   }
 
@@ -81,7 +81,7 @@ export abstract class BooksReads {
       return read();
     } catch (error) {
       if (!isCorruption(error as Error)) throw error;
-      this.noteCorruption((error as Error).message);
+      this.recordCorruption((error as Error).message);
       throw corruptBooks((error as Error).message, error);
     }
   }
@@ -99,8 +99,8 @@ export abstract class BooksReads {
     }
   }
 
-  *#pieces(pieces: Iterable<Uint32Array>): Generator<Uint32Array> {
-    for (const iterator = pieces[Symbol.iterator](); ; ) {
+  *#chunks(chunks: Iterable<Uint32Array>): Generator<Uint32Array> {
+    for (const iterator = chunks[Symbol.iterator](); ; ) {
       const next = this.reading(() => iterator.next());
       if (next.done) return;
       yield next.value;

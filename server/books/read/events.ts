@@ -3,7 +3,7 @@ import { copyWords } from '../../../ledger/words.ts';
 import { sequenceOfNote } from '../../core/books/notes.ts';
 import { safeIntegerAt } from '../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
-import type { BooksDamage } from '../file/checksums/damage.ts';
+import type { BooksDamage } from '../file/checksums/corruption-error.ts';
 import { tableOf, tablesOf } from '../file/checksums/tables.ts';
 import { crc32OfWords } from '../file/crc32.ts';
 import { blocksBetween } from '../notes/rows.ts';
@@ -59,8 +59,8 @@ function copyStored(
   );
   for (let at = 0, last = after; at < stored.length; at += STORED_WORDS) {
     const sequence = sequenceAt(stored, at);
-    const isSound = crc32OfWords(stored, at, EVENT_ROW_WORDS) === stored[at + EVENT_ROW_WORDS];
-    if (!isSound || sequence <= last) throw lost(file, last + 1);
+    const isIntact = crc32OfWords(stored, at, EVENT_ROW_WORDS) === stored[at + EVENT_ROW_WORDS];
+    if (!isIntact || sequence <= last) throw lost(file, last + 1);
     if (sequence > after + limit) return { copied: at / STORED_WORDS, hasLater: true };
     copyWords(stored, at, rows, (sequence - after - 1) * EVENT_ROW_WORDS, EVENT_ROW_WORDS);
     last = sequence;
@@ -90,5 +90,5 @@ function sequenceAt(rows: Uint32Array, at: number): number {
 }
 
 function lost(file: CheckedFile, sequence: number): BooksDamage {
-  return file.damage('event', `row ${sequence} is lost, or fails its CRC-32`);
+  return file.corrupt('event', `row ${sequence} is lost, or fails its CRC-32`);
 }

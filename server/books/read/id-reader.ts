@@ -1,7 +1,7 @@
 import { copy, greater } from '../../../ledger/u128.ts';
 import { wordsOf } from '../../../ledger/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
-import type { Table } from '../file/checksums/table.ts';
+import type { CheckedTable } from '../file/checksums/table.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 import { idColumn, idWords, keyOf } from '../file/columns.ts';
 import type { FailedIdColumns } from '../file/with-crc.ts';
@@ -19,22 +19,22 @@ const LAST_KEY = Buffer.alloc(16, 0xff);
 export class IdReader {
   readonly #file: CheckedFile;
   readonly #runs: RunReader;
-  readonly #burnt: Table;
+  readonly #failed: CheckedTable;
 
   constructor(file: CheckedFile, runs: RunReader = new RunReader(file.database)) {
     this.#file = file;
     this.#runs = runs;
-    this.#burnt = tableOf(file.database, 'transfer_id');
+    this.#failed = tableOf(file.database, 'transfer_id');
   }
 
   /** Returns the greatest transfer id in use, or 0 if there is none. */
   greatest(): Uint32Array {
     const file = this.#file;
-    const stored = file.reading('transfer_id', () => this.#burnt.last<FailedIdColumns>());
-    const burnt = stored === undefined ? new Uint32Array(ID_WORDS) : idWords(stored[0]);
+    const stored = file.reading('transfer_id', () => this.#failed.last<FailedIdColumns>());
+    const failed = stored === undefined ? new Uint32Array(ID_WORDS) : idWords(stored[0]);
     const spans = file.reading('run_list', () => this.#runs.reading(() => this.#runs.spans(IDS)));
     const lasts = spans.map(({ last }) => last.slice(0, ID_WORDS).reverse());
-    return lasts.reduce((max, id) => (greater(id, 0, max, 0) ? id : max), burnt);
+    return lasts.reduce((max, id) => (greater(id, 0, max, 0) ? id : max), failed);
   }
 
   /**
@@ -87,7 +87,7 @@ export class IdReader {
 
   #failedIdsAfter(id: Uint32Array | null, last: Uint8Array, limit: number): Uint32Array {
     const after = id === null ? undefined : [keyOf(id, 0)];
-    const rows = this.#burnt.rows<FailedIdColumns>({ after, end: [last], limit });
+    const rows = this.#failed.rows<FailedIdColumns>({ after, end: [last], limit });
     // Reversing the bytes is its own inverse.
     return idColumn(wordsOf(Buffer.concat(rows.map(([key]) => key))), ID_WORDS);
   }

@@ -26,7 +26,7 @@ import { crc32OfWords } from '../file/crc32.ts';
 import { unpackDeltas } from '../file/delta-block.ts';
 import { readMeta } from '../file/schema.ts';
 import { IdReader } from './id-reader.ts';
-import { NewestBalances, PIECE_ROWS } from './newest-balances.ts';
+import { CHUNK_ACCOUNTS, NewestBalances } from './newest-balances.ts';
 import type { RowReader } from './row-reader.ts';
 
 /**
@@ -78,7 +78,7 @@ function readStandingBlocks(file: CheckedFile, rows: RowReader): Uint32Array[] {
   return timestamps.map((timestamp) => {
     const row = rows.transferAt(timestamp);
     if (isBlocking(row) && row[TransferRowWord.pendingState] === PendingState.pending) return row;
-    throw file.damage('blocking_row', `an entry leads to row ${timestamp}, which is no block`);
+    throw file.corrupt('blocking_row', `an entry leads to row ${timestamp}, which is no block`);
   });
 }
 
@@ -101,7 +101,7 @@ export function probeAccount(
   const stored = tableOf(file.database, 'account_row').get<[bigint, Buffer]>(rowid);
   const row = stored && wordsOf(stored[1]);
   if (row && sameId(row, 0, id, 0)) return { handle: rowid - 1, row };
-  throw file.damage('account_row', 'its index leads to another account');
+  throw file.corrupt('account_row', 'its index leads to another account');
 }
 
 /**
@@ -114,7 +114,8 @@ export function findHandle(file: CheckedFile, id: Uint32Array): number | null {
     if (found !== null) return found.handle;
     for (const rows of readAccounts(file, () => {})) {
       for (let at = 0; at < rows.length; at += ACCOUNT_ROW_WORDS)
-        if (sameId(rows, at, id, 0)) throw file.damage('account_row', 'its index lacks an account');
+        if (sameId(rows, at, id, 0))
+          throw file.corrupt('account_row', 'its index lacks an account');
     }
     return null;
   });
@@ -127,13 +128,13 @@ export function* readAccounts(file: CheckedFile, assertIndex: () => void): Gener
     return { total, balances: new NewestBalances(file, total) };
   });
   const { total, balances } = file.reading('account_row', begin);
-  for (let from = 0; from < total; from += PIECE_ROWS) {
-    const to = Math.min(total, from + PIECE_ROWS);
+  for (let from = 0; from < total; from += CHUNK_ACCOUNTS) {
+    const to = Math.min(total, from + CHUNK_ACCOUNTS);
     const read = () => table.joined({ after: [from], end: [to] }, () => ACCOUNT_ROW_WORDS);
     const stored = file.reading('account_row', read);
     assertIndex();
     if (stored.length !== (to - from) * ACCOUNT_ROW_WORDS) {
-      throw file.damage('account_row', `rows are missing between ${from + 1} and ${to}`);
+      throw file.corrupt('account_row', `rows are missing between ${from + 1} and ${to}`);
     }
     const rows = checkAccounts(file, stored, from);
     balances.applyTo(rows);
@@ -152,7 +153,7 @@ function checkAccounts(file: CheckedFile, rows: Uint32Array, firstHandle: number
     const crc = rows[at + AccountRowWord.handle];
     rows[at + AccountRowWord.handle] = handle;
     if (crc32OfWords(rows, at, ACCOUNT_ROW_WORDS) !== crc) {
-      throw file.damage('account_row', `row ${handle + 1} fails its CRC-32`);
+      throw file.corrupt('account_row', `row ${handle + 1} fails its CRC-32`);
     }
     handle += 1;
   }
@@ -167,7 +168,7 @@ export function readSmallTable(file: CheckedFile, table: TableName, rowWords: nu
   const stored = file.reading(table, () => tableOf(file.database, table).rows());
   const blocks = stored.map((columns, position) => {
     const rows = unpackDeltas(columns.at(-1) as Uint8Array, rowWords);
-    if (rows === null) throw file.damage(table, `row ${position + 1} by key fails its CRC-32`);
+    if (rows === null) throw file.corrupt(table, `row ${position + 1} by key fails its CRC-32`);
     return rows;
   });
   return joinRows(blocks);
@@ -183,7 +184,7 @@ export function readSeals(file: CheckedFile): Uint32Array {
   const newest = rows.at(SealRowWord.epoch - SEAL_ROW_WORDS) ?? 0;
   const { epoch } = readMeta(file.database);
   if (newest === epoch) return rows;
-  throw file.damage('seal', `the newest is of epoch ${newest}, not ${epoch}`);
+  throw file.corrupt('seal', `the newest is of epoch ${newest}, not ${epoch}`);
 }
 
 export function readLastRowTimestamp(file: Pick<CheckedFile, 'database' | 'reading'>): bigint {

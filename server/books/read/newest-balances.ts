@@ -5,9 +5,9 @@ import { type AccountBlock, entryWords, unpackEntry } from '../file/account-bloc
 import { BLOCKS_TABLE, newestFirst, readSpan } from '../file/account-blocks.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 
-const PIECE_SHIFT = 12;
+const CHUNK_SHIFT = 12;
 /** Number of accounts that are read at a time, small enough to fit in the processor's cache. */
-export const PIECE_ROWS = 1 << PIECE_SHIFT;
+export const CHUNK_ACCOUNTS = 1 << CHUNK_SHIFT;
 /**
  * Typical size in words of a packed entry of balances, with its widths word: an entry with 2
  * non-zero balances below 2^32.
@@ -25,7 +25,7 @@ export class NewestBalances {
    * For each chunk of accounts, their newest packed entries, each preceded by its widths word. Null
    * if there are none, or once they are applied.
    */
-  readonly #pieces: (Uint32Array | null)[];
+  readonly #chunks: (Uint32Array | null)[];
   readonly #lengths: Uint32Array;
 
   /**
@@ -35,8 +35,8 @@ export class NewestBalances {
   constructor(file: CheckedFile, accounts: number) {
     const { database } = file;
     this.#file = file;
-    this.#lengths = new Uint32Array(Math.ceil(accounts / PIECE_ROWS));
-    this.#pieces = Array.from(this.#lengths, () => null);
+    this.#lengths = new Uint32Array(Math.ceil(accounts / CHUNK_ACCOUNTS));
+    this.#chunks = Array.from(this.#lengths, () => null);
     const seen = new Int32Array(Math.ceil(accounts / 32));
     file.reading(BLOCKS_TABLE, () => {
       for (const block of newestFirst(database, readSpan(database))) {
@@ -51,12 +51,12 @@ export class NewestBalances {
    */
   applyTo(rows: Uint32Array): void {
     const firstHandle = rows[AccountRowWord.handle]!;
-    const piece = firstHandle >>> PIECE_SHIFT;
-    const words = this.#pieces[piece];
+    const chunk = firstHandle >>> CHUNK_SHIFT;
+    const words = this.#chunks[chunk];
     if (words == null) return;
-    this.#pieces[piece] = null;
+    this.#chunks[chunk] = null;
     const row = new Uint32Array(BALANCE_ROW_WORDS);
-    for (let at = 0, end = this.#lengths[piece]!; at < end; at += 1 + entryWords(words[at]!)) {
+    for (let at = 0, end = this.#lengths[chunk]!; at < end; at += 1 + entryWords(words[at]!)) {
       unpackEntry(words[at]!, words, at + 1, row, 0);
       applyBalances(row, 0, rows, (words[at + 1]! - firstHandle) * ACCOUNT_ROW_WORDS);
     }
@@ -72,27 +72,27 @@ export class NewestBalances {
       const handle = entries[at]!;
       if (handle >= accounts) {
         const text = `block ${block.place} names row ${handle + 1}, which account_row lacks`;
-        throw this.#file.damage(BLOCKS_TABLE, text);
+        throw this.#file.corrupt(BLOCKS_TABLE, text);
       }
       const bit = 1 << (handle & 31);
       if ((seen[handle >>> 5]! & bit) !== 0) continue;
       seen[handle >>> 5]! |= bit;
-      const piece = handle >>> PIECE_SHIFT;
-      const to = this.#lengths[piece]!;
+      const chunk = handle >>> CHUNK_SHIFT;
+      const to = this.#lengths[chunk]!;
       const end = to + 1 + stride;
-      let words = this.#pieces[piece];
-      if (words == null || end > words.length) words = this.#grow(piece);
+      let words = this.#chunks[chunk];
+      if (words == null || end > words.length) words = this.#grow(chunk);
       words[to] = widths;
       copyWords(entries, at, words, to + 1, stride);
-      this.#lengths[piece] = end;
+      this.#lengths[chunk] = end;
     }
   }
 
-  #grow(piece: number): Uint32Array {
-    const words = this.#pieces[piece];
-    const grown = new Uint32Array((words?.length ?? 0) + PIECE_ROWS * USUAL_WORDS);
+  #grow(chunk: number): Uint32Array {
+    const words = this.#chunks[chunk];
+    const grown = new Uint32Array((words?.length ?? 0) + CHUNK_ACCOUNTS * USUAL_WORDS);
     if (words != null) grown.set(words);
-    this.#pieces[piece] = grown;
+    this.#chunks[chunk] = grown;
     return grown;
   }
 }

@@ -8,7 +8,7 @@ import {
 } from '../../core/books/notes.ts';
 import { concat, u64At } from '../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
-import { BooksDamage } from '../file/checksums/damage.ts';
+import { BooksDamage } from '../file/checksums/corruption-error.ts';
 import { tableOf, tablesOf } from '../file/checksums/tables.ts';
 import { stripCrc } from '../file/with-crc.ts';
 import { candidatesIn, PART_SEQUENCES, partOf } from '../notes/references.ts';
@@ -98,8 +98,8 @@ export class NoteReader {
     if (from > to) return { keys: NONE, next: null };
     const keysOf = (sequence: number): Uint32Array =>
       keysWithReference(readNotes(database, sequence - 1, sequence, 1), [0], query);
-    const [newest, places] = scanNotes(database, partOf(lastSequence(database)) * PART_SEQUENCES);
-    const found = [keysWithReference(newest, places, query)];
+    const [newest, offsets] = scanNotes(database, partOf(lastSequence(database)) * PART_SEQUENCES);
+    const found = [keysWithReference(newest, offsets, query)];
     const parts = this.#allParts()
       .filter(([, first, last]) => last >= from && first <= to)
       .sort((a, b) => Number(reversed ? b[2] - a[2] : a[1] - b[1]));
@@ -133,13 +133,13 @@ export class NoteReader {
  */
 function keysWithReference(
   rows: Uint32Array,
-  places: readonly number[],
+  offsets: readonly number[],
   query: ReferenceQuery,
 ): Uint32Array {
   const field = fieldOf(query.reference);
   const bytes = new Uint8Array(rows.buffer, rows.byteOffset, rows.byteLength);
   const keys: Uint32Array[] = [];
-  for (const at of places) {
+  for (const at of offsets) {
     if (rows[at + NoteWord.contentBytes]! < field.length) continue;
     const content = (at + NoteWord.content) * WORD_BYTES;
     if (!field.every((byte, i) => byte === bytes[content + i])) continue;

@@ -5,7 +5,7 @@ import {
   TimeoutRowWord,
 } from '../../../ledger/layout.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
-import type { Table } from '../file/checksums/table.ts';
+import type { CheckedTable } from '../file/checksums/table.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 import { crc32OfWords } from '../file/crc32.ts';
 
@@ -15,13 +15,13 @@ type Stored = [timestamp: bigint, state: bigint, deadline: bigint, resolved: big
  * Number of unresolved pending transfers that are read at a time at startup. Their timeouts take up
  * to 256 KiB.
  */
-const PIECE_ROWS = 16_384;
+const CHUNK_ROWS = 16_384;
 
 /** Reads the states and deadlines of pending transfers from the table pending_row. */
 export class PendingReader {
   readonly #file: CheckedFile;
-  readonly #all: Table;
-  readonly #unresolved: Table;
+  readonly #all: CheckedTable;
+  readonly #unresolved: CheckedTable;
 
   constructor(file: CheckedFile) {
     this.#file = file;
@@ -43,35 +43,35 @@ export class PendingReader {
    * each read, so that the caller can detect a concurrent commit.
    */
   *timeouts(assertIndex: () => void): Generator<Uint32Array> {
-    for (const unresolved of this.#pieces(this.#unresolved, PIECE_ROWS)) {
+    for (const unresolved of this.#chunks(this.#unresolved, CHUNK_ROWS)) {
       assertIndex();
       const all = unresolved.filter(([, , deadline]) => deadline > 0n);
       if (all.length === 0) continue;
-      const piece = new Uint32Array(all.length * TIMEOUT_ROW_WORDS);
+      const chunk = new Uint32Array(all.length * TIMEOUT_ROW_WORDS);
       for (const [row, stored] of all.entries()) {
         const { timestamp, deadline } = PendingRowWord;
         const words = this.#check(stored);
         const at = row * TIMEOUT_ROW_WORDS;
-        piece.set(words.subarray(timestamp, timestamp + 2), at + TimeoutRowWord.timestamp);
-        piece.set(words.subarray(deadline, deadline + 2), at + TimeoutRowWord.deadline);
+        chunk.set(words.subarray(timestamp, timestamp + 2), at + TimeoutRowWord.timestamp);
+        chunk.set(words.subarray(deadline, deadline + 2), at + TimeoutRowWord.deadline);
       }
-      yield piece;
+      yield chunk;
     }
     assertIndex();
   }
 
   /** Yields the state rows of all pending transfers, resolved or not, in chunks of `chunkRows`. */
-  *all(pieceRows: number): Generator<Uint32Array> {
-    for (const all of this.#pieces(this.#all, pieceRows)) {
-      const piece = new Uint32Array(all.length * PENDING_ROW_WORDS);
+  *all(chunkRows: number): Generator<Uint32Array> {
+    for (const all of this.#chunks(this.#all, chunkRows)) {
+      const chunk = new Uint32Array(all.length * PENDING_ROW_WORDS);
       for (const [row, stored] of all.entries()) {
-        piece.set(this.#check(stored), row * PENDING_ROW_WORDS);
+        chunk.set(this.#check(stored), row * PENDING_ROW_WORDS);
       }
-      yield piece;
+      yield chunk;
     }
   }
 
-  *#pieces(table: Table, limit: number): Generator<Stored[]> {
+  *#chunks(table: CheckedTable, limit: number): Generator<Stored[]> {
     for (let after: Stored | undefined; ; ) {
       const rows = this.#file.reading('pending_row', () => table.rows<Stored>({ after, limit }));
       if (rows.length === 0) return;
@@ -83,6 +83,6 @@ export class PendingReader {
   #check([timestamp, state, deadline, resolved, crc]: Stored): Uint32Array {
     const words = new Uint32Array(BigInt64Array.of(timestamp, state, deadline, resolved).buffer);
     if (crc32OfWords(words, 0, PENDING_ROW_WORDS) === Number(crc)) return words;
-    throw this.#file.damage('pending_row', `row ${timestamp} fails its CRC-32`);
+    throw this.#file.corrupt('pending_row', `row ${timestamp} fails its CRC-32`);
   }
 }

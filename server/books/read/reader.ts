@@ -1,5 +1,5 @@
-import { PART_STATES, PartKind } from '../../../ledger/audit/base.ts';
-import { STATE_WORDS, StateWord } from '../../../ledger/audit-layout.ts';
+import { BasePartKind, PART_STATES } from '../../../ledger/audit/base.ts';
+import { SEALED_ACCOUNT_WORDS, SealedAccountWord } from '../../../ledger/audit-layout.ts';
 import { BALANCES_WORDS } from '../../../ledger/layout.ts';
 import type { BooksImage } from '../../../ledger/write-batch.ts';
 import type {
@@ -14,7 +14,7 @@ import { between } from '../file/checksums/table.ts';
 import { tableOf, tablesOf } from '../file/checksums/tables.ts';
 import { keyOf } from '../file/columns.ts';
 import { openToRead } from '../file/connection.ts';
-import { type Pages, pagesOf } from '../file/pages.ts';
+import { type PageUsage, pagesOf } from '../file/pages.ts';
 import { type Meta, readMeta } from '../file/schema.ts';
 import { HistoryReader } from './history-reader.ts';
 import { IdReader } from './id-reader.ts';
@@ -73,7 +73,7 @@ export class BooksReader {
     tablesOf(this.#file.database).indexMin = index;
   }
 
-  pages(): Pages {
+  pages(): PageUsage {
     return pagesOf(this.#file.database);
   }
 
@@ -135,9 +135,9 @@ export class BooksReader {
     if (handle >= base.accountCount)
       return { rowTimestamp, balances: new Uint32Array(BALANCES_WORDS) };
     const part = Math.floor(handle / PART_STATES);
-    const states = this.archive.stored(base).read(PartKind.states, epoch, part);
-    if (states === null) throw this.#file.damage('base_part', `account ${handle} is missing`);
-    const at = (handle % PART_STATES) * STATE_WORDS + StateWord.balances;
+    const states = this.archive.stored(base).read(BasePartKind.states, epoch, part);
+    if (states === null) throw this.#file.corrupt('base_part', `account ${handle} is missing`);
+    const at = (handle % PART_STATES) * SEALED_ACCOUNT_WORDS + SealedAccountWord.balances;
     return { rowTimestamp, balances: states.slice(at, at + BALANCES_WORDS) };
   }
 

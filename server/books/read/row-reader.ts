@@ -58,19 +58,19 @@ export class RowReader {
   }
 
   #lookUpFailedId(ids: Uint32Array, results: LookUp[]): void {
-    const burnt = tableOf(this.#file.database, 'transfer_id');
+    const failed = tableOf(this.#file.database, 'transfer_id');
     const key = new Uint32Array(4);
     const bytes = Buffer.from(key.buffer);
     for (let i = 0; i < results.length; i++) {
       putId(key, 0, ids, 4 * i);
-      if (burnt.get(bytes) !== undefined) results[i] = 'burnt';
+      if (failed.get(bytes) !== undefined) results[i] = 'burnt';
     }
   }
 
   /** Returns the transfer row with this row timestamp. Throws `BooksDamage` if it is missing. */
   transferAt(timestamp: bigint): Uint32Array {
     const row = this.#stored.at(timestamp);
-    if (row === null) throw this.#file.damage('transfer_row', `row ${timestamp} is missing`);
+    if (row === null) throw this.#file.corrupt('transfer_row', `row ${timestamp} is missing`);
     return this.#withState(row);
   }
 
@@ -120,7 +120,7 @@ export class RowReader {
     if (pending !== null) return pending[PendingRowWord.state]!;
     const horizon = this.archive.base?.horizon;
     if (horizon?.archives(row, 0, PendingState.expired)) return PendingState.expired;
-    throw this.#file.damage('pending_row', `row ${timestamp} is missing`);
+    throw this.#file.corrupt('pending_row', `row ${timestamp} is missing`);
   }
 
   /**
@@ -131,6 +131,6 @@ export class RowReader {
     const row = this.unlessDeleted(timestamp);
     if (row === null) return 'archived';
     if (sameId(row, 0, ids, at) && hasOwnId(row)) return row;
-    throw this.#file.damage('run_block', `its row ${timestamp} has another id`);
+    throw this.#file.corrupt('run_block', `its row ${timestamp} has another id`);
   }
 }

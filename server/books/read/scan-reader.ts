@@ -80,7 +80,7 @@ export class ScanReader {
       const row = this.#rows.unlessDeleted(timestamp);
       if (row === null) return [];
       if (isInScan(row, source)) return [row];
-      throw this.#file.damage(
+      throw this.#file.corrupt(
         TABLES[source.kind],
         `an entry leads to row ${timestamp}, which is none of its own`,
       );

@@ -1,6 +1,6 @@
 import { TRANSFER_ROW_WORDS, TransferRowWord } from '../../../ledger/layout.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
-import type { Table } from '../file/checksums/table.ts';
+import type { CheckedTable } from '../file/checksums/table.ts';
 import { tableOf, tablesOf } from '../file/checksums/tables.ts';
 import type { RowBlock } from '../file/row-block.ts';
 import { ROW_COUNT, unpackStored, WHOLE_ROW_BYTES } from '../file/stored-row.ts';
@@ -26,7 +26,7 @@ export interface RowSpan {
 /**
  * The rows of one block that a query selects: from index `begin` up to, but not including, `end`.
  */
-interface Part {
+interface BlockRange {
   readonly block: RowBlock;
   readonly begin: number;
   readonly end: number;
@@ -38,7 +38,7 @@ interface Part {
  */
 export class StoredRows {
   readonly #file: CheckedFile;
-  readonly #table: Table;
+  readonly #table: CheckedTable;
   /**
    * Cache of the block read last, valid for timestamps from `from` through `key`. Rows never
    * change, and those requested together are usually stored together.
@@ -112,9 +112,9 @@ export class StoredRows {
     return block;
   }
 
-  #partsOf(span: RowSpan): Part[] {
+  #partsOf(span: RowSpan): BlockRange[] {
     const { from, to, limit, reversed } = span;
-    const parts: Part[] = [];
+    const parts: BlockRange[] = [];
     if (from > TIMESTAMP_MAX || from > to || limit <= 0) return parts;
     let count = 0;
     for (const stored of this.#values(span)) {
@@ -144,6 +144,6 @@ export class StoredRows {
     const block = unpackStored(key, value);
     if (block !== null) return block;
     const what = value.length > WHOLE_ROW_BYTES ? 'the block up to row' : 'row';
-    throw this.#file.damage(TABLE, `${what} ${key} fails its CRC-32`);
+    throw this.#file.corrupt(TABLE, `${what} ${key} fails its CRC-32`);
   }
 }

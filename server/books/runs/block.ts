@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib';
-import { HISTORY, type Index, type Key } from './entries.ts';
+import { HISTORY, type LsmIndex, type RunKey } from './entries.ts';
 
 /**
  * Maximum number of entries in a block of an LSM run. A block stores sorted entries column by
@@ -19,7 +19,11 @@ const packedView = new DataView(packed.buffer);
  * Encodes sorted index entries as a block to be stored under the key `place`. The result is valid
  * until the next call.
  */
-export function packBlock({ entryWords }: Index, entries: Uint32Array, place: number): Uint8Array {
+export function packBlock(
+  { entryWords }: LsmIndex,
+  entries: Uint32Array,
+  place: number,
+): Uint8Array {
   const end = entries.length;
   let to = entryWords * HEAD_BYTES;
   for (let column = 0; column < entryWords; column++) {
@@ -52,19 +56,19 @@ export function fitsCrc(bytes: Buffer, seed: number): boolean {
  * Decoder for one block of an LSM run, whose CRC-32 the caller has verified. A search decodes only
  * the entries that it compares.
  */
-export class Block {
-  readonly #index: Index;
+export class RunBlock {
+  readonly #index: LsmIndex;
   readonly #view: DataView;
   readonly #count: number;
 
-  constructor(index: Index, bytes: Uint8Array, count: number) {
+  constructor(index: LsmIndex, bytes: Uint8Array, count: number) {
     this.#index = index;
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     this.#count = count;
   }
 
   /** Returns the number of entries whose key is below `key`, or at most `key` if `orEqual`. */
-  countBelow(key: Key, orEqual: boolean): number {
+  countBelow(key: RunKey, orEqual: boolean): number {
     let from = 0;
     let end = this.#count;
     while (from < end) {
@@ -97,7 +101,7 @@ export class Block {
     return stop;
   }
 
-  #compare(entry: number, key: Key): number {
+  #compare(entry: number, key: RunKey): number {
     const view = this.#view;
     const { entryWords, keyWords } = this.#index;
     for (let column = 0, start = entryWords * HEAD_BYTES; column < keyWords; column++) {

@@ -15,7 +15,7 @@ import { hasOwnId, rowKindOf } from '../../core/books/row.ts';
  * and an optional payload. Value and timestamp form the key, each with its most significant word
  * first, so that keys compare word by word.
  */
-export interface Index {
+export interface LsmIndex {
   readonly name: string;
   readonly valueWords: number;
   readonly keyWords: number;
@@ -27,25 +27,25 @@ export interface Index {
   readonly uniqueWords: number;
 }
 
-export type Key = ArrayLike<number>;
+export type RunKey = ArrayLike<number>;
 
-function indexOf(name: string, valueWords: number, moreWords = 0): Index {
+function indexOf(name: string, valueWords: number, moreWords = 0): LsmIndex {
   const keyWords = valueWords + 2;
   return { name, valueWords, keyWords, entryWords: keyWords + moreWords, uniqueWords: keyWords };
 }
 
-export const IDS: Index = { ...indexOf('transfer_id', 4), uniqueWords: 4 };
+export const IDS: LsmIndex = { ...indexOf('transfer_id', 4), uniqueWords: 4 };
 /**
  * The LSM index of past balances. The key is an account's handle (index) and a row timestamp, and
  * the payload is its balances after that row.
  */
-export const HISTORY: Index = indexOf('history', 1, BALANCES_WORDS);
+export const HISTORY: LsmIndex = indexOf('history', 1, BALANCES_WORDS);
 export const USER_DATA = {
   128: indexOf('user_data_128', 4),
   64: indexOf('user_data_64', 2),
   32: indexOf('user_data_32', 1),
 } as const;
-export const INDEXES: readonly Index[] = [IDS, HISTORY, ...Object.values(USER_DATA)];
+export const INDEXES: readonly LsmIndex[] = [IDS, HISTORY, ...Object.values(USER_DATA)];
 
 /**
  * The 3 indexed user data fields of a transfer, each with its size and its word offset in the
@@ -57,7 +57,7 @@ export const USER_DATA_FIELDS = [
   { bits: 32, word: TransferWord.userData32 },
 ] as const;
 
-export function compare(a: Key, aAt: number, b: Key, bAt: number, words: number): number {
+export function compare(a: RunKey, aAt: number, b: RunKey, bAt: number, words: number): number {
   for (let word = 0; word < words; word++) {
     const x = a[aAt + word]!;
     const y = b[bAt + word]!;
@@ -70,14 +70,14 @@ export function compare(a: Key, aAt: number, b: Key, bAt: number, words: number)
  * Returns the smallest index key greater than `key`. Only the timestamp changes: it is below 2^63,
  * so it can't overflow into the value.
  */
-export function keyAfter(key: Key): Uint32Array {
+export function keyAfter(key: RunKey): Uint32Array {
   const next = Uint32Array.from(key);
   next[next.length - 1]! += 1;
   if (next[next.length - 1] === 0) next[next.length - 2]! += 1;
   return next;
 }
 
-export function timestampOf(index: Index, entries: Uint32Array, at: number): bigint {
+export function timestampOf(index: LsmIndex, entries: Uint32Array, at: number): bigint {
   const high = at + index.valueWords;
   return (BigInt(entries[high]!) << 32n) | BigInt(entries[high + 1]!);
 }
@@ -87,7 +87,7 @@ export function timestampOf(index: Index, entries: Uint32Array, at: number): big
  * then its row timestamp.
  */
 export function putKey(
-  { valueWords }: Index,
+  { valueWords }: LsmIndex,
   rows: Uint32Array,
   at: number,
   word: number,
@@ -104,12 +104,12 @@ export function putKey(
  * pages are costly.
  */
 class Entries {
-  readonly index: Index;
+  readonly index: LsmIndex;
   readonly #word: number;
   #words = new Uint32Array(0);
   #end = 0;
 
-  constructor(index: Index, word: number) {
+  constructor(index: LsmIndex, word: number) {
     this.index = index;
     this.#word = word;
   }
@@ -124,7 +124,7 @@ class Entries {
     this.#end += this.index.entryWords;
   }
 
-  take(): [Index, Uint32Array] {
+  take(): [LsmIndex, Uint32Array] {
     const entries = this.#words.subarray(0, this.#end);
     this.#end = 0;
     return [this.index, entries];
@@ -142,7 +142,7 @@ const narrow = new Entries(USER_DATA[32], userData32);
  * next call. User data is not indexed where it is 0, nor on the credit side of a cross-unit
  * transfer, which queries find in the debit account's unit.
  */
-export function transferEntries(rows: Uint32Array): [Index, Uint32Array][] {
+export function transferEntries(rows: Uint32Array): [LsmIndex, Uint32Array][] {
   for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS) {
     if (!hasOwnId(rows, at)) continue;
     ids.add(rows, at);
@@ -170,7 +170,7 @@ export function historyEntries(rows: Uint32Array): Uint32Array {
   return entries;
 }
 
-export function historyRows(entries: Key): Uint32Array {
+export function historyRows(entries: RunKey): Uint32Array {
   const rows = new Uint32Array((entries.length / HISTORY.entryWords) * HISTORY_ROW_WORDS);
   for (let at = 0, from = 0; at < rows.length; at += HISTORY_ROW_WORDS) {
     for (let i = 0; i < HISTORY_WORDS.length; i++) rows[at + HISTORY_WORDS[i]!] = entries[from++]!;

@@ -1,9 +1,9 @@
 import { crc32 } from 'node:zlib';
 import type { Database } from 'better-sqlite3';
-import { BooksDamage } from '../file/checksums/damage.ts';
+import { BooksDamage } from '../file/checksums/corruption-error.ts';
 import { prepared } from '../file/checksums/prepared.ts';
 import { tableOf } from '../file/checksums/tables.ts';
-import { type Key, keyAfter } from './entries.ts';
+import { keyAfter, type RunKey } from './entries.ts';
 
 /**
  * A sorted run of an LSM index: entries in key order. Runs are listed by age, so of two entries
@@ -51,7 +51,7 @@ export interface RunList {
  * The live part of a sorted run: its keys from `start` through `last`. Any keys before `start` have
  * been compacted into another run.
  */
-export interface Span {
+export interface RunSpan {
   readonly run: Run;
   readonly start: Uint32Array;
   readonly last: Uint32Array;
@@ -79,18 +79,18 @@ export function writeList(database: Database, list: RunList, transferCount: numb
  * Returns the live key ranges of these runs and of their compaction inputs, which together contain
  * every entry once. For any one value, they are in time order.
  */
-export function spansOf(runs: readonly Run[]): Span[] {
+export function spansOf(runs: readonly Run[]): RunSpan[] {
   return runs.flatMap((run) => [
     ...(run.count > 0 ? [spanOf(run, run.first)] : []),
     ...inputSpans(run),
   ]);
 }
 
-export function inputSpans({ inputs, last: own, through }: Run): Span[] {
+export function inputSpans({ inputs, last: own, through }: Run): RunSpan[] {
   const last = through ?? own;
   return inputs.map((input) => spanOf(input, last.length === 0 ? input.first : keyAfter(last)));
 }
 
-function spanOf(run: Run, start: Key): Span {
+function spanOf(run: Run, start: RunKey): RunSpan {
   return { run, start: Uint32Array.from(start), last: Uint32Array.from(run.last) };
 }

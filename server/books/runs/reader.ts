@@ -1,8 +1,8 @@
 import type { Database } from 'better-sqlite3';
 import { tableOf, tablesOf } from '../file/checksums/tables.ts';
-import { BLOCK_ENTRIES, type Block } from './block.ts';
-import { compare, INDEXES, type Index, type Key, keyAfter, timestampOf } from './entries.ts';
-import { readList, type Span, spansOf } from './list.ts';
+import { BLOCK_ENTRIES, type RunBlock } from './block.ts';
+import { compare, INDEXES, keyAfter, type LsmIndex, type RunKey, timestampOf } from './entries.ts';
+import { type RunSpan, readList, spansOf } from './list.ts';
 import { type Fence, hashOf } from './segment.ts';
 import { SegmentCache } from './segment-cache.ts';
 import { RunStore } from './store.ts';
@@ -12,7 +12,7 @@ import { RunStore } from './store.ts';
  * index entries.
  */
 const SEGMENT_CACHE_BYTES = 16 << 20;
-const NO_SPANS: readonly Span[] = [];
+const NO_SPANS: readonly RunSpan[] = [];
 /** Exclusive upper bound of all timestamps. */
 const TIME_END = 2n ** 63n;
 
@@ -20,7 +20,7 @@ const TIME_END = 2n ** 63n;
  * A search in an LSM index for the entries of one value, with keys (value and timestamp) from `low`
  * through `high`.
  */
-export interface Search {
+export interface RunSearch {
   readonly low: Uint32Array;
   readonly high: Uint32Array;
   /** Number of matching entries to skip before the first result. Defaults to 0. */
@@ -32,7 +32,7 @@ export interface Search {
 /**
  * Builds an index key from a value (most significant word first) and a timestamp of at most 2^63.
  */
-export function keyOf(value: Key, timestamp: bigint): Uint32Array {
+export function keyOf(value: RunKey, timestamp: bigint): Uint32Array {
   const key = new Uint32Array(value.length + 2);
   for (let word = 0; word < value.length; word++) key[word] = value[word]!;
   key[value.length] = Number(timestamp >> 32n);
@@ -50,13 +50,13 @@ export class RunReader {
    * Merkle checksum of the run list from which `#spans` was built, or null before the first read.
    */
   #listChecksum: number | null = null;
-  #spans = new Map<Index, Span[]>();
+  #spans = new Map<LsmIndex, RunSpan[]>();
   /** Number of entries that the current search still has to skip. */
   #skip = 0;
   readonly #store: RunStore;
   readonly #cache: SegmentCache;
   /** Cache of the block read last. Keys that are requested together are often in one block. */
-  #lastBlock: { readonly place: number; readonly block: Block } | null = null;
+  #lastBlock: { readonly place: number; readonly block: RunBlock } | null = null;
 
   constructor(database: Database) {
     this.#database = database;
@@ -74,12 +74,12 @@ export class RunReader {
     });
   }
 
-  spans(index: Index): readonly Span[] {
+  spans(index: LsmIndex): readonly RunSpan[] {
     return this.#spans.get(index) ?? NO_SPANS;
   }
 
   /** Returns the index entries that match `search`, oldest first unless it is reversed. */
-  find(index: Index, search: Search): Uint32Array[] {
+  find(index: LsmIndex, search: RunSearch): Uint32Array[] {
     const { low, high, limit, reversed } = search;
     const { keyWords, valueWords } = index;
     const spans = this.spans(index);
@@ -103,7 +103,13 @@ export class RunReader {
    * `count`, and at least 1 if any exists. Entries with timestamps outside `since` to `until` may
    * be left out.
    */
-  from(index: Index, start: Uint32Array, count: number, since = 0n, until = TIME_END): Uint32Array {
+  from(
+    index: LsmIndex,
+    start: Uint32Array,
+    count: number,
+    since = 0n,
+    until = TIME_END,
+  ): Uint32Array {
     const spans = this.spans(index)
       .filter(({ run }) => run.until >= since >> 32n && run.since <= until >> 32n)
       .map((span) =>
@@ -118,16 +124,16 @@ export class RunReader {
     };
     const slice = this.#store.slice(index, spans, Math.ceil(count / BLOCK_ENTRIES), next);
     if (!slice) return new Uint32Array(0);
-    return this.#store.entries(index, [...slice.ending, ...slice.crossing], slice.last).slice();
+    return this.#store.entries(index, [...slice.ending, ...slice.partial], slice.last).slice();
   }
 
   #findIn(
-    index: Index,
-    { run }: Span,
+    index: LsmIndex,
+    { run }: RunSpan,
     from: Uint32Array,
     to: Uint32Array,
     hash: number,
-    { limit, reversed }: Search,
+    { limit, reversed }: RunSearch,
     found: Uint32Array[],
   ): void {
     const { keyWords, entryWords } = index;
@@ -161,7 +167,7 @@ export class RunReader {
     }
   }
 
-  #block(index: Index, fence: Fence): Block {
+  #block(index: LsmIndex, fence: Fence): RunBlock {
     const { place } = fence;
     if (this.#lastBlock?.place !== place) {
       this.#lastBlock = { place, block: this.#store.block(index, fence) };

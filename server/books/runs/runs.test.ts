@@ -4,7 +4,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { createSchema, readMeta, writeMeta } from '../file/schema.ts';
 import { bless } from '../testing/bless.ts';
 import { BLOCK_ENTRIES } from './block.ts';
-import { compare, IDS, type Index, keyAfter, USER_DATA } from './entries.ts';
+import { compare, IDS, keyAfter, type LsmIndex, USER_DATA } from './entries.ts';
 import { type Run, readList } from './list.ts';
 import { keyOf, RunReader } from './reader.ts';
 import { SegmentCache } from './segment-cache.ts';
@@ -22,7 +22,7 @@ function scatter(n: number): number {
 }
 
 /** Entry n has the value `valueAt(n)`, and a timestamp that grows with n. */
-function indexOf(index: Index, valueAt: (n: number) => number[]) {
+function indexOf(index: LsmIndex, valueAt: (n: number) => number[]) {
   const database = new Sqlite(':memory:');
   onTestFinished(() => void database.close());
   createSchema(database, 1, 'c');

@@ -1,4 +1,4 @@
-import { compare, type Index, type Key } from './entries.ts';
+import { compare, type LsmIndex, type RunKey } from './entries.ts';
 import type { Run } from './list.ts';
 import type { Segment } from './segment.ts';
 import type { RunStore } from './store.ts';
@@ -7,7 +7,7 @@ import type { RunStore } from './store.ts';
  * The cached segments of one run, in key order. `tops` has the first word of each segment's last
  * key, to speed up the binary search.
  */
-interface Kept {
+interface CachedRun {
   run: Run;
   readonly segments: Segment[];
   readonly tops: number[];
@@ -20,7 +20,7 @@ interface Kept {
  */
 export class SegmentCache {
   readonly #store: RunStore;
-  readonly #runs = new Map<number, Kept>();
+  readonly #runs = new Map<number, CachedRun>();
   readonly #bytesMax: number;
   #bytes = 0;
 
@@ -33,14 +33,14 @@ export class SegmentCache {
    * Returns the segment that contains the run's first entry at or after `key`, from the cache if
    * possible. `key` must not be beyond the run's last key.
    */
-  segment(index: Index, run: Run, key: Uint32Array): Segment {
-    const kept = this.#runs.get(run.number) ?? this.#add(run);
-    const at = reaching(index, kept, key);
-    if (kept.segments[at]?.answersFor(key)) return kept.segments[at];
+  segment(index: LsmIndex, run: Run, key: Uint32Array): Segment {
+    const cached = this.#runs.get(run.number) ?? this.#add(run);
+    const at = reaching(index, cached, key);
+    if (cached.segments[at]?.covers(key)) return cached.segments[at];
     const segment = this.#store.segment(index, run, key);
     if (this.#bytes >= this.#bytesMax && !this.#dropLargerThan(run)) return segment;
-    kept.segments.splice(at, 0, segment);
-    kept.tops.splice(at, 0, segment.words[segment.lastAt]!);
+    cached.segments.splice(at, 0, segment);
+    cached.tops.splice(at, 0, segment.words[segment.lastAt]!);
     this.#bytes += segment.words.byteLength;
     return segment;
   }
@@ -48,27 +48,27 @@ export class SegmentCache {
   /** Evicts the segments of all runs except `runs`. */
   keepOnly(runs: readonly Run[]): void {
     const current = new Map(runs.map((run) => [run.number, run]));
-    for (const [number, kept] of this.#runs) {
+    for (const [number, cached] of this.#runs) {
       const run = current.get(number);
-      if (run !== undefined) kept.run = run;
+      if (run !== undefined) cached.run = run;
       else {
-        for (const { words } of kept.segments) this.#bytes -= words.byteLength;
+        for (const { words } of cached.segments) this.#bytes -= words.byteLength;
         this.#runs.delete(number);
       }
     }
   }
 
-  #add(run: Run): Kept {
-    const kept = { run, segments: [], tops: [] };
-    this.#runs.set(run.number, kept);
-    return kept;
+  #add(run: Run): CachedRun {
+    const cached = { run, segments: [], tops: [] };
+    this.#runs.set(run.number, cached);
+    return cached;
   }
 
   #dropLargerThan(run: Run): boolean {
-    let largest: Kept | null = null;
-    for (const kept of this.#runs.values()) {
+    let largest: CachedRun | null = null;
+    for (const cached of this.#runs.values()) {
       const than = largest?.run.count ?? 2 * run.count;
-      if (kept.segments.length > 0 && kept.run.count > than) largest = kept;
+      if (cached.segments.length > 0 && cached.run.count > than) largest = cached;
     }
     if (largest === null) return false;
     largest.tops.pop();
@@ -77,7 +77,7 @@ export class SegmentCache {
   }
 }
 
-function reaching({ keyWords }: Index, { segments, tops }: Kept, key: Key): number {
+function reaching({ keyWords }: LsmIndex, { segments, tops }: CachedRun, key: RunKey): number {
   const top = key[0]!;
   let from = 0;
   for (let end = tops.length; from < end; ) {

@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib';
-import { compare, type Index, type Key } from './entries.ts';
+import { compare, type LsmIndex, type RunKey } from './entries.ts';
 
 /**
  * Maximum number of blocks that one segment (a group of fence pointers) describes, chosen so that 2
@@ -18,11 +18,11 @@ const PROBE_FACTOR = 0x9e37_79b1;
  * Returns the size in words of a fence, which describes one block of an LSM run: its last key,
  * first key, number (`place`, 2 words), entry count, and a Bloom filter of its values.
  */
-export function fenceWords({ keyWords }: Index): number {
+export function fenceWords({ keyWords }: LsmIndex): number {
   return 2 * keyWords + 3 + FILTER_WORDS;
 }
 
-export function fenceOf(index: Index, entries: Uint32Array, place: number): Fence {
+export function fenceOf(index: LsmIndex, entries: Uint32Array, place: number): Fence {
   const { keyWords, entryWords } = index;
   const words = new Uint32Array(fenceWords(index));
   for (let i = 0; i < keyWords; i++) {
@@ -46,7 +46,7 @@ export function fenceOf(index: Index, entries: Uint32Array, place: number): Fenc
  * Hashes the indexed value of the entry at `at` for the Bloom filters. Stored filters depend on it,
  * so it must never change.
  */
-export function hashOf({ valueWords }: Index, entries: Uint32Array, at: number): number {
+export function hashOf({ valueWords }: LsmIndex, entries: Uint32Array, at: number): number {
   let hash = 0;
   for (let i = 0; i < valueWords; i++) {
     hash = Math.imul(hash ^ entries[at + i]!, 0x85eb_ca6b);
@@ -66,7 +66,7 @@ export class Fence {
   readonly firstAt: number;
   readonly #placeAt: number;
 
-  constructor({ keyWords }: Index, words: Uint32Array, at: number) {
+  constructor({ keyWords }: LsmIndex, words: Uint32Array, at: number) {
     this.words = words;
     this.lastAt = at;
     this.firstAt = at + keyWords;
@@ -105,9 +105,9 @@ export class Fence {
  * thus states which keys it covers, so a lost one is detected.
  */
 export function packSegment(
-  index: Index,
+  index: LsmIndex,
   run: number,
-  before: Key,
+  before: RunKey,
   fences: readonly Fence[],
 ): Uint32Array {
   const each = fenceWords(index);
@@ -125,9 +125,9 @@ export class Segment {
   readonly words: Uint32Array;
   readonly count: number;
   readonly lastAt: number;
-  readonly #index: Index;
+  readonly #index: LsmIndex;
 
-  constructor(index: Index, words: Uint32Array) {
+  constructor(index: LsmIndex, words: Uint32Array) {
     this.#index = index;
     this.words = words;
     this.count = (words.length - index.keyWords - 1) / fenceWords(index);
@@ -143,7 +143,7 @@ export class Segment {
   }
 
   /** Whether this segment contains the run's first entry at or after `key`. */
-  answersFor(key: Key): boolean {
+  covers(key: RunKey): boolean {
     const { words } = this;
     const { keyWords } = this.#index;
     if (compare(words, this.lastAt, key, 0, keyWords) < 0) return false;
@@ -159,7 +159,7 @@ export class Segment {
    * Returns the index of the first block whose last key is at or after `key`, or `count` if there
    * is none.
    */
-  reaching(key: Key): number {
+  reaching(key: RunKey): number {
     const { keyWords } = this.#index;
     const each = fenceWords(this.#index);
     let from = 0;

@@ -1,4 +1,4 @@
-import { compare, type Index } from './entries.ts';
+import { compare, type LsmIndex } from './entries.ts';
 
 /** Largest bucket, in entries, for which the radix sort uses insertion sort. */
 const FEW = 12;
@@ -11,7 +11,7 @@ let spare = new Uint32Array(0);
  * which the keys differ, so one pass nearly sorts random keys, and sorted input needs none. It
  * overwrites `entries`, and the result is valid until the next call.
  */
-export function sortEntries(index: Index, entries: Uint32Array): Uint32Array {
+export function sortEntries(index: LsmIndex, entries: Uint32Array): Uint32Array {
   if (ascends(index, entries, 0, entries.length)) return entries;
   if (spare.length < entries.length) spare = new Uint32Array(2 * entries.length);
   const sorted = spare.subarray(0, entries.length);
@@ -19,7 +19,7 @@ export function sortEntries(index: Index, entries: Uint32Array): Uint32Array {
   return sorted;
 }
 
-function ascends(index: Index, entries: Uint32Array, from: number, end: number): boolean {
+function ascends(index: LsmIndex, entries: Uint32Array, from: number, end: number): boolean {
   const { entryWords, keyWords } = index;
   for (let at = from + entryWords; at < end; at += entryWords) {
     if (compare(entries, at - entryWords, entries, at, keyWords) > 0) return false;
@@ -32,7 +32,7 @@ function ascends(index: Index, entries: Uint32Array, from: number, end: number):
  * as scratch space. The keys must agree before `firstWord`, but must not all be equal.
  */
 function distribute(
-  index: Index,
+  index: LsmIndex,
   source: Uint32Array,
   target: Uint32Array,
   from: number,
@@ -80,7 +80,7 @@ function distribute(
   }
 }
 
-function insert(index: Index, entries: Uint32Array, from: number, end: number): void {
+function insert(index: LsmIndex, entries: Uint32Array, from: number, end: number): void {
   const { entryWords, keyWords } = index;
   for (let next = from + entryWords; next < end; next += entryWords) {
     for (let at = next; at > from; at -= entryWords) {

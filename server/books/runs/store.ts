@@ -1,11 +1,11 @@
 import type { Database } from 'better-sqlite3';
 import { wordsOf } from '../../../ledger/words.ts';
-import { BooksDamage } from '../file/checksums/damage.ts';
-import type { Table } from '../file/checksums/table.ts';
+import { BooksDamage } from '../file/checksums/corruption-error.ts';
+import type { CheckedTable } from '../file/checksums/table.ts';
 import { tableOf } from '../file/checksums/tables.ts';
-import { Block, fitsCrc } from './block.ts';
-import { compare, type Index, type Key, keyAfter } from './entries.ts';
-import type { Run, Span } from './list.ts';
+import { fitsCrc, RunBlock } from './block.ts';
+import { compare, keyAfter, type LsmIndex, type RunKey } from './entries.ts';
+import type { Run, RunSpan } from './list.ts';
 import { type Fence, Segment } from './segment.ts';
 import { sortEntries } from './sort.ts';
 
@@ -13,18 +13,18 @@ import { sortEntries } from './sort.ts';
  * One step of a k-way merge of LSM runs: the blocks, from all inputs, that have keys from the
  * current position through `last`.
  */
-export interface Slice {
+export interface RunSlice {
   /** The blocks whose last key is at most `last`, ordered by their last keys. */
-  readonly ending: Part[];
+  readonly ending: BlockRef[];
   /** The blocks that start at or before the key `last` and continue beyond it. */
-  readonly crossing: Part[];
+  readonly partial: BlockRef[];
   readonly last: Uint32Array;
   /** Whether this is the final slice: no input has entries after `last`. */
   readonly isLast: boolean;
 }
 
 /** A reference to a block of an LSM run. Only its entries with keys from `start` on count. */
-export interface Part {
+export interface BlockRef {
   readonly fence: Fence;
   readonly start: Uint32Array;
 }
@@ -38,8 +38,8 @@ export type NextKey = (key: Uint32Array) => Uint32Array;
  */
 export class RunStore {
   readonly #file: string;
-  readonly #segments: Table;
-  readonly #blocks: Table;
+  readonly #segments: CheckedTable;
+  readonly #blocks: CheckedTable;
 
   constructor(database: Database) {
     this.#file = database.name;
@@ -51,25 +51,25 @@ export class RunStore {
    * Reads the segment that contains the run's first entry at or after `key`. `key` must not be
    * beyond the run's last key.
    */
-  segment(index: Index, { number }: Run, key: Key): Segment {
+  segment(index: LsmIndex, { number }: Run, key: RunKey): Segment {
     const [row] = this.#segments.rows({ start: [number, keyBytes(key)], limit: 1 });
     const bytes = Number(row?.[0]) === number ? row![2] : undefined;
-    const isSound = bytes instanceof Buffer && fitsCrc(bytes, number);
-    const segment = isSound ? new Segment(index, wordsOf(bytes)) : null;
-    if (segment?.answersFor(key)) return segment;
-    const fault = bytes === undefined || isSound ? 'is missing' : 'fails its CRC-32';
+    const isIntact = bytes instanceof Buffer && fitsCrc(bytes, number);
+    const segment = isIntact ? new Segment(index, wordsOf(bytes)) : null;
+    if (segment?.covers(key)) return segment;
+    const fault = bytes === undefined || isIntact ? 'is missing' : 'fails its CRC-32';
     const name = `the segment of run ${number} for ${index.name} ${keyBytes(key).toString('hex')}`;
     throw new BooksDamage(this.#file, 'run_segment', `${name} ${fault}`);
   }
 
-  block(index: Index, { place, count }: Fence): Block {
+  block(index: LsmIndex, { place, count }: Fence): RunBlock {
     const bytes = this.#blocks.get(place)?.[1];
-    if (bytes instanceof Buffer && fitsCrc(bytes, place)) return new Block(index, bytes, count);
+    if (bytes instanceof Buffer && fitsCrc(bytes, place)) return new RunBlock(index, bytes, count);
     const fault = bytes === undefined ? 'is missing' : 'fails its CRC-32';
     throw new BooksDamage(this.#file, 'run_block', `block ${place} of ${index.name} ${fault}`);
   }
 
-  *segments(index: Index, { run, start, last }: Span): Generator<Segment> {
+  *segments(index: LsmIndex, { run, start, last }: RunSpan): Generator<Segment> {
     for (let key = start; compare(key, 0, last, 0, index.keyWords) <= 0; ) {
       const segment = this.segment(index, run, key);
       yield segment;
@@ -77,11 +77,11 @@ export class RunStore {
     }
   }
 
-  *parts(index: Index, span: Span, next: NextKey = keyAfter): Generator<Part, undefined> {
+  *parts(index: LsmIndex, span: RunSpan, next: NextKey = keyAfter): Generator<BlockRef, undefined> {
     const { run, start, last } = span;
     let segment: Segment | null = null;
     for (let key = start; compare(key, 0, last, 0, index.keyWords) <= 0; ) {
-      if (!segment?.answersFor(key)) segment = this.segment(index, run, key);
+      if (!segment?.covers(key)) segment = this.segment(index, run, key);
       const fence: Fence = segment.fence(segment.reaching(key));
       yield { fence, start };
       key = next(fence.last);
@@ -92,11 +92,16 @@ export class RunStore {
    * Returns the first step of a k-way merge of `spans`: the key range in which up to `blocks`
    * blocks end. Returns null if the spans are empty.
    */
-  slice(index: Index, spans: readonly Span[], blocks: number, next?: NextKey): Slice | null {
+  slice(
+    index: LsmIndex,
+    spans: readonly RunSpan[],
+    blocks: number,
+    next?: NextKey,
+  ): RunSlice | null {
     const { keyWords } = index;
     const sources = spans.map((span) => this.parts(index, span, next));
     const heads = sources.map((source) => source.next().value);
-    const ending: Part[] = [];
+    const ending: BlockRef[] = [];
     while (ending.length < blocks) {
       let least = -1;
       for (let i = 0; i < heads.length; i++) {
@@ -110,14 +115,14 @@ export class RunStore {
     if (last === undefined) return null;
     const left = heads.filter((head) => head !== undefined);
     const crossing = left.filter(({ fence }) => compare(fence.first, 0, last, 0, keyWords) <= 0);
-    return { ending, crossing, last, isLast: left.length === 0 };
+    return { ending, partial: crossing, last, isLast: left.length === 0 };
   }
 
   /**
    * Returns the entries of these blocks with keys through `last`, sorted. The result may be
    * overwritten by the next `sortEntries`.
    */
-  entries(index: Index, parts: readonly Part[], last: Key): Uint32Array {
+  entries(index: LsmIndex, parts: readonly BlockRef[], last: RunKey): Uint32Array {
     const count = parts.reduce((sum, { fence }) => sum + fence.count, 0);
     const entries = new Uint32Array(count * index.entryWords);
     let to = 0;
@@ -130,12 +135,16 @@ export class RunStore {
   }
 }
 
-function endsBefore({ keyWords }: Index, { fence: a }: Part, { fence: b }: Part): boolean {
+function endsBefore(
+  { keyWords }: LsmIndex,
+  { fence: a }: BlockRef,
+  { fence: b }: BlockRef,
+): boolean {
   return compare(a.words, a.lastAt, b.words, b.lastAt, keyWords) < 0;
 }
 
 /** Returns an index key as big-endian bytes, the form in which SQLite compares it. */
-export function keyBytes(key: Key): Buffer {
+export function keyBytes(key: RunKey): Buffer {
   const bytes = Buffer.allocUnsafe(key.length * 4);
   for (let word = 0; word < key.length; word++) bytes.writeUInt32BE(key[word]!, word * 4);
   return bytes;

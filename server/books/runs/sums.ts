@@ -1,4 +1,4 @@
-import { HISTORY, type Index, transferEntries } from './entries.ts';
+import { HISTORY, type LsmIndex, transferEntries } from './entries.ts';
 
 /**
  * Compares the indexes of transfers with the transfer rows without lookups, by a multiset hash. It
@@ -6,7 +6,7 @@ import { HISTORY, type Index, transferEntries } from './entries.ts';
  * entries. Both 32-bit sums must end at 0.
  */
 export class EntrySums {
-  readonly #sums = new Map<Index, Int32Array>();
+  readonly #sums = new Map<LsmIndex, Int32Array>();
 
   addRows(rows: Uint32Array): void {
     for (const [index, entries] of transferEntries(rows))
@@ -17,16 +17,16 @@ export class EntrySums {
    * Subtracts the hashes of stored index entries. Only entries with timestamps in (`after`, `upTo`]
    * count.
    */
-  takeEntries(index: Index, entries: Uint32Array, after: bigint, upTo: bigint): void {
+  subtract(index: LsmIndex, entries: Uint32Array, after: bigint, upTo: bigint): void {
     // The history can't be derived from single rows. `rowSum` in the table `meta` covers it.
     if (index !== HISTORY) this.#add(index, entries, -1, after < 0n ? 0n : after, upTo);
   }
 
-  agrees(index: Index): boolean {
+  agrees(index: LsmIndex): boolean {
     return this.#sums.get(index)?.every((sum) => sum === 0) ?? true;
   }
 
-  #add(index: Index, entries: Uint32Array, sign: number, after: bigint, upTo: bigint): void {
+  #add(index: LsmIndex, entries: Uint32Array, sign: number, after: bigint, upTo: bigint): void {
     const { entryWords, valueWords } = index;
     const [afterHi, afterLo] = [Number(after >> 32n), Number(after & 0xffff_ffffn)];
     const [upToHi, upToLo] = [Number(upTo >> 32n), Number(upTo & 0xffff_ffffn)];

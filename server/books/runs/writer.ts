@@ -1,17 +1,17 @@
 import type { Database } from 'better-sqlite3';
 import type { Horizon } from '../../../ledger/horizon.ts';
 import { invariant } from '../../../ledger/invariant.ts';
-import { pick } from '../../core/books/row.ts';
-import type { Table } from '../file/checksums/table.ts';
+import { filterRows } from '../../core/books/row.ts';
+import type { CheckedTable } from '../file/checksums/table.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 import { chunks, slice } from '../file/columns.ts';
-import { BLOCK_ENTRIES, type Block, packBlock } from './block.ts';
-import { compare, HISTORY, IDS, type Index } from './entries.ts';
+import { BLOCK_ENTRIES, packBlock, type RunBlock } from './block.ts';
+import { compare, HISTORY, IDS, type LsmIndex } from './entries.ts';
 import { inputSpans, type Run, type RunList, readList, spansOf, writeList } from './list.ts';
 import { type Fence, fenceOf, hashOf, packSegment, type Segment } from './segment.ts';
 import { WRITE_SIZES, type WriteSizes } from './sizes.ts';
 import { sortEntries } from './sort.ts';
-import { keyBytes, type Part, RunStore, type Slice } from './store.ts';
+import { type BlockRef, keyBytes, type RunSlice, RunStore } from './store.ts';
 
 /**
  * Maximum number of blocks per run that are searched for duplicates of new entries. Compaction
@@ -31,8 +31,8 @@ export class RunWriter {
   readonly #heldBelow: number;
   readonly #list: RunList;
   readonly #store: RunStore;
-  readonly #blocks: Table;
-  readonly #segments: Table;
+  readonly #blocks: CheckedTable;
+  readonly #segments: CheckedTable;
 
   /**
    * Runs numbered below `heldBelow` are exempt from compaction, because a snapshot is reading them.
@@ -51,7 +51,7 @@ export class RunWriter {
    * Adds entries to an index as a new run, and advances its compactions. They must be newer than
    * all stored entries with the same value. `entries` may be overwritten.
    */
-  add(index: Index, entries: Uint32Array): void {
+  add(index: LsmIndex, entries: Uint32Array): void {
     if (entries.length === 0) return;
     invariant(entries.length % index.entryWords === 0, 'the last entry is not whole');
     const runs = this.#runsOf(index);
@@ -75,7 +75,7 @@ export class RunWriter {
    * Returns a function that appends sorted entries to a new run, which becomes the index's oldest.
    * They must be older than all stored entries with the same value.
    */
-  beginOldest(index: Index): (sorted: Uint32Array) => void {
+  beginOldest(index: LsmIndex): (sorted: Uint32Array) => void {
     const run = this.#newRun(WORD_MAX, 0, []);
     return (sorted) => {
       if (sorted.length === 0) return;
@@ -91,7 +91,7 @@ export class RunWriter {
    * false if no such run is left.
    */
   prune(
-    index: Index,
+    index: LsmIndex,
     { epoch, row }: Horizon,
     stays: (entries: Uint32Array, at: number) => boolean,
   ): boolean {
@@ -111,11 +111,15 @@ export class RunWriter {
     return true;
   }
 
-  #pruneSlice(index: Index, run: Run, stays: (entries: Uint32Array, at: number) => boolean): void {
+  #pruneSlice(
+    index: LsmIndex,
+    run: Run,
+    stays: (entries: Uint32Array, at: number) => boolean,
+  ): void {
     const blocks = this.#sizes.sliceBlocksMin;
     const { ending, last, isLast } = this.#store.slice(index, inputSpans(run), blocks)!;
     const all = this.#store.entries(index, ending, last).slice();
-    const entries = pick(all, index.entryWords, (at) => stays(all, at));
+    const entries = filterRows(all, index.entryWords, (at) => stays(all, at));
     let fences = ending.map(({ fence }) => fence);
     if (entries.length < all.length) {
       for (const { place } of fences) this.#drop(place);
@@ -132,22 +136,22 @@ export class RunWriter {
    * Spot-checks that the entries are not yet in the index, and throws if it finds one. `entries`
    * may be overwritten.
    */
-  assertNew(index: Index, entries: Uint32Array): void {
+  assertNew(index: LsmIndex, entries: Uint32Array): void {
     const { entryWords, keyWords, uniqueWords } = index;
     const sorted = sortEntries(index, entries);
     const key = new Uint32Array(keyWords);
     const found = new Uint32Array(entryWords);
     for (const { run, start, last } of spansOf(this.#list.runs[index.name] ?? [])) {
       let segment: Segment | null = null;
-      let at = placeOf(index, sorted, start, 0, uniqueWords);
+      let at = seek(index, sorted, start, 0, uniqueWords);
       for (let blocks = 0; blocks < CHECKED_BLOCKS && at < sorted.length; blocks++) {
         key.set(sorted.subarray(at, at + uniqueWords));
         const from = compare(key, 0, start, 0, keyWords) < 0 ? start : key;
         if (compare(from, 0, last, 0, keyWords) > 0) break;
-        if (!segment?.answersFor(from)) segment = this.#store.segment(index, run, from);
+        if (!segment?.covers(from)) segment = this.#store.segment(index, run, from);
         const fence = segment.fence(segment.reaching(from));
-        let block: Block | null = null;
-        at = Math.max(at, placeOf(index, sorted, fence.words, fence.firstAt, uniqueWords));
+        let block: RunBlock | null = null;
+        at = Math.max(at, seek(index, sorted, fence.words, fence.firstAt, uniqueWords));
         for (let left = BLOCK_ENTRIES; at < sorted.length && left > 0; at += entryWords, left--) {
           if (compare(sorted, at, fence.words, fence.lastAt, uniqueWords) > 0) break;
           if (!fence.mayHave(hashOf(index, sorted, at))) continue;
@@ -155,7 +159,7 @@ export class RunWriter {
           key.set(sorted.subarray(at, at + uniqueWords));
           const entry = block.countBelow(key, false);
           block.unpack(entry, entry + 1, found, 0);
-          if (isSame(index, found, 0, sorted, at)) taken(index);
+          if (isSame(index, found, 0, sorted, at)) duplicate(index);
         }
       }
     }
@@ -165,7 +169,7 @@ export class RunWriter {
     writeList(this.#database, this.#list, transferCount);
   }
 
-  #runsOf({ name }: Index): Run[] {
+  #runsOf({ name }: LsmIndex): Run[] {
     this.#list.runs[name] ??= [];
     return this.#list.runs[name];
   }
@@ -198,7 +202,7 @@ export class RunWriter {
    * Does one step of a compaction: moves about `blocks` blocks of entries from the run's inputs
    * into the run.
    */
-  #merge(index: Index, run: Run, blocks: number): void {
+  #merge(index: LsmIndex, run: Run, blocks: number): void {
     const next = this.#store.slice(index, inputSpans(run), blocks)!;
     const { kept, entries } = this.#take(index, next);
     // Delete first, so that the new blocks reuse the freed pages and each page is written once.
@@ -209,7 +213,7 @@ export class RunWriter {
     const fences: Fence[] = [];
     let from = 0;
     for (const { fence } of kept) {
-      const end = placeOf(index, entries, fence.words, fence.firstAt, index.keyWords);
+      const end = seek(index, entries, fence.words, fence.firstAt, index.keyWords);
       if (end > from) fences.push(...this.#writeBlocks(index, entries.subarray(from, end)));
       fences.push(fence);
       from = end;
@@ -233,9 +237,12 @@ export class RunWriter {
    * is in their key range, and the sorted entries of all other blocks. Ascending keys are thus
    * written only once.
    */
-  #take(index: Index, { ending, crossing, last }: Slice): { kept: Part[]; entries: Uint32Array } {
+  #take(
+    index: LsmIndex,
+    { ending, partial, last }: RunSlice,
+  ): { kept: BlockRef[]; entries: Uint32Array } {
     const { keyWords } = index;
-    let kept: Part[] = [];
+    let kept: BlockRef[] = [];
     for (const part of ending) {
       const { words, firstAt, count } = part.fence;
       const before = kept.at(-1)?.fence;
@@ -251,10 +258,10 @@ export class RunWriter {
     // The blocks in `kept` don't overlap, so the second iteration drops none.
     for (;;) {
       const keeps = new Set(kept);
-      const others = [...ending.filter((part) => !keeps.has(part)), ...crossing];
+      const others = [...ending.filter((part) => !keeps.has(part)), ...partial];
       const entries = this.#store.entries(index, others, last);
       kept = kept.filter(({ fence }) => {
-        const at = placeOf(index, entries, fence.words, fence.firstAt, keyWords);
+        const at = seek(index, entries, fence.words, fence.firstAt, keyWords);
         return (
           at === entries.length || compare(entries, at, fence.words, fence.lastAt, keyWords) > 0
         );
@@ -263,10 +270,10 @@ export class RunWriter {
     }
   }
 
-  #writeBlocks(index: Index, entries: Uint32Array): Fence[] {
+  #writeBlocks(index: LsmIndex, entries: Uint32Array): Fence[] {
     const { entryWords } = index;
     for (let at = entryWords; at < entries.length; at += entryWords) {
-      if (isSame(index, entries, at - entryWords, entries, at)) taken(index);
+      if (isSame(index, entries, at - entryWords, entries, at)) duplicate(index);
     }
     const blocks = chunks(entries.length / entryWords, this.#sizes.blockEntries);
     return Array.from(blocks, ([from, count]) => {
@@ -278,14 +285,14 @@ export class RunWriter {
   }
 
   /** Appends stored blocks to a run, by writing segments with their fence pointers. */
-  #extend(index: Index, run: Run, fences: readonly Fence[]): void {
+  #extend(index: LsmIndex, run: Run, fences: readonly Fence[]): void {
     const { keyWords } = index;
     let last: Uint32Array = Uint32Array.from(run.last);
     for (const [from, count] of chunks(fences.length, this.#sizes.segmentBlocks)) {
       const some = fences.slice(from, from + count);
       const segment = packSegment(index, run.number, last, some);
       for (const fence of some) {
-        if (run.count > 0 && isSame(index, last, 0, fence.words, fence.firstAt)) taken(index);
+        if (run.count > 0 && isSame(index, last, 0, fence.words, fence.firstAt)) duplicate(index);
         const order = run.count > 0 ? compare(last, 0, fence.words, fence.firstAt, keyWords) : -1;
         invariant(order < 0, 'the blocks of a run overlap');
         last = fence.last;
@@ -298,11 +305,11 @@ export class RunWriter {
   }
 }
 
-export function taken({ name }: Index): never {
+export function duplicate({ name }: LsmIndex): never {
   throw new Error(`an entry of ${name} is in the books already`);
 }
 
-function widenTimes({ valueWords, entryWords }: Index, run: Run, entries: Uint32Array): void {
+function widenTimes({ valueWords, entryWords }: LsmIndex, run: Run, entries: Uint32Array): void {
   let { since, until } = run;
   for (let at = valueWords; at < entries.length; at += entryWords) {
     if (entries[at]! < since) since = entries[at]!;
@@ -315,7 +322,13 @@ function widenTimes({ valueWords, entryWords }: Index, run: Run, entries: Uint32
  * Whether two entries are duplicates. It compares from the last word, where sorted neighbours are
  * most likely to differ.
  */
-function isSame(index: Index, a: Uint32Array, aAt: number, b: Uint32Array, bAt: number): boolean {
+function isSame(
+  index: LsmIndex,
+  a: Uint32Array,
+  aAt: number,
+  b: Uint32Array,
+  bAt: number,
+): boolean {
   for (let word = index.uniqueWords - 1; word >= 0; word--) {
     if (a[aAt + word] !== b[bAt + word]) return false;
   }
@@ -333,8 +346,8 @@ function levelOf({ count, inputs }: Run, { levelEntriesMin, mergedRuns }: WriteS
  * Returns the word offset of the first sorted entry that is not below the key at `key[at]`,
  * comparing `words` words (a lower bound).
  */
-function placeOf(
-  { entryWords }: Index,
+function seek(
+  { entryWords }: LsmIndex,
   entries: Uint32Array,
   key: Uint32Array,
   at: number,

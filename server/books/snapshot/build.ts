@@ -39,7 +39,7 @@ export class SqliteBuild implements BooksBuild {
     void this.#plan.free.then(() => {
       if (this.#isOver) return;
       this.#thread = new SnapshotThread(this.#plan.task);
-      this.#thread.ask({ kind: 'open' }, [], (answer) => this.#tellHas(answer, done));
+      this.#thread.send({ kind: 'open' }, [], (reply) => this.#reportHas(reply, done));
     });
   }
 
@@ -49,17 +49,17 @@ export class SqliteBuild implements BooksBuild {
     // Only a whole buffer can be transferred to the thread, so copy a partial view first.
     const whole = rows.byteLength === rows.buffer.byteLength ? rows : rows.slice();
     const buffer = whole.buffer as ArrayBuffer;
-    this.#open.ask({ kind: 'add', chunk: { table, rows: whole } }, [buffer], ({ error }) =>
+    this.#open.send({ kind: 'add', chunk: { table, rows: whole } }, [buffer], ({ error }) =>
       done(error && errorOf(error)),
     );
   }
 
   keep(state: BooksState, done: (error: Error | null, has: BooksState | null) => void): void {
-    this.#open.ask({ kind: 'keep', state }, [], (answer) => this.#tellHas(answer, done));
+    this.#open.send({ kind: 'keep', state }, [], (reply) => this.#reportHas(reply, done));
   }
 
   finish(state: BooksState, done: (error: Error | null) => void): void {
-    this.#open.ask({ kind: 'finish', state }, [], ({ error }) => done(error && errorOf(error)));
+    this.#open.send({ kind: 'finish', state }, [], ({ error }) => done(error && errorOf(error)));
   }
 
   install(done: (error: Error | null) => void): void {
@@ -85,12 +85,12 @@ export class SqliteBuild implements BooksBuild {
     return this.#thread;
   }
 
-  #tellHas(
-    answer: FromSnapshot,
+  #reportHas(
+    reply: FromSnapshot,
     done: (error: Error | null, has: BooksState | null) => void,
   ): void {
     this.bytes = statSync(this.#plan.task.file, { throwIfNoEntry: false })?.size ?? 0;
-    if (answer.error === null) done(null, answer.has ?? null);
-    else done(errorOf(answer.error), null);
+    if (reply.error === null) done(null, reply.has ?? null);
+    else done(errorOf(reply.error), null);
   }
 }

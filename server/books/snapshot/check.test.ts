@@ -1,6 +1,6 @@
 import Sqlite from 'better-sqlite3';
 import { expect, test } from 'vitest';
-import { BooksDamage } from '../file/checksums/damage.ts';
+import { BooksDamage } from '../file/checksums/corruption-error.ts';
 import { isCorruption } from '../file/corruption.ts';
 import { packBlock } from '../runs/block.ts';
 import { IDS } from '../runs/entries.ts';

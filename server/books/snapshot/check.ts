@@ -36,7 +36,7 @@ export function* checkBooks(path: string, partRows: number): Generator<boolean> 
     for (const [name, sql] of objectsOf(file.database)) {
       // Objects that an operator has added are harmless.
       if ((modelObjects().get(name) ?? sql) !== sql)
-        throw file.damage('sqlite_schema', `${name} has changed`);
+        throw file.corrupt('sqlite_schema', `${name} has changed`);
     }
     for (const _ of tablesOf(file.database).check()) yield true;
     yield* checkAccountIds(file);
@@ -52,7 +52,7 @@ function* checkAccountIds(file: CheckedFile): Generator<boolean> {
   for (const rows of tables.get('account_row').pages<[bigint, Buffer]>()) {
     const areFound = () => rows.every(([, row]) => probeAccount(file, wordsOf(row)) !== null);
     if (!tables.atomically(areFound))
-      throw file.damage('account_row', 'its index lacks an account');
+      throw file.corrupt('account_row', 'its index lacks an account');
     yield true;
   }
 }
@@ -113,9 +113,10 @@ function* checkIndexes(
       const read = () => runs.reading(() => runs.from(index, start, ENTRIES_AT_ONCE));
       const entries = file.reading(index.name, read);
       if (entries.length === 0) break;
-      sums.takeEntries(index, entries, after, upTo);
+      sums.subtract(index, entries, after, upTo);
       start = keyAfter(entries.subarray(-index.entryWords).subarray(0, index.keyWords));
     }
-    if (!sums.agrees(index)) throw file.damage(index.name, 'its entries are not those of the rows');
+    if (!sums.agrees(index))
+      throw file.corrupt(index.name, 'its entries are not those of the rows');
   }
 }

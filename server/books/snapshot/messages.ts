@@ -1,8 +1,8 @@
 import type {
   BooksChunk,
-  BooksOffer,
   BooksState,
   SnapshotForm,
+  SnapshotOffer,
 } from '../../core/books/snapshot.ts';
 
 /**
@@ -59,7 +59,7 @@ export type ToSnapshot =
 export type FromSnapshot =
   | {
       readonly error: null;
-      readonly offer?: BooksOffer;
+      readonly offer?: SnapshotOffer;
       readonly has?: BooksState;
       readonly chunk?: BooksChunk | null;
     }

@@ -5,7 +5,7 @@ import type { BooksChunk } from '../../core/books/snapshot.ts';
 import { BaseReader } from '../file/base.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { AuditReader } from '../read/audit-reader.ts';
-import { Kept } from '../read/kept.ts';
+import { KeptReader } from '../read/kept-reader.ts';
 import { SnapshotRows } from './rows.ts';
 
 /**
@@ -22,11 +22,11 @@ export function* newBase(
   const source = new AuditReader(path);
   try {
     const reader = new BaseReader(file.database);
-    const [former, after, horizon] = [reader.base, reader.row, new Horizon(reader.horizon!)];
+    const [previous, after, horizon] = [reader.base, reader.row, new Horizon(reader.horizon!)];
     yield* computeBase({
       horizon,
-      former,
-      stored: former && reader.stored(former),
+      previous,
+      stored: previous && reader.stored(previous),
       source,
       saltKey,
       hasher,
@@ -35,9 +35,9 @@ export function* newBase(
         yield* rows.transfers(after, horizon.row, Number.POSITIVE_INFINITY);
         yield* rows.requested(after, horizon.row);
         yield* rows.history(after, horizon.row);
-        yield* rows.events(former?.eventCount ?? 0, eventCount);
+        yield* rows.events(previous?.eventCount ?? 0, eventCount);
       },
-      kept: (extent) => new Kept(file, extent).chunks(),
+      kept: (extent) => new KeptReader(file, extent).chunks(),
     });
   } finally {
     source.close();

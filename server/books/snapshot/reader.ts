@@ -1,4 +1,4 @@
-import { type BasePart, partsOf } from '../../../ledger/audit/base.ts';
+import { type BasePart, basePartsOf } from '../../../ledger/audit/base.ts';
 import { invariant } from '../../../ledger/invariant.ts';
 import {
   CHANNEL_ROW_WORDS,
@@ -13,12 +13,12 @@ import { type BooksBase, encodeBase } from '../../core/books/base.ts';
 import { partChunks } from '../../core/books/new-base.ts';
 import {
   type BooksChunk,
-  type BooksOffer,
   type BooksState,
+  chunkRowsMax,
   chunksOf,
-  copyRowsMax,
   isPartNext,
   type SnapshotForm,
+  type SnapshotOffer,
   SnapshotTable,
   takesRuns,
 } from '../../core/books/snapshot.ts';
@@ -35,7 +35,7 @@ import {
   readSeals,
   readSmallTable,
 } from '../read/image-reader.ts';
-import { Kept } from '../read/kept.ts';
+import { KeptReader } from '../read/kept-reader.ts';
 import { PendingReader } from '../read/pending-reader.ts';
 import { type RunList, readList } from '../runs/list.ts';
 import { SnapshotRows } from './rows.ts';
@@ -55,7 +55,7 @@ const UNINDEXED_PART_TIMES = 4;
  * needs, in one read transaction.
  */
 export class SnapshotReader {
-  readonly offer: BooksOffer;
+  readonly offer: SnapshotOffer;
   readonly #file: CheckedFile;
   readonly #archive: BaseReader;
   readonly #base: BooksBase | null;
@@ -142,8 +142,8 @@ export class SnapshotReader {
   *#baseChunks(): Generator<BooksChunk> {
     const base = this.#base!;
     yield { table: SnapshotTable.base, rows: encodeBase(base) };
-    yield* partChunks(partsOf(this.#archive.stored(base)).map((part): BasePart[] => [part]));
-    yield* new Kept(this.#file, base).chunks();
+    yield* partChunks(basePartsOf(this.#archive.stored(base)).map((part): BasePart[] => [part]));
+    yield* new KeptReader(this.#file, base).chunks();
   }
 
   /**
@@ -176,12 +176,12 @@ export class SnapshotReader {
       yield* chunksOf(SnapshotTable.accounts, accounts);
     }
     yield* this.#transfers(LAST);
-    for (const pendings of new PendingReader(file).all(copyRowsMax(SnapshotTable.pendings))) {
+    for (const pendings of new PendingReader(file).all(chunkRowsMax(SnapshotTable.pendings))) {
       yield { table: SnapshotTable.pendings, rows: pendings };
     }
     yield* rows.requested(after, LAST);
     yield* rows.history(after, LAST);
-    yield* this.#burnt();
+    yield* this.#failedIds();
     const small = [
       [SnapshotTable.opened, 'opened', OPEN_ROW_WORDS],
       [SnapshotTable.decisions, 'decision', DECISION_ROW_WORDS],
@@ -194,9 +194,9 @@ export class SnapshotReader {
     yield* rows.events(this.#afterEvent, this.offer.state.eventCount);
   }
 
-  *#burnt(): Generator<BooksChunk> {
-    const table = SnapshotTable.burnt;
-    const max = copyRowsMax(table);
+  *#failedIds(): Generator<BooksChunk> {
+    const table = SnapshotTable.failedIds;
+    const max = chunkRowsMax(table);
     let rows: Uint32Array[] = [];
     for (const columns of tableOf(this.#file.database, 'transfer_id').each<FailedIdColumns>()) {
       if (rows.push(this.#failedIdRow(columns)) < max) continue;
@@ -211,7 +211,7 @@ export class SnapshotReader {
     row.set(idWords(id), FailedIdRowWord.id);
     writeU64(row, FailedIdRowWord.timestamp, timestamp);
     if (failedIdCrc(row, 0) === Number(burnt)) return row;
-    throw this.#file.damage('transfer_id', `the burnt id of ${timestamp} fails its CRC-32`);
+    throw this.#file.corrupt('transfer_id', `the burnt id of ${timestamp} fails its CRC-32`);
   }
 }
 

@@ -7,8 +7,8 @@ import {
 } from '../../../ledger/layout.ts';
 import {
   type BooksChunk,
+  chunkRowsMax,
   chunksOf,
-  copyRowsMax,
   SnapshotTable,
 } from '../../core/books/snapshot.ts';
 import { u64At } from '../../core/words.ts';
@@ -48,7 +48,7 @@ export class SnapshotRows {
     const stored = new StoredRows(this.#file);
     let last = after;
     for (let count = 0; count < rowsMax; ) {
-      const limit = Math.min(copyRowsMax(SnapshotTable.transfers), rowsMax - count);
+      const limit = Math.min(chunkRowsMax(SnapshotTable.transfers), rowsMax - count);
       const rows = stored.within({ from: last + 1n, to: upTo, limit });
       if (rows.length === 0) return last;
       last = u64At(rows, rows.length - TRANSFER_ROW_WORDS + TransferRowWord.rowTimestamp);
@@ -90,7 +90,7 @@ export class SnapshotRows {
 
   *requested(after: bigint, upTo: bigint): Generator<BooksChunk> {
     for (let last = after; ; ) {
-      const rows = requestedBetween(this.#file, last, upTo, copyRowsMax(SnapshotTable.requested));
+      const rows = requestedBetween(this.#file, last, upTo, chunkRowsMax(SnapshotTable.requested));
       if (rows.length === 0) return;
       last = u64At(rows, rows.length - REQUESTED_ROW_WORDS + RequestedRowWord.timestamp);
       yield { table: SnapshotTable.requested, rows };
@@ -107,7 +107,7 @@ export class SnapshotRows {
       const rows = readEvents(
         this.#file,
         last,
-        Math.min(copyRowsMax(SnapshotTable.events), upTo - last),
+        Math.min(chunkRowsMax(SnapshotTable.events), upTo - last),
       );
       const count = rows.length / EVENT_ROW_WORDS;
       if (count === 0) return;
@@ -126,7 +126,7 @@ export class SnapshotRows {
     const { entryWords, keyWords } = HISTORY;
     let start: Uint32Array = new Uint32Array(keyWords);
     // Compaction may move entries between two reads, but doesn't change their order.
-    const read = () => runs.from(HISTORY, start, copyRowsMax(SnapshotTable.history), after, upTo);
+    const read = () => runs.from(HISTORY, start, chunkRowsMax(SnapshotTable.history), after, upTo);
     for (let quiet = 0; ; ) {
       const entries = this.#file.reading('history', () => runs.reading(read));
       if (entries.length === 0) return;

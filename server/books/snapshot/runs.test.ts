@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import {
   type BooksChunk,
-  type BooksOffer,
   type SnapshotForm,
+  type SnapshotOffer,
   SnapshotTable,
 } from '../../core/books/snapshot.ts';
 import { MadeBooks, newFile, rowsIn, UNIT } from '../testing/made-books.ts';
@@ -28,7 +28,7 @@ function begin(file: string) {
 interface Options {
   partRows?: number;
   form?: SnapshotForm;
-  change?: (chunks: Iterable<BooksChunk>, offer: BooksOffer) => Iterable<BooksChunk>;
+  change?: (chunks: Iterable<BooksChunk>, offer: SnapshotOffer) => Iterable<BooksChunk>;
 }
 
 /**

@@ -7,16 +7,16 @@
 
 import type { Database } from 'better-sqlite3';
 import { wordsOf } from '../../../ledger/words.ts';
-import { pick } from '../../core/books/row.ts';
+import { filterRows } from '../../core/books/row.ts';
 import { type BooksChunk, SnapshotTable } from '../../core/books/snapshot.ts';
-import { differs } from '../../core/books/snapshot-totals.ts';
+import { snapshotDiffers } from '../../core/books/snapshot-totals.ts';
 import { addSums, historySum } from '../../core/books/sum.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
-import { BooksDamage } from '../file/checksums/damage.ts';
-import type { Key } from '../file/checksums/table.ts';
+import { BooksDamage } from '../file/checksums/corruption-error.ts';
+import type { TableKey } from '../file/checksums/table.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 import { fitsCrc } from '../runs/block.ts';
-import { HISTORY, historyRows, INDEXES, type Index, timestampOf } from '../runs/entries.ts';
+import { HISTORY, historyRows, INDEXES, type LsmIndex, timestampOf } from '../runs/entries.ts';
 import { type RunList, spansOf, writeList } from '../runs/list.ts';
 import { Segment } from '../runs/segment.ts';
 import { keyBytes, RunStore } from '../runs/store.ts';
@@ -34,14 +34,14 @@ export function* runChunks(file: CheckedFile, list: RunList): Generator<BooksChu
     [SnapshotTable.runBlocks, 'run_block', [list.nextNumber - 1]],
   ] as const;
   for (const [table, name, end] of tables) {
-    for (let after: Key | undefined; ; ) {
+    for (let after: TableKey | undefined; ; ) {
       const all = tableOf(file.database, name)
         .each({ after, end })
-        .map((row): [...StoredValue, Key] => [row[0] as bigint, row.at(-1) as Buffer, row]);
+        .map((row): [...StoredValue, TableKey] => [row[0] as bigint, row.at(-1) as Buffer, row]);
       const values = file.reading(name, () => firstValues(all));
       if (values.length === 0) break;
       for (const [key, bytes] of values) {
-        if (!fitsCrc(bytes, Number(key))) throw file.damage(name, `row ${key} fails its CRC-32`);
+        if (!fitsCrc(bytes, Number(key))) throw file.corrupt(name, `row ${key} fails its CRC-32`);
       }
       after = values.at(-1)![2];
       yield { table, rows: packValues(values) };
@@ -56,7 +56,7 @@ export function* runChunks(file: CheckedFile, list: RunList): Generator<BooksChu
 export class CopiedRuns {
   readonly #database: Database;
   readonly #list: RunList;
-  readonly #indexOfRun = new Map<number, Index>();
+  readonly #indexOfRun = new Map<number, LsmIndex>();
   /**
    * Tally of the segments and blocks received (`places` sums the blocks' numbers), minus those that
    * the list of runs refers to. All must end at 0.
@@ -77,7 +77,7 @@ export class CopiedRuns {
     for (const [run, bytes] of valuesIn(chunk)) {
       const index = this.#indexOfRun.get(Number(run));
       if (index === undefined || !fitsCrc(bytes, Number(run)))
-        throw differs(`a segment of run ${run} is corrupt`);
+        throw snapshotDiffers(`a segment of run ${run} is corrupt`);
       table.insert(run, keyBytes(new Segment(index, wordsOf(bytes)).last), bytes);
       this.#unused.segments += 1;
     }
@@ -86,7 +86,8 @@ export class CopiedRuns {
   addBlocks(chunk: Uint32Array): void {
     const table = tableOf(this.#database, 'run_block');
     for (const [place, bytes] of valuesIn(chunk)) {
-      if (!fitsCrc(bytes, Number(place))) throw differs(`block ${place} of a run is corrupt`);
+      if (!fitsCrc(bytes, Number(place)))
+        throw snapshotDiffers(`block ${place} of a run is corrupt`);
       table.insert(place, bytes);
       this.#countBlock(Number(place), 1);
     }
@@ -100,7 +101,7 @@ export class CopiedRuns {
     try {
       return this.#walk(after);
     } catch (error) {
-      throw error instanceof BooksDamage ? differs(error.text) : error;
+      throw error instanceof BooksDamage ? snapshotDiffers(error.text) : error;
     }
   }
 
@@ -114,13 +115,17 @@ export class CopiedRuns {
           this.#countBlock(part.fence.place, -1);
           if (index !== HISTORY) continue;
           const all = store.entries(index, [part], span.last);
-          const later = pick(all, index.entryWords, (at) => timestampOf(index, all, at) > after);
+          const later = filterRows(
+            all,
+            index.entryWords,
+            (at) => timestampOf(index, all, at) > after,
+          );
           sum = addSums(sum, historySum(historyRows(later)));
         }
       }
     }
     if (Object.values(this.#unused).some((left) => left !== 0))
-      throw differs('the sorted runs are not those of their list');
+      throw snapshotDiffers('the sorted runs are not those of their list');
     return sum;
   }
 
@@ -133,7 +138,7 @@ export class CopiedRuns {
     this.#unused.places = (this.#unused.places + sign * place) | 0;
   }
 
-  #spans({ name }: Index) {
+  #spans({ name }: LsmIndex) {
     return spansOf(this.#list.runs[name] ?? []);
   }
 }

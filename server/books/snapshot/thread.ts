@@ -1,10 +1,10 @@
 import { Worker } from 'node:worker_threads';
 import { SNAPSHOT_WORKER } from '../../../package/files.ts';
-import type { BooksChunk, BooksOffer, BooksReading } from '../../core/books/snapshot.ts';
+import type { BooksChunk, SnapshotCursor, SnapshotOffer } from '../../core/books/snapshot.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { FromSnapshot, SnapshotTask, ToSnapshot } from './messages.ts';
 
-type Answered = (answer: FromSnapshot) => void;
+type OnReply = (reply: FromSnapshot) => void;
 
 /**
  * Request-reply wrapper around the worker thread for one snapshot task. Each task has its own
@@ -12,30 +12,30 @@ type Answered = (answer: FromSnapshot) => void;
  */
 export class SnapshotThread {
   readonly #worker: Worker;
-  readonly #waiting: Answered[] = [];
+  readonly #waiting: OnReply[] = [];
   #failure: FromSnapshot | null = null;
   #closed = false;
   readonly #exited: Promise<void>;
 
   constructor(task: SnapshotTask) {
     this.#worker = new Worker(SNAPSHOT_WORKER, { workerData: task });
-    this.#worker.on('message', (answer: FromSnapshot) => this.#answer(answer));
+    this.#worker.on('message', (reply: FromSnapshot) => this.#onReply(reply));
     this.#worker.on('error', (error) => this.#fail(String(error)));
     this.#worker.on('messageerror', (error) => this.#fail(String(error)));
     this.#worker.on('exit', (code) => this.#fail(`its thread ended with code ${code}`));
     this.#exited = new Promise((resolve) => this.#worker.on('exit', () => resolve()));
   }
 
-  ask(message: ToSnapshot, transfer: ArrayBuffer[], answered: Answered): void {
+  send(message: ToSnapshot, transfer: ArrayBuffer[], onReply: OnReply): void {
     if (this.#closed) throw new Error('this snapshot is closed');
     if (this.#failure !== null) {
       const failure = this.#failure;
       process.nextTick(() => {
-        if (!this.#closed) answered(failure);
+        if (!this.#closed) onReply(failure);
       });
       return;
     }
-    this.#waiting.push(answered);
+    this.#waiting.push(onReply);
     this.#worker.postMessage(message, transfer);
   }
 
@@ -50,15 +50,15 @@ export class SnapshotThread {
     return this.#exited;
   }
 
-  #answer(answer: FromSnapshot): void {
-    if (!this.#closed) this.#waiting.shift()?.(answer);
+  #onReply(reply: FromSnapshot): void {
+    if (!this.#closed) this.#waiting.shift()?.(reply);
   }
 
   #fail(text: string): void {
     this.#failure ??= {
       error: { code: 'copy_failed', message: `the snapshot transfer failed: ${text}` },
     };
-    for (const answered of this.#waiting.splice(0)) answered(this.#failure);
+    for (const onReply of this.#waiting.splice(0)) onReply(this.#failure);
   }
 }
 
@@ -68,7 +68,7 @@ export type ReadTask = Exclude<SnapshotTask, { readonly kind: 'build' }>;
  * Reads chunks from a unit's SQLite file in a worker thread: for a snapshot, a corruption check or
  * a new archive base.
  */
-export class SqliteReading implements BooksReading {
+export class SqliteReading implements SnapshotCursor {
   readonly #thread: SnapshotThread;
   readonly #onCorrupt: (corruption: string) => void;
   /** After `close`, resolves once the worker thread has exited. */
@@ -79,17 +79,17 @@ export class SqliteReading implements BooksReading {
     this.#onCorrupt = onCorrupt;
   }
 
-  open(done: (error: Error | null, offer: BooksOffer | null) => void): void {
-    this.#thread.ask({ kind: 'open' }, [], (answer) => {
-      if (answer.error === null) done(null, answer.offer ?? null);
-      else done(this.#errorOf(answer.error), null);
+  open(done: (error: Error | null, offer: SnapshotOffer | null) => void): void {
+    this.#thread.send({ kind: 'open' }, [], (reply) => {
+      if (reply.error === null) done(null, reply.offer ?? null);
+      else done(this.#errorOf(reply.error), null);
     });
   }
 
   next(done: (error: Error | null, chunk: BooksChunk | null) => void): void {
-    this.#thread.ask({ kind: 'next' }, [], (answer) => {
-      if (answer.error === null) done(null, answer.chunk ?? null);
-      else done(this.#errorOf(answer.error), null);
+    this.#thread.send({ kind: 'next' }, [], (reply) => {
+      if (reply.error === null) done(null, reply.chunk ?? null);
+      else done(this.#errorOf(reply.error), null);
     });
   }
 

@@ -2,7 +2,7 @@ import { parentPort, workerData } from 'node:worker_threads';
 import type { BooksChunk } from '../../core/books/snapshot.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { SNAPSHOT_PART_ROWS } from '../../core/limits.ts';
-import { copyInBackground, workInBackground } from '../../system/priority.ts';
+import { snapshotInBackground, workInBackground } from '../../system/priority.ts';
 import { isCorruption } from '../file/corruption.ts';
 import { checkBooks } from './check.ts';
 import { type FromSnapshot, MAY_PAUSE, type SnapshotTask, type ToSnapshot } from './messages.ts';
@@ -24,23 +24,23 @@ let last = Promise.resolve();
 const CHECK_MS = 50;
 
 if (task.kind === 'base') workInBackground();
-else copyInBackground();
+else snapshotInBackground();
 
 port.on('message', (message: ToSnapshot | 'close') => {
   if (message === 'close') process.exit(0);
   last = last.then(async () => {
-    let answer: FromSnapshot;
+    let reply: FromSnapshot;
     try {
-      answer = await answerTo(message);
+      reply = await replyTo(message);
     } catch (error) {
-      answer = { error: describe(error) };
+      reply = { error: describe(error) };
     }
-    const chunk = answer.error === null ? answer.chunk : null;
-    port.postMessage(answer, chunk ? [chunk.rows.buffer as ArrayBuffer] : []);
+    const chunk = reply.error === null ? reply.chunk : null;
+    port.postMessage(reply, chunk ? [chunk.rows.buffer as ArrayBuffer] : []);
   });
 });
 
-async function answerTo(message: ToSnapshot): Promise<FromSnapshot> {
+async function replyTo(message: ToSnapshot): Promise<FromSnapshot> {
   switch (message.kind) {
     case 'open':
       return open();

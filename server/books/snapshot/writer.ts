@@ -9,10 +9,10 @@ import {
   TRANSFER_ROW_WORDS,
   TransferWord,
 } from '../../../ledger/layout.ts';
-import { partsIn } from '../../core/books/base.ts';
-import { erasuresIn, hasAskedErasure } from '../../core/books/notes.ts';
+import { decodeBaseParts } from '../../core/books/base.ts';
+import { erasuresIn, hasUserErasure } from '../../core/books/notes.ts';
 import { type BooksChunk, type BooksState, SnapshotTable } from '../../core/books/snapshot.ts';
-import { differs, SnapshotTotals } from '../../core/books/snapshot-totals.ts';
+import { SnapshotTotals, snapshotDiffers } from '../../core/books/snapshot-totals.ts';
 import { concat, u64At } from '../../core/words.ts';
 import { syncPath } from '../../system/files/sync-path.ts';
 import {
@@ -55,7 +55,7 @@ import { valuesIn } from './stored-values.ts';
 const BACKUP_PAGES = 8_192;
 
 /** Tables with mutable rows. Only the final part of a snapshot carries them, in full. */
-const CHANGING = ['pending_row', 'opened', 'decision', 'channel', 'seal', 'transfer_id'] as const;
+const MUTABLE = ['pending_row', 'opened', 'decision', 'channel', 'seal', 'transfer_id'] as const;
 
 /**
  * Sentinel in run_list.transfer_count for a file that has not yet received its LSM runs. Readers
@@ -137,7 +137,7 @@ export class SnapshotWriter {
     const listed = Number(tableOf(database, 'run_list').only()[1]);
     this.#indexes = listed === LACKS_RUNS ? null : new BulkIndexes(database, sizes);
     database.exec('BEGIN');
-    this.#dropChanging();
+    this.#clearMutable();
     this.keep(this.#has);
   }
 
@@ -216,7 +216,7 @@ export class SnapshotWriter {
       case SnapshotTable.history:
         this.#indexes!.insertHistory(rows);
         break;
-      case SnapshotTable.burnt:
+      case SnapshotTable.failedIds:
         this.#indexes!.insertFailedId(rows);
         break;
       case SnapshotTable.opened:
@@ -229,13 +229,13 @@ export class SnapshotWriter {
         this.#insertWithCrc('channel', rows, CHANNEL_ROW_WORDS, ChannelRowWord.otherUnit, null);
         break;
       case SnapshotTable.seals:
-        this.#insertWithCrc('seal', rows, SEAL_ROW_WORDS, SealRowWord.epoch, SealRowWord.part);
+        this.#insertWithCrc('seal', rows, SEAL_ROW_WORDS, SealRowWord.epoch, SealRowWord.chunk);
         break;
       case SnapshotTable.events:
         this.#bulk.insertEvents(rows);
         this.#events = rows;
         this.#notes.put(erasuresIn(rows), rows);
-        this.#hasErased ||= hasAskedErasure(rows);
+        this.#hasErased ||= hasUserErasure(rows);
         break;
       case SnapshotTable.notes:
         this.#notes.put(rows, this.#events);
@@ -253,13 +253,13 @@ export class SnapshotWriter {
   }
 
   #assertIndexed(): void {
-    if (this.#indexes === null) throw differs('the source does not send its sorted runs');
+    if (this.#indexes === null) throw snapshotDiffers('the source does not send its sorted runs');
   }
 
   #addBlocks(chunk: Uint32Array): void {
     for (const [key, stored] of valuesIn(chunk)) {
       const block = unpackStored(key, stored);
-      if (block === null) throw differs(`the block up to row ${key} fails its CRC-32`);
+      if (block === null) throw snapshotDiffers(`the block up to row ${key} fails its CRC-32`);
       if (this.#indexes !== null) {
         this.add({ table: SnapshotTable.transfers, rows: block.rows });
         continue;
@@ -295,9 +295,10 @@ export class SnapshotWriter {
     invariant(base !== null, 'parts of a base come before it');
     // The sum of the rows needs the history before the new base, which the runs still to come don't
     // have.
-    if (this.#indexes === null && !base.isStart) throw differs('more rows were archived meanwhile');
+    if (this.#indexes === null && !base.isStart)
+      throw snapshotDiffers('more rows were archived meanwhile');
     if (table === SnapshotTable.base) putBase(database, base);
-    if (table === SnapshotTable.baseParts) putParts(database, partsIn(rows));
+    if (table === SnapshotTable.baseParts) putParts(database, decodeBaseParts(rows));
     if (table === SnapshotTable.keptTransfers) indexKeptRows(database, rows, base.horizon);
     if (!base.isStart) return;
     if (table === SnapshotTable.keptTransfers) {
@@ -369,9 +370,9 @@ export class SnapshotWriter {
    * because each of its rows is overwritten, but account_block is emptied, because its entries
    * would override those rows.
    */
-  #dropChanging(): void {
+  #clearMutable(): void {
     const database = this.#database;
-    for (const table of [...CHANGING, 'account_block'] as const) tableOf(database, table).clear();
+    for (const table of [...MUTABLE, 'account_block'] as const) tableOf(database, table).clear();
   }
 
   #insertTransfers(): void {

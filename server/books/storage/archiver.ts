@@ -3,7 +3,7 @@ import { promisify } from 'node:util';
 import type { LogLine } from '../../core/log-line.ts';
 import type { SqliteBooks } from './sqlite-books.ts';
 
-const LOOK_MS = 250;
+const POLL_MS = 250;
 /** Delay before failed archiving is retried, for example after a full disk. */
 const RETRY_MS = 60_000;
 /**
@@ -28,10 +28,10 @@ export class Archiver {
   readonly #options: ArchiverOptions;
   readonly #failures = new WeakMap<SqliteBooks, { readonly ms: number; readonly text: string }>();
   readonly #timer = setInterval(() => {
-    this.#work ??= this.#look().finally(() => {
+    this.#work ??= this.#poll().finally(() => {
       this.#work = null;
     });
-  }, LOOK_MS).unref();
+  }, POLL_MS).unref();
   #work: Promise<void> | null = null;
 
   constructor(options: ArchiverOptions) {
@@ -54,7 +54,7 @@ export class Archiver {
     return books.isArchiving ? this.#failures.get(books)?.text : undefined;
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const isDue = (books: SqliteBooks): boolean =>
       books.isArchiving &&
       books.corruption === null &&

@@ -5,7 +5,7 @@ import { afterAll } from 'vitest';
 import { type AuditedBooks, describeAudit } from '../../core/books/audit.conformance.ts';
 import { describeBooks } from '../../core/books/books.conformance.ts';
 import { describeNotes } from '../../core/books/notes.conformance.ts';
-import { describeCopies } from '../../core/books/snapshot.conformance.ts';
+import { describeSnapshots } from '../../core/books/snapshot.conformance.ts';
 import { booksFile } from '../file/connection.ts';
 import { AuditReader } from '../read/audit-reader.ts';
 import type { SqliteBooks } from './sqlite-books.ts';
@@ -21,7 +21,7 @@ const free: StorageThread[] = [];
 afterAll(() => Promise.all(threads.map((thread) => thread.close())));
 
 describeBooks('SQLite books', booksOnDisk);
-describeCopies('SQLite books', booksOnDisk);
+describeSnapshots('SQLite books', booksOnDisk);
 describeNotes('SQLite books', booksOnDisk);
 describeAudit('SQLite books', booksOnDisk);
 

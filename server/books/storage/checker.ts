@@ -9,14 +9,14 @@ import type { SqliteBooks } from './sqlite-books.ts';
  * Maximum interval between polls for a due check. It also delays the first check, because a server
  * that has just started or received a snapshot has more urgent work.
  */
-const LOOK_MS_MAX = 60_000;
+const POLL_MS_MAX = 60_000;
 /** Number of poll intervals before a check that failed without finding corruption is retried. */
-const RETRY_LOOKS = 10;
+const RETRY_POLLS = 10;
 /**
  * Minimum duty cycle of a corruption check. It is raised if the checks would otherwise not finish
  * within their period.
  */
-const WORK_SHARE_MIN = 0.05;
+const DUTY_MIN = 0.05;
 /** Estimated speed of the corruption check on a slow core, in bytes of the SQLite file. */
 const BYTES_PER_MS = 25_000;
 const PAUSE_MS_MAX = 5_000;
@@ -36,9 +36,9 @@ export interface CheckerOptions {
  * Background scrubber: periodically reads each unit's SQLite file, one at a time, to find
  * corruption.
  */
-export class Checker {
+export class BooksChecker {
   readonly #options: CheckerOptions;
-  readonly #lookMs: number;
+  readonly #pollMs: number;
   readonly #failedMs = new WeakMap<SqliteBooks, number>();
   readonly #closing = new AbortController();
   readonly #timer: NodeJS.Timeout;
@@ -46,15 +46,15 @@ export class Checker {
 
   constructor(options: CheckerOptions) {
     this.#options = options;
-    this.#lookMs = Math.min(LOOK_MS_MAX, options.periodMs / 4);
+    this.#pollMs = Math.min(POLL_MS_MAX, options.periodMs / 4);
     this.#timer = setInterval(() => {
       // Open connections keep working on a deleted file, and would never report it.
       for (const books of options.books())
-        if (!existsSync(books.file)) books.noteCorruption(`${books.file} is missing`);
-      this.#work ??= this.#look().finally(() => {
+        if (!existsSync(books.file)) books.recordCorruption(`${books.file} is missing`);
+      this.#work ??= this.#poll().finally(() => {
         this.#work = null;
       });
-    }, this.#lookMs).unref();
+    }, this.#pollMs).unref();
   }
 
   async close(): Promise<void> {
@@ -63,7 +63,7 @@ export class Checker {
     await this.#work;
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const { books: all, log } = this.#options;
     for (;;) {
       const due = all().filter((books) => this.#isDue(books));
@@ -84,7 +84,7 @@ export class Checker {
   #isDue(books: SqliteBooks): boolean {
     const { periodMs } = this.#options;
     const failedMs = this.#failedMs.get(books) ?? Number.NEGATIVE_INFINITY;
-    if (performance.now() - failedMs < RETRY_LOOKS * this.#lookMs) return false;
+    if (performance.now() - failedMs < RETRY_POLLS * this.#pollMs) return false;
     if (this.#closing.signal.aborted || books.isClosed) return false;
     // The clock may have been set back.
     return books.corruption === null && Math.abs(Date.now() - books.checkedMs) >= periodMs / 2;
@@ -94,7 +94,7 @@ export class Checker {
     const { books: all, periodMs } = this.#options;
     const { generation } = books;
     const workMs = all().reduce((sum, { bytes }) => sum + bytes, 0) / BYTES_PER_MS;
-    const share = Math.min(1, Math.max(WORK_SHARE_MIN, workMs / (periodMs / 2)));
+    const duty = Math.min(1, Math.max(DUTY_MIN, workMs / (periodMs / 2)));
     const check = books.check();
     const next = promisify(check.next.bind(check));
     try {
@@ -103,10 +103,10 @@ export class Checker {
         const step = await next();
         if (step === null || books.generation !== generation) break;
         const pauseMs =
-          step.table === MAY_PAUSE ? (performance.now() - startMs) * (1 / share - 1) : 0;
+          step.table === MAY_PAUSE ? (performance.now() - startMs) * (1 / duty - 1) : 0;
         await sleep(Math.min(pauseMs, PAUSE_MS_MAX), undefined, { signal: this.#closing.signal });
       }
-      if (books.generation === generation) books.notePassed();
+      if (books.generation === generation) books.recordPassed();
     } finally {
       check.close();
       await check.closed;

@@ -35,7 +35,7 @@ export interface FeedEnd {
  * The rows that one commit added to a unit, as sent to the audit thread. It has at least 1 transfer
  * row.
  */
-export interface Commit extends BookedAfter {
+export interface FeedCommit extends BookedAfter {
   readonly unit: number;
   readonly bytes: number;
 }
@@ -53,13 +53,13 @@ export function openFeed(bytesMax = FEED_BYTES_MAX): {
  * Offers a committed write batch to the audit thread. Returns true if it was sent, and the receiver
  * then owns its transfers and events. Returns false if the batch is too small or the feed is full.
  */
-export function handOn({ port, freeBytes }: FeedEnd, batch: WriteBatch): boolean {
+export function sendCommit({ port, freeBytes }: FeedEnd, batch: WriteBatch): boolean {
   const { unit, transfers: rows, requested, events } = batch;
   if (rows.length < FEED_ROWS_MIN * TRANSFER_ROW_WORDS) return false;
   const bytes = rows.buffer.byteLength + requested.byteLength + events.buffer.byteLength;
   if (bytes > Atomics.load(freeBytes, 0)) return false;
   Atomics.sub(freeBytes, 0, bytes);
-  port.postMessage({ unit, bytes, rows, requested, events } satisfies Commit);
+  port.postMessage({ unit, bytes, rows, requested, events } satisfies FeedCommit);
   return true;
 }
 
@@ -67,7 +67,7 @@ export function handOn({ port, freeBytes }: FeedEnd, batch: WriteBatch): boolean
  * Frees a commit's shared memory, and returns its bytes to the feed's budget. The receiver calls it
  * once per commit, and must not read the rows afterwards.
  */
-export function release({ freeBytes }: FeedEnd, { rows, events, bytes }: Commit): void {
+export function releaseCommit({ freeBytes }: FeedEnd, { rows, events, bytes }: FeedCommit): void {
   freeRows(rows);
   freeRows(events);
   Atomics.add(freeBytes, 0, bytes);

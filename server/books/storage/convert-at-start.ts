@@ -4,7 +4,7 @@ import Sqlite, { type Database } from 'better-sqlite3';
 import { isCorruptBooks } from '../../core/books/corruption.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { LogLine } from '../../core/log-line.ts';
-import { BooksDamage } from '../file/checksums/damage.ts';
+import { BooksDamage } from '../file/checksums/corruption-error.ts';
 import { isLocked, openingError } from '../file/connection.ts';
 import { isCorruption } from '../file/corruption.ts';
 import { nextGeneration, removeGeneration } from '../file/generation.ts';
@@ -12,7 +12,7 @@ import { assertIdentity } from '../file/schema.ts';
 import { lockedText, prepareToOpen } from '../file/wait-for-locks.ts';
 import { AddedObject } from '../upgrade/old-schema.ts';
 import { assertFreeSpace, planConversion } from '../upgrade/plan.ts';
-import type { Steps } from '../upgrade/steps.ts';
+import type { UpgradeSteps } from '../upgrade/steps.ts';
 import { convertInPlace } from './convert-in-place.ts';
 
 const PROGRESS_MS = 5_000;
@@ -33,7 +33,7 @@ interface Owner {
  */
 export async function convertAtStart(
   files: readonly string[],
-  takenIn: ReadonlySet<string>,
+  recovered: ReadonlySet<string>,
   { clusterId, server, hasPeers }: Owner,
   log: LogLine,
 ): Promise<ReadonlyMap<string, string>> {
@@ -43,7 +43,7 @@ export async function convertAtStart(
     if (!isRepairable) throw error;
     corrupt.set(file, (error.cause instanceof BooksDamage ? error.cause : error).message);
   };
-  const plan = planConversion([...takenIn], openPlain, onError);
+  const plan = planConversion([...recovered], openDefault, onError);
   for (const { file, meta } of plan.books) {
     const unit = Number(/(\d+)\.sqlite$/.exec(file)![1]);
     // Without Merkle trees, a misplaced page of another unit looks the same as that unit's file.
@@ -54,17 +54,17 @@ export async function convertAtStart(
   assertFreeSpace(plan, `free some space, or ${replaceHint(server)}`);
   for (const file of plan.books.length > 0 ? files.filter(existsSync) : []) {
     try {
-      if (!takenIn.has(file)) prepareToOpen(file);
+      if (!recovered.has(file)) prepareToOpen(file);
     } catch (error) {
       onError(file, openingError(file, error));
     }
   }
-  for (const file of takenIn) removeOldSnapshot(nextGeneration(file));
+  for (const file of recovered) removeOldSnapshot(nextGeneration(file));
   if (plan.books.length === 0) return corrupt;
   const { books, seconds } = plan;
   log('info', 'converting the books of an earlier release', { units: books.length, seconds });
   const startMs = performance.now();
-  let toldMs = startMs;
+  let loggedMs = startMs;
   const areLong = (seconds * 1_000) / books.length > PROGRESS_MS;
   for (const [i, { file, meta }] of books.entries()) {
     if (corrupt.has(file)) continue;
@@ -73,10 +73,10 @@ export async function convertAtStart(
         // Yield to the event loop, so that a signal can stop the server.
         await nextTurn();
         // A step without a total reports only its start.
-        if (performance.now() - toldMs < PROGRESS_MS && !(areLong && total === 0)) continue;
-        toldMs = performance.now();
-        const share = total > 0 ? `, ${Math.floor((100 * done) / total)} %` : '';
-        const text = `converts the books of unit ${meta.unit} (${i + 1} of ${books.length}): ${step}${share}`;
+        if (performance.now() - loggedMs < PROGRESS_MS && !(areLong && total === 0)) continue;
+        loggedMs = performance.now();
+        const percent = total > 0 ? `, ${Math.floor((100 * done) / total)} %` : '';
+        const text = `converts the books of unit ${meta.unit} (${i + 1} of ${books.length}): ${step}${percent}`;
         log('warn', text, { unit: meta.unit });
       }
     } catch (error) {
@@ -91,7 +91,7 @@ export async function convertAtStart(
  * Converts a file, retrying while another program has it locked. SQLite waits some seconds for a
  * lock, so this neither spins nor floods the log.
  */
-function* onceUnlocked(file: string, log: LogLine): Steps {
+function* onceUnlocked(file: string, log: LogLine): UpgradeSteps {
   for (;;) {
     try {
       return yield* convertInPlace(file);
@@ -111,7 +111,7 @@ export function replaceHint(server: number): string {
  * Opens a file read-write with default settings. A read-only connection would leave WAL files
  * behind.
  */
-function openPlain(file: string): Database {
+function openDefault(file: string): Database {
   return new Sqlite(file);
 }
 
@@ -122,7 +122,7 @@ function openPlain(file: string): Database {
 function removeOldSnapshot(generation: string): void {
   if (!existsSync(generation)) return;
   try {
-    if (planConversion([generation], openPlain).books.length === 0) return;
+    if (planConversion([generation], openDefault).books.length === 0) return;
   } catch (error) {
     if (!(error instanceof EvenkeelError)) throw error;
   }

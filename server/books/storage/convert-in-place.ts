@@ -2,7 +2,7 @@ import { CheckedFile } from '../file/checked-file.ts';
 import { assertWritable, openToWrite } from '../file/connection.ts';
 import { readMeta } from '../file/schema.ts';
 import { convert, needsConversion } from '../upgrade/convert.ts';
-import type { Steps } from '../upgrade/steps.ts';
+import type { UpgradeSteps } from '../upgrade/steps.ts';
 import { DifferenceError } from '../verify/difference.ts';
 import { checkStructure } from '../verify/structure.ts';
 import { checkContents } from '../verify/verify.ts';
@@ -11,7 +11,7 @@ import { checkContents } from '../verify/verify.ts';
  * Converts a unit's SQLite file to the current format if necessary, and yields progress. It uses
  * one transaction, so a crash or an error leaves the file either unchanged or fully converted.
  */
-export function* convertInPlace(file: string): Steps {
+export function* convertInPlace(file: string): UpgradeSteps {
   assertWritable(file);
   const database = openToWrite(file);
   try {
@@ -33,7 +33,7 @@ export function* convertInPlace(file: string): Steps {
  * Runs the checks of `verify-books` on a converted file before its commit, because the new Merkle
  * trees would otherwise certify any existing corruption.
  */
-function* verifyConverted(file: CheckedFile): Steps {
+function* verifyConverted(file: CheckedFile): UpgradeSteps {
   yield { step: 'checking the pages', done: 0, total: 0 };
   try {
     checkStructure(file);
@@ -42,9 +42,9 @@ function* verifyConverted(file: CheckedFile): Steps {
   } catch (error) {
     // Contradictory rows may also violate the verifier's own assumptions.
     if (error instanceof TypeError || (error as Error).name === 'InvariantError')
-      throw file.damage('unknown', (error as Error).message);
+      throw file.corrupt('unknown', (error as Error).message);
     if (!(error instanceof DifferenceError)) throw error;
     const { table, row, expected, found } = error.difference;
-    throw file.damage(table, `${row}: expected ${expected}, found ${found}`);
+    throw file.corrupt(table, `${row}: expected ${expected}, found ${found}`);
   }
 }

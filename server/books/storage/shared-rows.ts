@@ -44,7 +44,8 @@ export class SharedRows {
     const bytes = words * Uint32Array.BYTES_PER_ELEMENT + USE_BYTES;
     if (bytes < SHARED_BYTES_MIN) return new Uint32Array(words);
     const buffer =
-      this.#buffers.find((known) => known.byteLength >= bytes && isFree(known)) ?? this.#add(bytes);
+      this.#buffers.find((pooled) => pooled.byteLength >= bytes && isFree(pooled)) ??
+      this.#add(bytes);
     if (buffer === null) return new Uint32Array(words);
     Atomics.store(useOf(buffer), 0, Use.taken);
     return new Uint32Array(buffer, 0, words);

@@ -68,7 +68,7 @@ function startServer(): Server {
     tickDueMs: () => started!.tickDueMs,
     poll: () => {},
     tick: () => started?.tick(),
-    turn: () => started?.turn(),
+    iterate: () => started?.runIteration(),
   });
   started = new Server(
     {
@@ -111,7 +111,7 @@ function startServer(): Server {
       },
       openBooks: (unit) => storage.open(unit, folder, CLUSTER),
       send: () => {},
-      wake: () => turns.soon(),
+      wake: () => turns.schedule(),
       log: () => {},
       fatal: (error) => {
         throw error;

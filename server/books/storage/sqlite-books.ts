@@ -4,18 +4,18 @@ import { TRANSFER_ROW_WORDS } from '../../../ledger/layout.ts';
 import type { WriteBatch } from '../../../ledger/write-batch.ts';
 import { sealIndexOf } from '../../core/books/base.ts';
 import type { Books } from '../../core/books/books.ts';
-import { corruptBooks, DIFFERS } from '../../core/books/corruption.ts';
-import { hasAskedErasure } from '../../core/books/notes.ts';
+import { corruptBooks, REPLICA_DIFFERS } from '../../core/books/corruption.ts';
+import { hasUserErasure } from '../../core/books/notes.ts';
 import type {
   BooksBuild,
   BooksChunk,
-  BooksReading,
   BooksState,
+  SnapshotCursor,
   SnapshotForm,
 } from '../../core/books/snapshot.ts';
 import { dropOtherGenerations, nextGeneration } from '../file/generation.ts';
 import { type LastCheck, readLastCheck } from '../file/last-check.ts';
-import type { Pages } from '../file/pages.ts';
+import type { PageUsage } from '../file/pages.ts';
 import { BooksReads } from '../read/books-reads.ts';
 import { BooksReader } from '../read/reader.ts';
 import { SqliteBuild } from '../snapshot/build.ts';
@@ -39,7 +39,7 @@ export interface UnitStorage {
    * progress.
    */
   install(generation: string, done: (error: Error | null) => void): void;
-  noteCheck(corruption: string | null): LastCheck;
+  recordCheck(corruption: string | null): LastCheck;
   /** Logs and counts corruption in the unit's file. It is called once per corrupt file. */
   foundCorrupt(corruption: string): void;
   isLocked(): boolean;
@@ -136,7 +136,7 @@ export class SqliteBooks extends BooksReads implements Books {
     return this.#transferCount;
   }
 
-  get pages(): Pages {
+  get pages(): PageUsage {
     return (
       this.unlessCorrupt(() => this.reader.pages()) ?? {
         usedBytes: statSync(this.file, { throwIfNoEntry: false })?.size ?? 0,
@@ -154,7 +154,7 @@ export class SqliteBooks extends BooksReads implements Books {
     return this.#storage.closed.then(() => this.#build?.closed).then(() => this.#reading?.closed);
   }
 
-  roomForRows(words: number): Uint32Array {
+  allocateRows(words: number): Uint32Array {
     return this.#storage.roomForRows(words);
   }
 
@@ -163,7 +163,7 @@ export class SqliteBooks extends BooksReads implements Books {
       throw new Error(`the books of unit ${this.unit} are ${this.#state}`);
     this.#state = 'committing';
     const { throughIndex, horizon } = batch;
-    const erases = batch.notes.length > 0 && hasAskedErasure(batch.events);
+    const erases = batch.notes.length > 0 && hasUserErasure(batch.events);
     const transferCount = this.#transferCount + batch.transfers.length / TRANSFER_ROW_WORDS;
     this.#storage.commit(batch, (error) => {
       if (this.#state === 'committing') this.#state = 'idle';
@@ -241,11 +241,11 @@ export class SqliteBooks extends BooksReads implements Books {
     return this.#index;
   }
 
-  copy(
+  readSnapshot(
     have: BooksState | null,
     partRows: number | null,
     form: SnapshotForm = 'rows',
-  ): BooksReading {
+  ): SnapshotCursor {
     this.#reading?.close();
     this.#reading = this.read({ kind: 'read', file: this.file, have, partRows, form });
     return this.#reading;
@@ -276,16 +276,16 @@ export class SqliteBooks extends BooksReads implements Books {
     return this.#lastCheck?.corruption ?? null;
   }
 
-  notePassed(): void {
-    if (this.corruption === null) this.#lastCheck = this.#storage.noteCheck(null);
+  recordPassed(): void {
+    if (this.corruption === null) this.#lastCheck = this.#storage.recordCheck(null);
   }
 
-  noteCorruption(corruption: string): void {
+  recordCorruption(corruption: string): void {
     // The marker file would end up next to the new generation, or next to no file at all.
     if (this.#state === 'installing' || this.#state === 'closed') return;
     if (this.corruption === null) this.#storage.foundCorrupt(corruption);
-    else if (!corruption.startsWith(DIFFERS)) return;
-    this.#lastCheck = this.#storage.noteCheck(corruption);
+    else if (!corruption.startsWith(REPLICA_DIFFERS)) return;
+    this.#lastCheck = this.#storage.recordCheck(corruption);
   }
 
   /**
@@ -295,7 +295,7 @@ export class SqliteBooks extends BooksReads implements Books {
   read(task: ReadTask): SqliteReading {
     const { generation } = this;
     return new SqliteReading(task, (corruption) => {
-      if (generation === this.generation) this.noteCorruption(corruption);
+      if (generation === this.generation) this.recordCorruption(corruption);
     });
   }
 

@@ -12,7 +12,7 @@ import { emptyWriteBatch, WriteBatchMaker } from '../../core/books/books.fixture
 import { booksFile, openToWrite } from '../file/connection.ts';
 import { FORMAT_VERSION, readMeta, writeMeta } from '../file/schema.ts';
 import { verifyBooks } from '../verify/verify.ts';
-import { type Commit, openFeed, release } from './commit-feed.ts';
+import { type FeedCommit, openFeed, releaseCommit } from './commit-feed.ts';
 import { StorageThread } from './storage-thread.ts';
 
 let folder: string;
@@ -223,10 +223,10 @@ describe('the shared memory of committed rows', () => {
   async function committedRoom() {
     const books = thread.open(1, folder, 'c');
     const batch = new WriteBatchMaker(1, { mix: 'plain' }).next({ accounts: 2, transfers: 1_000 });
-    const transfers = books.roomForRows(batch.transfers.length);
+    const transfers = books.allocateRows(batch.transfers.length);
     transfers.set(batch.transfers);
     await commit(books, { ...batch, transfers });
-    return { isNextRoom: () => books.roomForRows(transfers.length).buffer === transfers.buffer };
+    return { isNextRoom: () => books.allocateRows(transfers.length).buffer === transfers.buffer };
   }
 
   test('is used again at once if there is no audit log', async () => {
@@ -239,7 +239,7 @@ describe('the shared memory of committed rows', () => {
     thread = new StorageThread({ feed: sender });
     const { isNextRoom } = await committedRoom();
     expect(isNextRoom()).toBe(false);
-    release(receiver, receiveMessageOnPort(receiver.port)!.message as Commit);
+    releaseCommit(receiver, receiveMessageOnPort(receiver.port)!.message as FeedCommit);
     expect(isNextRoom()).toBe(true);
   });
 });

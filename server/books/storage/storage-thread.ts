@@ -15,8 +15,8 @@ import {
 } from '../file/connection.ts';
 import { isCorruption } from '../file/corruption.ts';
 import { dropOtherGenerations, removeAllGenerations } from '../file/generation.ts';
-import { noteCheck, readLastCheck } from '../file/last-check.ts';
-import { takeInWal } from '../file/leftover-wal.ts';
+import { readLastCheck, recordCheck } from '../file/last-check.ts';
+import { recoverWal } from '../file/leftover-wal.ts';
 import { BooksReader } from '../read/reader.ts';
 import type { FeedEnd } from './commit-feed.ts';
 import type { FromStorage, StorageTask, ToStorage } from './messages.ts';
@@ -47,7 +47,7 @@ interface OpenUnit {
    * Non-null while another program has locked the file. `timer` logs a lock that lasts, and then
    * sets `isLogged`.
    */
-  lock: { readonly timer: NodeJS.Timeout; isTold: boolean } | null;
+  lock: { readonly timer: NodeJS.Timeout; isLogged: boolean } | null;
 }
 
 export interface StorageThreadOptions {
@@ -56,7 +56,7 @@ export interface StorageThreadOptions {
    * Files whose WAL `waitForLocks` has already recovered. Opening them skips that step, so it
    * doesn't matter if another program has locked them since.
    */
-  readonly takenIn?: ReadonlySet<string>;
+  readonly recovered?: ReadonlySet<string>;
   /**
    * Files of an older format that `convertAtStart` left unconverted because they are corrupt, each
    * with its problem.
@@ -96,19 +96,19 @@ export class StorageThread {
   #death: Error | null = null;
   readonly #log: LogLine;
   /** Files whose WAL was recovered at startup. Each is removed when it is opened or deleted. */
-  readonly #takenIn: Set<string>;
+  readonly #recovered: Set<string>;
   readonly #unconverted: Map<string, string>;
 
   constructor({
     log = () => {},
-    takenIn = new Set(),
+    recovered = new Set(),
     unconverted = new Map(),
     feed = null,
     script = STORAGE_WORKER,
     throttle = null,
   }: StorageThreadOptions = {}) {
     this.#log = log;
-    this.#takenIn = new Set(takenIn);
+    this.#recovered = new Set(recovered);
     this.#unconverted = new Map(unconverted);
     this.#worker = new Worker(script, {
       name: 'books',
@@ -160,9 +160,9 @@ export class StorageThread {
     try {
       const held = lockToWrite(file);
       lock = held;
-      const damage = this.#prepare(file, unit, clusterId);
+      const problem = this.#prepare(file, unit, clusterId);
       const open = (): BooksReader => {
-        if (damage !== null) throw corruptBooks(damage);
+        if (problem !== null) throw corruptBooks(problem);
         return new BooksReader(file);
       };
       const closed = Promise.withResolvers<void>();
@@ -172,7 +172,7 @@ export class StorageThread {
       };
       dropOtherGenerations(file);
       const books = new SqliteBooks(unit, clusterId, file, open, {
-        noteCheck: (corruption) => noteCheck(file, corruption),
+        recordCheck: (corruption) => recordCheck(file, corruption),
         roomForRows: (words) => this.#rows.take(words),
         commit: (batch, done) => this.#commit(unit, batch, done),
         sync: (done) => this.#sync(unit, file, done),
@@ -181,14 +181,14 @@ export class StorageThread {
         archive: (chunk) => this.#archive(unit, chunk),
         install: (generation, done) => this.#install(unit, file, generation, done),
         foundCorrupt: (corruption) => this.#foundCorrupt(unit, corruption),
-        isLocked: () => this.#units.get(unit)?.lock?.isTold === true,
+        isLocked: () => this.#units.get(unit)?.lock?.isLogged === true,
         close: () => this.#post({ kind: 'close', unit }),
         closed: closed.promise,
       });
       // A new file has nothing to check.
-      if (books.index() === 0) books.notePassed();
+      if (books.index() === 0) books.recordPassed();
       this.#units.set(unit, { books, release, failure: null, lock: null });
-      if (damage === null) this.#post({ kind: 'open', unit, file });
+      if (problem === null) this.#post({ kind: 'open', unit, file });
       return books;
     } catch (error) {
       lock?.close();
@@ -205,7 +205,7 @@ export class StorageThread {
     const unconverted = this.#unconverted.get(file);
     if (this.#unconverted.delete(file)) return unconverted!;
     try {
-      if (!this.#takenIn.delete(file)) takeInWal(file);
+      if (!this.#recovered.delete(file)) recoverWal(file);
       // A check marker next to a new file means that the previous file was lost.
       if (prepareFile(file, unit, clusterId) && readLastCheck(file) !== null) {
         this.corruptions += 1;
@@ -232,7 +232,7 @@ export class StorageThread {
    */
   async remove(unit: number, folder: string): Promise<void> {
     await this.#units.get(unit)?.books.closed;
-    this.#takenIn.delete(booksFile(folder, unit));
+    this.#recovered.delete(booksFile(folder, unit));
     this.#unconverted.delete(booksFile(folder, unit));
     await removeAllGenerations(booksFile(folder, unit));
   }
@@ -319,7 +319,7 @@ export class StorageThread {
         this.#fail(message.unit, message.error);
         break;
       case 'corrupt':
-        this.#units.get(message.unit)?.books.noteCorruption(message.error);
+        this.#units.get(message.unit)?.books.recordCorruption(message.error);
         break;
       case 'locked':
         this.#locked(message.unit);
@@ -338,18 +338,18 @@ export class StorageThread {
     if (open === undefined) return;
     const { file } = open.books;
     const timer = setTimeout(() => {
-      if (open.lock !== null) open.lock.isTold = true;
+      if (open.lock !== null) open.lock.isLogged = true;
       const text = `another program has locked ${file}, so the books of unit ${unit} wait; end its transaction`;
       this.#log('warn', text, { unit });
     }, LOCK_MS);
-    open.lock = { timer: timer.unref(), isTold: false };
+    open.lock = { timer: timer.unref(), isLogged: false };
   }
 
   #unlocked(unit: number): void {
     const open = this.#units.get(unit);
     if (open === undefined || open.lock === null) return;
     clearTimeout(open.lock.timer);
-    if (open.lock.isTold)
+    if (open.lock.isLogged)
       this.#log('info', `the books of unit ${unit} are being written again`, { unit });
     open.lock = null;
   }

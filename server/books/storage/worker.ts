@@ -4,7 +4,7 @@ import { workInBackground } from '../../system/priority.ts';
 import { isCorruption } from '../file/corruption.ts';
 import { switchGeneration, syncWal } from '../file/generation.ts';
 import { BooksLocked, BooksWriter } from '../write/writer.ts';
-import { handOn } from './commit-feed.ts';
+import { sendCommit } from './commit-feed.ts';
 import type { FromStorage, StorageTask, ToStorage } from './messages.ts';
 import { freeRows } from './shared-rows.ts';
 import { waitAsSlow } from './throttle.ts';
@@ -104,7 +104,7 @@ function open(unit: number, file: string): void {
     }
   } catch (error) {
     if (error instanceof BooksLocked) throw error;
-    if (!tellIfCorrupt(unit, error)) post({ kind: 'failed', unit, error: describe(error) });
+    if (!postIfCorrupt(unit, error)) post({ kind: 'failed', unit, error: describe(error) });
   }
 }
 
@@ -118,12 +118,12 @@ function commit(unit: number, id: number, batch: WriteBatch): void {
   } catch (error) {
     if (error instanceof BooksLocked) throw error;
     for (const rows of [batch.balances, batch.notes, batch.transfers, batch.events]) freeRows(rows);
-    post({ kind: 'done', id, error: describe(error), isCorrupt: tellIfCorrupt(unit, error) });
+    post({ kind: 'done', id, error: describe(error), isCorrupt: postIfCorrupt(unit, error) });
     return;
   }
   freeRows(batch.balances);
   freeRows(batch.notes);
-  if (feed === null || !handOn(feed, batch)) {
+  if (feed === null || !sendCommit(feed, batch)) {
     freeRows(batch.transfers);
     freeRows(batch.events);
   }
@@ -146,7 +146,7 @@ function archive({ id, unit, chunk }: ToStorage & { kind: 'archive' }): void {
     post(isDone ? { kind: 'done', id, error: null } : { kind: 'postponed', id });
   } catch (error) {
     if (error instanceof BooksLocked) throw error;
-    tellIfCorrupt(unit, error);
+    postIfCorrupt(unit, error);
     post({ kind: 'postponed', id, error: describe(error) });
     return;
   }
@@ -157,7 +157,7 @@ function keepUpWal(unit: number, writer: BooksWriter): void {
   try {
     writer.keepUpWal();
   } catch (error) {
-    if (!tellIfCorrupt(unit, error))
+    if (!postIfCorrupt(unit, error))
       post({ kind: 'failed', unit, error: `checkpoint: ${describe(error)}` });
   }
 }
@@ -181,7 +181,7 @@ function scrub(unit: number, id: number): void {
     const isDone = writers.get(unit)?.emptyWal() === true;
     post(isDone ? { kind: 'done', id, error: null } : { kind: 'postponed', id });
   } catch (error) {
-    if (tellIfCorrupt(unit, error)) post({ kind: 'postponed', id });
+    if (postIfCorrupt(unit, error)) post({ kind: 'postponed', id });
     else post({ kind: 'done', id, error: `checkpoint: ${describe(error)}` });
   }
 }
@@ -210,7 +210,7 @@ function close(unit: number): void {
   post({ kind: 'closed', unit });
 }
 
-function tellIfCorrupt(unit: number, error: unknown): boolean {
+function postIfCorrupt(unit: number, error: unknown): boolean {
   if (!(error instanceof Error) || !isCorruption(error)) return false;
   corruptions.set(unit, error);
   post({ kind: 'corrupt', unit, error: describe(error) });

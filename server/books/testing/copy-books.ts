@@ -1,9 +1,9 @@
 import type {
   BooksBuild,
   BooksChunk,
-  BooksOffer,
-  BooksReading,
   BooksState,
+  SnapshotCursor,
+  SnapshotOffer,
 } from '../../core/books/snapshot.ts';
 import type { SqliteBooks } from '../storage/sqlite-books.ts';
 
@@ -21,8 +21,10 @@ export async function copyBooks(
   let has = await asked<BooksState | null>((opened) => build.open(opened));
   done('open');
   for (let bytes = 0; ; ) {
-    const reading = source.copy(has, partRows);
-    const { state, isPart } = (await asked<BooksOffer | null>((opened) => reading.open(opened)))!;
+    const reading = source.readSnapshot(has, partRows);
+    const { state, isPart } = (await asked<SnapshotOffer | null>((opened) =>
+      reading.open(opened),
+    ))!;
     bytes += await move(reading, build);
     reading.close();
     if (isPart) {
@@ -38,7 +40,7 @@ export async function copyBooks(
 }
 
 /** Reads the next chunk while the last one is written. */
-async function move(reading: BooksReading, build: BooksBuild): Promise<number> {
+async function move(reading: SnapshotCursor, build: BooksBuild): Promise<number> {
   let bytes = 0;
   let writing = Promise.resolve();
   for (;;) {

@@ -3,7 +3,7 @@ import { wordsOf } from '../../../ledger/words.ts';
 import { sameId } from '../../core/books/row.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { crc32OfWords } from '../file/crc32.ts';
-import { type Steps, walk } from './steps.ts';
+import { scanTable, type UpgradeSteps } from './steps.ts';
 
 // Release 0.2.0 buffered changes of accounts in the table account_change, where the newest
 // overrides the account's row. A change is an ACCOUNT row and a CRC-32. Accounts are grouped by
@@ -24,15 +24,15 @@ type Change = [place: bigint, account: bigint, change: Buffer, stored: Buffer | 
  * Applies the changes of accounts that release 0.2.0 buffered in account_change to account_row,
  * oldest first.
  */
-export function* applyAccountChanges(file: CheckedFile): Steps {
+export function* applyAccountChanges(file: CheckedFile): UpgradeSteps {
   const { database } = file;
   const listOf = (sql: string): string =>
     database.prepare(sql).raw().safeIntegers().all().join(';');
   if (listOf(COUNTED) !== listOf(FOUND)) {
-    throw file.damage(TABLE, 'it does not have the changes that account_group counts');
+    throw file.corrupt(TABLE, 'it does not have the changes that account_group counts');
   }
   const put = database.prepare('UPDATE account_row SET row = ? WHERE rowid = ?');
-  yield* walk<Change>(database, {
+  yield* scanTable<Change>(database, {
     table: TABLE,
     key: 'place',
     columns: 'account, row, (SELECT row FROM account_row WHERE rowid = old.account)',
@@ -50,19 +50,19 @@ function newRow(file: CheckedFile, [place, account, change, stored]: Change): Ui
   const handle = Number(account) - 1;
   const row = change.length === ROW_BYTES + WORD_BYTES ? wordsOf(change) : null;
   const crc = row && crc32OfWords(row, 0, ACCOUNT_ROW_WORDS);
-  const isSound =
+  const isIntact =
     row?.[AccountRowWord.handle] === handle &&
     row[ACCOUNT_ROW_WORDS] === (crc! ^ Number(place & 0xffff_ffffn)) >>> 0 &&
     Math.floor(handle / GROUP_ACCOUNTS) === Number(place >> 32n);
-  if (!isSound) throw file.damage(TABLE, `row ${place} fails its CRC-32`);
-  const former =
+  if (!isIntact) throw file.corrupt(TABLE, `row ${place} fails its CRC-32`);
+  const oldRow =
     stored?.length === ROW_BYTES ? wordsOf(stored) : new Uint32Array(ACCOUNT_ROW_WORDS);
-  const formerCrc = former[AccountRowWord.handle];
-  former[AccountRowWord.handle] = handle;
-  if (formerCrc !== crc32OfWords(former, 0, ACCOUNT_ROW_WORDS)) {
-    throw file.damage('account_row', `row ${account} is lost, or fails its CRC-32`);
+  const oldCrc = oldRow[AccountRowWord.handle];
+  oldRow[AccountRowWord.handle] = handle;
+  if (oldCrc !== crc32OfWords(oldRow, 0, ACCOUNT_ROW_WORDS)) {
+    throw file.corrupt('account_row', `row ${account} is lost, or fails its CRC-32`);
   }
-  if (!sameId(row, 0, former, 0)) throw file.damage(TABLE, `row ${place} has another id`);
+  if (!sameId(row, 0, oldRow, 0)) throw file.corrupt(TABLE, `row ${place} has another id`);
   row[AccountRowWord.handle] = crc!;
   return row.subarray(0, ACCOUNT_ROW_WORDS);
 }

@@ -16,7 +16,7 @@ import { ERASURE_WORDS } from '../../../ledger/note.ts';
 import { TransferStatus } from '../../../ledger/status.ts';
 import { unpackNotes } from '../../../ledger/testing/notes.ts';
 import { packTransfers, putWords, transferOf } from '../../../ledger/testing/records.ts';
-import type { BooksChunk, BooksOffer } from '../../core/books/snapshot.ts';
+import type { BooksChunk, SnapshotOffer } from '../../core/books/snapshot.ts';
 import { openToRead, prepareFile } from '../file/connection.ts';
 import { openUntouched } from '../file/untouched.ts';
 import { BooksReader } from '../read/reader.ts';
@@ -157,7 +157,7 @@ describe('converted books keep working', () => {
 
 test('a snapshot that release 0.3.0 has sent from old rows needs no conversion', async () => {
   const parts = deserialize(stored('16.snapshot.br')) as {
-    offer: BooksOffer;
+    offer: SnapshotOffer;
     chunks: BooksChunk[];
   }[];
   const file = newFile();

@@ -20,7 +20,7 @@ import { applyAccountChanges } from './account-changes.ts';
 import { moveIndexes } from './old-indexes.ts';
 import { checkOldSchema, completeSchema, readAnyMeta } from './old-schema.ts';
 import { OLD_NAMES } from './old-tables.ts';
-import { countRows, type Progress, type Steps, type Target } from './steps.ts';
+import { countRows, type StepProgress, type TargetSchema, type UpgradeSteps } from './steps.ts';
 
 /** Whether a unit's SQLite file has an older format, and must be converted before use. */
 export function needsConversion(database: Database): boolean {
@@ -39,7 +39,7 @@ export function oldTables(database: Database): string[] {
  * ('temp'), and yields progress. The caller must be in a transaction, and must roll back after an
  * error.
  */
-export function* convert(database: Database, target: Target): Steps {
+export function* convert(database: Database, target: TargetSchema): UpgradeSteps {
   const file = new CheckedFile(database.name, { open: () => database });
   const meta = readAnyMeta(database);
   checkOldSchema(database, file.file, meta.formatVersion);
@@ -47,7 +47,7 @@ export function* convert(database: Database, target: Target): Steps {
   for (const table of tables) {
     yield { step: `checking table ${table}`, done: 0, total: 0 };
     const found = database.pragma(`main.integrity_check(${table})`, { simple: true });
-    if (found !== 'ok') throw file.damage(table, String(found));
+    if (found !== 'ok') throw file.corrupt(table, String(found));
   }
   yield { step: 'adding tables', done: 0, total: 0 };
   const accounts = tables.filter((table) => table === 'account_row');
@@ -60,7 +60,7 @@ export function* convert(database: Database, target: Target): Steps {
   yield* moveIndexes(file, meta, target);
   yield { step: 'emptying the old tables', done: 0, total: 0 };
   emptyOldTables(database, target);
-  for (const _ of checked.get('transfer_id').listAll());
+  for (const _ of checked.get('transfer_id').trackAll());
   writeMeta(database, { ...meta, formatVersion: FORMAT_VERSION });
 }
 
@@ -69,14 +69,14 @@ export function* convert(database: Database, target: Target): Steps {
  * and put back, because emptying a whole table writes hardly any pages. A temporary conversion only
  * shadows transfer_id.
  */
-function emptyOldTables(database: Database, target: Target): void {
-  const burnt = 'SELECT * FROM main.transfer_id WHERE burnt <> 0';
+function emptyOldTables(database: Database, target: TargetSchema): void {
+  const failed = 'SELECT * FROM main.transfer_id WHERE burnt <> 0';
   if (target === 'temp') {
     database.exec(`CREATE TABLE temp.transfer_id (id BLOB PRIMARY KEY, timestamp, burnt) WITHOUT ROWID;
-      INSERT INTO temp.transfer_id ${burnt}`);
+      INSERT INTO temp.transfer_id ${failed}`);
     return;
   }
-  database.exec(`CREATE TABLE burnt_id AS ${burnt}`);
+  database.exec(`CREATE TABLE burnt_id AS ${failed}`);
   for (const table of OLD_NAMES) database.exec(`DROP TABLE ${table}`);
   database.exec('DELETE FROM transfer_id');
   database.exec('INSERT INTO transfer_id SELECT * FROM burnt_id; DROP TABLE burnt_id');
@@ -87,7 +87,10 @@ function emptyOldTables(database: Database, target: Target): void {
  * means of temporary tables. If another program writes the file, that holds only within the
  * caller's transaction.
  */
-export function convertTemporarily(database: Database, onProgress: (now: Progress) => void): void {
+export function convertTemporarily(
+  database: Database,
+  onProgress: (now: StepProgress) => void,
+): void {
   database.transaction(() => {
     for (const progress of convert(database, 'temp')) onProgress(progress);
   })();
@@ -134,5 +137,5 @@ function checkSpan(file: CheckedFile): void {
       .pluck()
       .get(next - first, first) !== 1
   )
-    throw file.damage('account_block', 'it has other entries than account_span names');
+    throw file.corrupt('account_block', 'it has other entries than account_span names');
 }

@@ -20,13 +20,13 @@ import {
   HISTORY,
   historyEntries,
   IDS,
-  type Index,
+  type LsmIndex,
   swapOrder,
   USER_DATA,
   USER_DATA_FIELDS,
 } from '../runs/entries.ts';
 import { RunWriter } from '../runs/writer.ts';
-import { type Steps, type Target, walk } from './steps.ts';
+import { scanTable, type TargetSchema, type UpgradeSteps } from './steps.ts';
 
 // In older formats each index is a table, already in key order, whose entries are older than those
 // of any LSM run. So one pass turns each table into the oldest run of its index.
@@ -37,7 +37,7 @@ const SCANNED_ROWS = 65_536;
 
 type Entry = [value: Buffer, timestamp: bigint];
 
-export function* moveIndexes(file: CheckedFile, meta: Meta, target: Target): Steps {
+export function* moveIndexes(file: CheckedFile, meta: Meta, target: TargetSchema): UpgradeSteps {
   const runs = new RunWriter(file.database);
   yield* moveIds(file, runs);
   yield* moveIdRuns(file, runs);
@@ -50,10 +50,10 @@ export function* moveIndexes(file: CheckedFile, meta: Meta, target: Target): Ste
  * Copies the ids of booked transfers from the table transfer_id, where older formats store them
  * with `burnt` = 0, into an LSM run.
  */
-function moveIds(file: CheckedFile, runs: RunWriter): Steps {
+function moveIds(file: CheckedFile, runs: RunWriter): UpgradeSteps {
   const table = 'transfer_id';
   const append = appender(file, table, runs, IDS);
-  return walk<[...Entry, burnt: bigint]>(file.database, {
+  return scanTable<[...Entry, burnt: bigint]>(file.database, {
     table,
     key: 'id',
     columns: 'timestamp, burnt',
@@ -73,7 +73,7 @@ function moveIds(file: CheckedFile, runs: RunWriter): Steps {
  * Copies the legacy table transfer_id_run into an LSM run. Each of its rows has little-endian (id,
  * timestamp) pairs, then a CRC-32.
  */
-function moveIdRuns(file: CheckedFile, runs: RunWriter): Steps {
+function moveIdRuns(file: CheckedFile, runs: RunWriter): UpgradeSteps {
   const table = 'transfer_id_run';
   const append = appender(file, table, runs, IDS);
   const unpack = ([lastId, stored]: [Buffer, Buffer]): Uint32Array => {
@@ -81,12 +81,12 @@ function moveIdRuns(file: CheckedFile, runs: RunWriter): Steps {
     const isWhole = bytes.length > 0 && bytes.length % (IDS.entryWords * WORD_BYTES) === 0;
     const entries = isWhole && crc32(bytes) === wordsOf(stored).at(-1) ? wordsOf(bytes) : null;
     if (entries === null || !keyOf(entries, entries.length - IDS.entryWords).equals(lastId)) {
-      throw file.damage(table, `the run up to id ${lastId.toString('hex')} fails its CRC-32`);
+      throw file.corrupt(table, `the run up to id ${lastId.toString('hex')} fails its CRC-32`);
     }
     for (let at = 0; at < entries.length; at += IDS.entryWords) swapOrder(entries, at);
     return entries;
   };
-  return walk<[Buffer, Buffer]>(file.database, {
+  return scanTable<[Buffer, Buffer]>(file.database, {
     table,
     key: 'last_id',
     columns: 'entries',
@@ -99,13 +99,13 @@ function moveIdRuns(file: CheckedFile, runs: RunWriter): Steps {
  * Copies the legacy table `history` into an LSM run. Its column `balances` has the last words of a
  * HISTORY row, then the CRC-32 of the whole row.
  */
-function moveHistory(file: CheckedFile, runs: RunWriter): Steps {
+function moveHistory(file: CheckedFile, runs: RunWriter): UpgradeSteps {
   const table = 'history';
   const append = appender(file, table, runs, HISTORY);
   const withCrc = new Uint32Array(HISTORY_ROW_WORDS + 1);
   const bytes = new Uint8Array(withCrc.buffer);
   const tail = bytes.subarray(HistoryRowWord.balances * WORD_BYTES);
-  return walk<[account: bigint, timestamp: bigint, balances: Buffer]>(file.database, {
+  return scanTable<[account: bigint, timestamp: bigint, balances: Buffer]>(file.database, {
     table,
     key: 'account, timestamp',
     columns: 'balances',
@@ -118,7 +118,7 @@ function moveHistory(file: CheckedFile, runs: RunWriter): Steps {
         if (fits) tail.set(balances);
         const row = fits ? stripCrc(bytes, HISTORY_ROW_WORDS) : null;
         if (row === null) {
-          throw file.damage(table, `entry of account ${account} at ${timestamp} fails its CRC-32`);
+          throw file.corrupt(table, `entry of account ${account} at ${timestamp} fails its CRC-32`);
         }
         rows.set(row, i * HISTORY_ROW_WORDS);
       }
@@ -131,7 +131,12 @@ function moveHistory(file: CheckedFile, runs: RunWriter): Steps {
  * Copies the legacy table user_data into LSM runs. It leaves out the entries for the credit sides
  * of cross-unit transfers, which the runs must not have.
  */
-function* moveUserData(file: CheckedFile, runs: RunWriter, meta: Meta, target: Target): Steps {
+function* moveUserData(
+  file: CheckedFile,
+  runs: RunWriter,
+  meta: Meta,
+  target: TargetSchema,
+): UpgradeSteps {
   const { database } = file;
   const table = 'user_data';
   const hasAll = meta.formatVersion < RUNS_FORMAT;
@@ -144,7 +149,7 @@ function* moveUserData(file: CheckedFile, runs: RunWriter, meta: Meta, target: T
     const index = USER_DATA[bits];
     return { bits: BigInt(bits), index, append: appender(file, table, runs, index) };
   });
-  yield* walk<[bits: bigint, ...Entry, isFar: bigint]>(database, {
+  yield* scanTable<[bits: bigint, ...Entry, isFar: bigint]>(database, {
     table,
     key: 'bits, value, timestamp',
     columns: `EXISTS (SELECT 1 FROM far_side
@@ -154,13 +159,13 @@ function* moveUserData(file: CheckedFile, runs: RunWriter, meta: Meta, target: T
       lacking -= all.length - rows.length;
       for (const [bits, some] of Map.groupBy(rows, (row) => row[0])) {
         const field = fields.find((one) => one.bits === bits);
-        if (field === undefined) throw file.damage(table, `no field has ${bits} bits`);
+        if (field === undefined) throw file.corrupt(table, `no field has ${bits} bits`);
         const entries = some.map(([, value, timestamp]): Entry => [value, timestamp]);
         field.append(entriesOf(file, table, field.index, entries));
       }
     },
   });
-  if (hasAll && lacking > 0) throw file.damage(table, `it lacks ${lacking} entries`);
+  if (hasAll && lacking > 0) throw file.corrupt(table, `it lacks ${lacking} entries`);
   database.exec('DROP TABLE far_side');
 }
 
@@ -168,7 +173,7 @@ function* moveUserData(file: CheckedFile, runs: RunWriter, meta: Meta, target: T
  * Fills the scratch table far_side with the user data keys of the credit-side rows of cross-unit
  * transfers, up to the row timestamp `last`.
  */
-function* listFarSides(file: CheckedFile, { transferCount }: Meta, last: bigint): Steps {
+function* listFarSides(file: CheckedFile, { transferCount }: Meta, last: bigint): UpgradeSteps {
   const stored = new StoredRows(file);
   const insert = file.database.prepare('INSERT INTO far_side VALUES (?, ?, ?)');
   for (let from = 0n, done = 0; ; ) {
@@ -196,14 +201,14 @@ function* listFarSides(file: CheckedFile, { transferCount }: Meta, last: bigint)
 function entriesOf(
   file: CheckedFile,
   table: string,
-  { valueWords, entryWords }: Index,
+  { valueWords, entryWords }: LsmIndex,
   rows: readonly (readonly [...Entry, ...unknown[]])[],
 ): Uint32Array {
   const entries = new Uint32Array(rows.length * entryWords);
   let at = 0;
   for (const [value, timestamp] of rows) {
     if (value.length !== valueWords * WORD_BYTES || timestamp <= 0n) {
-      throw file.damage(
+      throw file.corrupt(
         table,
         `no row can have the entry ${value.toString('hex')} at ${timestamp}`,
       );
@@ -225,7 +230,7 @@ function appender(
   file: CheckedFile,
   table: string,
   runs: RunWriter,
-  index: Index,
+  index: LsmIndex,
 ): (entries: Uint32Array) => void {
   const { entryWords, uniqueWords } = index;
   const append = runs.beginOldest(index);
@@ -234,7 +239,7 @@ function appender(
     const all = concat([last, entries]);
     for (let at = entryWords; at < all.length; at += entryWords) {
       if (compare(all, at - entryWords, all, at, uniqueWords) < 0) continue;
-      throw file.damage(table, 'its entries are out of order');
+      throw file.corrupt(table, 'its entries are out of order');
     }
     last = all.slice(-entryWords);
     append(entries);

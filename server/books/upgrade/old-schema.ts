@@ -1,10 +1,10 @@
 import { crc32 } from 'node:zlib';
 import type { Database } from 'better-sqlite3';
-import { BooksDamage } from '../file/checksums/damage.ts';
+import { BooksDamage } from '../file/checksums/corruption-error.ts';
 import { FORMAT_VERSION, type Meta, readMeta } from '../file/schema.ts';
 import { objectsOf, withEmptyBooks } from '../file/schema-objects.ts';
 import { OLD_TABLES } from './old-tables.ts';
-import type { Target } from './steps.ts';
+import type { TargetSchema } from './steps.ts';
 
 /**
  * The CRC-32 of the schema (`objectsOf`) of each earlier file format, by version. These formats
@@ -38,11 +38,11 @@ export class AddedObject extends BooksDamage {}
  * `format`.
  */
 export function checkOldSchema(database: Database, file: string, format: number): void {
-  const known = withOldTables(objectsOf);
+  const allowed = withOldTables(objectsOf);
   const found = [...objectsOf(database)];
-  if (crc32(found.filter(([name]) => known.has(name)).join('\n')) !== SCHEMA_CRCS.get(format))
+  if (crc32(found.filter(([name]) => allowed.has(name)).join('\n')) !== SCHEMA_CRCS.get(format))
     throw new BooksDamage(file, 'sqlite_schema', `it is not that of format ${format}`);
-  const [other] = found.find(([name]) => !known.has(name)) ?? [];
+  const [other] = found.find(([name]) => !allowed.has(name)) ?? [];
   if (other === undefined) return;
   const text = `${other} is not part of the books; if somebody has added it, drop it`;
   throw new AddedObject(file, 'sqlite_schema', text);
@@ -59,7 +59,7 @@ function withOldTables<T>(use: (model: Database) => T): T {
  */
 export function completeSchema(
   database: Database,
-  target: Target,
+  target: TargetSchema,
   changed: readonly string[],
 ): void {
   const names = new Set(database.prepare('SELECT name FROM main.sqlite_schema').pluck().all());

@@ -1,7 +1,7 @@
 import { existsSync, statfsSync } from 'node:fs';
 import type { Database } from 'better-sqlite3';
 import { EvenkeelError } from '../../core/error.ts';
-import { BooksDamage } from '../file/checksums/damage.ts';
+import { BooksDamage } from '../file/checksums/corruption-error.ts';
 import { openingError } from '../file/connection.ts';
 import { pagesOf } from '../file/pages.ts';
 import { hasSchema, type Meta } from '../file/schema.ts';
@@ -18,7 +18,7 @@ const CHECKED_BYTES_A_SECOND = 10e6;
  * Size of the Merkle trees as a fraction of the file, for a file full of transfer notes. Most
  * others need less.
  */
-const TREES_SHARE = 0.1;
+const TREES_RATIO = 0.1;
 const MIB = 1 << 20;
 
 const TABLE_BYTES = `SELECT pgsize FROM dbstat WHERE name = ? AND aggregate = TRUE`;
@@ -91,7 +91,7 @@ function measure(
     const bytes = oldTables(database).reduce((sum, table) => sum + (size.get(table) as number), 0);
     const { usedBytes } = pagesOf(database);
     const seconds = bytes / BYTES_A_SECOND + usedBytes / CHECKED_BYTES_A_SECOND;
-    return [{ file, meta, seconds, growth: GROWTH_MAX * bytes + TREES_SHARE * usedBytes }];
+    return [{ file, meta, seconds, growth: GROWTH_MAX * bytes + TREES_RATIO * usedBytes }];
   } catch (error) {
     if (!(error instanceof BooksDamage)) throw openingError(file, error);
     throw new EvenkeelError('books_rotten', error.message, { cause: error });

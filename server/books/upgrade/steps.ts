@@ -1,20 +1,20 @@
 import type { Database } from 'better-sqlite3';
-import { BooksDamage } from '../file/checksums/damage.ts';
+import { BooksDamage } from '../file/checksums/corruption-error.ts';
 
 /**
  * Where a format conversion writes: into the file itself, or into temporary tables. SQLite resolves
  * names in `temp` first, so these shadow the file's tables for that connection.
  */
-export type Target = 'main' | 'temp';
+export type TargetSchema = 'main' | 'temp';
 
 /** Progress of one step of a format conversion, in rows. `total` is 0 if it is unknown. */
-export interface Progress {
+export interface StepProgress {
   readonly step: string;
   readonly done: number;
   readonly total: number;
 }
 
-export type Steps = Generator<Progress, void>;
+export type UpgradeSteps = Generator<StepProgress, void>;
 
 /**
  * Default number of rows per read of a legacy table, chosen to fill whole segments of an LSM run.
@@ -27,7 +27,7 @@ export function countRows(database: Database, table: string): number {
   return has ? (database.prepare(`SELECT count(*) FROM main.${table}`).pluck().get() as number) : 0;
 }
 
-export interface Walk<Row> {
+export interface TableScan<Row> {
   readonly table: string;
   /** The table's key columns, comma-separated. They come first in each row. */
   readonly key: string;
@@ -39,10 +39,10 @@ export interface Walk<Row> {
 /**
  * Passes all rows of a table to `take`, in batches in key order, and yields progress after each.
  */
-export function* walk<Row extends unknown[]>(
+export function* scanTable<Row extends unknown[]>(
   database: Database,
-  { table, key, columns, pageRows = PAGE_ROWS, take }: Walk<Row>,
-): Steps {
+  { table, key, columns, pageRows = PAGE_ROWS, take }: TableScan<Row>,
+): UpgradeSteps {
   const total = countRows(database, table);
   if (total === 0) return;
   const page = (where: string) => {

@@ -9,7 +9,7 @@ import { u64At } from '../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { putId } from '../file/columns.ts';
 import { crc32OfWords } from '../file/crc32.ts';
-import { NewestBalances, PIECE_ROWS } from '../read/newest-balances.ts';
+import { CHUNK_ACCOUNTS, NewestBalances } from '../read/newest-balances.ts';
 import { VerifiedAccounts } from './accounts.ts';
 import { differ } from './difference.ts';
 import { hexWord } from './words.ts';
@@ -89,7 +89,7 @@ export function countRows(file: CheckedFile, accounts: VerifiedAccounts): void {
 function* accountChunks(file: CheckedFile): Generator<Uint32Array> {
   const next = file.database
     .prepare(
-      `SELECT rowid, id, row FROM account_row WHERE rowid > ? ORDER BY rowid LIMIT ${PIECE_ROWS}`,
+      `SELECT rowid, id, row FROM account_row WHERE rowid > ? ORDER BY rowid LIMIT ${CHUNK_ACCOUNTS}`,
     )
     .raw()
     .safeIntegers();

@@ -1,4 +1,4 @@
-import { StateWord } from '../../../ledger/audit-layout.ts';
+import { SealedAccountWord } from '../../../ledger/audit-layout.ts';
 import type { AccountHandle } from '../../../ledger/handle.ts';
 import {
   AccountFlag,
@@ -32,7 +32,7 @@ const Closing = { unknown: 0, closed: 1, open: 2 } as const;
 const NAMES = ['debits_pending', 'debits_posted', 'credits_pending', 'credits_posted'] as const;
 
 /** Word offset of each 128-bit balance within an account's 4 balances. */
-export const Column = {
+export const BalanceAt = {
   debitsPending: 0,
   debitsPosted: 4,
   creditsPending: 8,
@@ -85,7 +85,7 @@ export class VerifiedAccounts {
    * timestamp `row`. Call it in order of handles.
    */
   startFrom(handle: AccountHandle, states: Uint32Array, at: number, row: bigint): void {
-    const from = at + StateWord.balances;
+    const from = at + SealedAccountWord.balances;
     this.balances(handle).set(states.subarray(from, from + BALANCES_WORDS));
     this.#base = { accounts: handle + 1, row };
   }

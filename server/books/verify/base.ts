@@ -1,6 +1,6 @@
-import { imageOf, partsOf } from '../../../ledger/audit/base.ts';
+import { baseImageOf, basePartsOf } from '../../../ledger/audit/base.ts';
 import { AuditError } from '../../../ledger/audit/error.ts';
-import { STATE_WORDS } from '../../../ledger/audit-layout.ts';
+import { SEALED_ACCOUNT_WORDS } from '../../../ledger/audit-layout.ts';
 import type { AccountHandle } from '../../../ledger/handle.ts';
 import { Horizon } from '../../../ledger/horizon.ts';
 import {
@@ -19,7 +19,7 @@ import { type BaseReader, keptEntries } from '../file/base.ts';
 import { blockingRowsOf } from '../file/blocking-rows.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { tableOf } from '../file/checksums/tables.ts';
-import { Kept } from '../read/kept.ts';
+import { KeptReader } from '../read/kept-reader.ts';
 import { RowReader } from '../read/row-reader.ts';
 import type { VerifiedAccounts } from './accounts.ts';
 import { rowName } from './chunk.ts';
@@ -41,10 +41,10 @@ export function checkBase(
   if (newest < horizon.epoch)
     differ('archive', 'horizon', `epoch ${horizon.epoch} or later`, newest);
   try {
-    for (const _ of partsOf(reader.stored(base)));
+    for (const _ of basePartsOf(reader.stored(base)));
     let handle = 0;
-    for (const states of imageOf(reader.stored(base)).states) {
-      for (let at = 0; at < states.length; at += STATE_WORDS, handle += 1) {
+    for (const states of baseImageOf(reader.stored(base)).states) {
+      for (let at = 0; at < states.length; at += SEALED_ACCOUNT_WORDS, handle += 1) {
         mustEqual('base_part', `account ${handle}`, handle, accounts.find(states, at));
         accounts.startFrom(handle as AccountHandle, states, at, horizon.row);
       }
@@ -56,7 +56,7 @@ export function checkBase(
   const totals = new KeptTotals();
   const reading = new RowReader(file);
   let entries = 0;
-  for (const { table, rows } of new Kept(file, base).chunks()) {
+  for (const { table, rows } of new KeptReader(file, base).chunks()) {
     totals.add(rows, SNAPSHOT_ROW_WORDS[table]!);
     if (table === SnapshotTable.keptNotes) checkNotes(rows);
     if (table === SnapshotTable.keptTransfers) entries += checkRows(file, reading, rows, horizon);

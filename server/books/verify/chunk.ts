@@ -76,8 +76,8 @@ export function* rowChunks(file: CheckedFile): Generator<RowChunk> {
  * timestamp. The row's name is built only on failure, because that costs more than the check.
  */
 function checkRow(rows: Uint32Array, at: number): void {
-  const leg = rowKindOf(rows, at);
-  if ((leg !== RowKind.both && leg !== RowKind.reservation) || isChained(rows, at)) return;
+  const kind = rowKindOf(rows, at);
+  if ((kind !== RowKind.both && kind !== RowKind.reservation) || isChained(rows, at)) return;
   const own = at + TransferWord.timestamp;
   const key = at + TransferRowWord.rowTimestamp;
   if (rows[own] === rows[key] && rows[own + 1] === rows[key + 1]) return;

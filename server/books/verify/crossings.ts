@@ -1,4 +1,4 @@
-import { isMember } from '../../../ledger/crossing-kind.ts';
+import { isChainMember } from '../../../ledger/crossing-kind.ts';
 import {
   CHANNEL_ROW_WORDS,
   ChannelRowWord,
@@ -12,7 +12,7 @@ import {
   TransferRowWord,
   TransferWord,
 } from '../../../ledger/layout.ts';
-import { hadHold, isChained, otherUnitOf } from '../../../ledger/row-kind.ts';
+import { hadReservation, isChained, otherUnitOf } from '../../../ledger/row-kind.ts';
 import { isTransfer, resolvesPending, rowKindOf } from '../../core/books/row.ts';
 import { u64At } from '../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
@@ -28,7 +28,7 @@ import { firstUnequal } from './words.ts';
  */
 const CREATED = 0xffff_ffff;
 
-interface Hold {
+interface Reservation {
   readonly farUnit: number;
   readonly record: Uint32Array;
 }
@@ -49,7 +49,7 @@ export class CrossingCheck {
    */
   readonly #after: bigint;
   /** The reservations of cross-unit transfers that no later row has settled, by row timestamp. */
-  readonly #open = new Map<bigint, Hold>();
+  readonly #open = new Map<bigint, Reservation>();
   /** Number of outgoing cross-unit transfers that the rows show, by destination unit. */
   readonly #opened = new Map<number, number>();
   /**
@@ -66,20 +66,20 @@ export class CrossingCheck {
 
   /** Accounts for one transfer row of any kind. Call it for every row, in order. */
   check(rows: Uint32Array, at: number): void {
-    const leg = rowKindOf(rows, at);
+    const rowKind = rowKindOf(rows, at);
     const otherUnit = rows[at + TransferRowWord.kind]! >>> 16;
     // A chain takes its own route through the units, so two of its units need not share a channel.
     if (otherUnit !== 0 && !isChained(rows, at)) this.#otherUnits.add(otherUnit);
     const endsPending =
-      leg === RowKind.debitSide && resolvesPending(rows, at) && !isChained(rows, at);
-    if (leg === RowKind.reservation || leg === RowKind.debitSideExpiry || endsPending) {
+      rowKind === RowKind.debitSide && resolvesPending(rows, at) && !isChained(rows, at);
+    if (rowKind === RowKind.reservation || rowKind === RowKind.debitSideExpiry || endsPending) {
       this.#opened.set(otherUnit, (this.#opened.get(otherUnit) ?? 0) + 1);
     }
-    if (leg === RowKind.reservation) {
+    if (rowKind === RowKind.reservation) {
       const timestamp = u64At(rows, at + TransferRowWord.rowTimestamp);
       this.#open.set(timestamp, { farUnit: otherUnit, record: recordOf(rows, at).slice() });
     }
-    if (hadHold(rows, at) || leg === RowKind.release) this.#settle(rows, at, otherUnit);
+    if (hadReservation(rows, at) || rowKind === RowKind.release) this.#settle(rows, at, otherUnit);
   }
 
   finish(decisionCount: number): void {
@@ -135,7 +135,7 @@ export class CrossingCheck {
       if (sequence > last) differ('opened', name, `a sequence up to ${last}`, sequence);
       const kind = row[OpenRowWord.kindAndFlags]! & 0xffff;
       // Chain members and earmarked transfers have no row until they are booked.
-      if (isMember(kind) || kind === CrossingKind.earmarked) continue;
+      if (isChainMember(kind) || kind === CrossingKind.earmarked) continue;
       const timestamp = u64At(row, OpenRowWord.record + TransferWord.timestamp);
       if (timestamp <= this.#after) continue;
       if (kind !== CrossingKind.transfer) {
@@ -166,8 +166,8 @@ export class CrossingCheck {
     const [row] = this.#rows.rowsAt(record.slice(timestamp, timestamp + 2));
     const expected = `the end of a pending transfer in row ${u64At(record, timestamp)}`;
     if (row === undefined || row === null) differ('opened', name, expected, 'no such row');
-    const leg = isExpiry ? RowKind.debitSideExpiry : RowKind.debitSide;
-    const isSo = rowKindOf(row) === leg && (isExpiry || resolvesPending(row));
+    const rowKind = isExpiry ? RowKind.debitSideExpiry : RowKind.debitSide;
+    const isSo = rowKindOf(row) === rowKind && (isExpiry || resolvesPending(row));
     const isSame = firstUnequal(record, 0, row, 0, timestamp) < 0;
     if (isSo && isSame && otherUnitOf(row) === opened[OpenRowWord.farUnit]) return;
     differ('opened', name, expected, 'another row');
@@ -185,7 +185,7 @@ export class CrossingCheck {
       if (channel === undefined) differ('channel', `other_unit ${homeUnit}`, 'a channel', 'no row');
       const forgotten = u64At(channel, ChannelRowWord.forgottenThrough);
       if (sequence <= forgotten) differ('decision', name, `a sequence past ${forgotten}`, sequence);
-      const isChains = isMember(row[DecisionRowWord.kind]!);
+      const isChains = isChainMember(row[DecisionRowWord.kind]!);
       const hasRow = !isChains && u64At(row, DecisionRowWord.timestamp) > this.#after;
       if (row[DecisionRowWord.status] === CREATED && hasRow) checkCredit(this.#rows, row, name);
       count += 1;
@@ -231,7 +231,8 @@ function checkCredit(rows: RowReader, decision: Uint32Array, name: string): void
   const [row] = rows.rowsAt(decision.slice(timestamp, timestamp + 2));
   const isOfUnit = (found: Uint32Array) =>
     otherUnitOf(found) === decision[DecisionRowWord.homeUnit] &&
-    (rowKindOf(found) === RowKind.creditSideExpiry || (isTransfer(found) && !hadHold(found)));
+    (rowKindOf(found) === RowKind.creditSideExpiry ||
+      (isTransfer(found) && !hadReservation(found)));
   if (row !== undefined && row !== null && isOfUnit(row)) return;
   const time = u64At(decision, timestamp);
   differ('decision', name, `a credit from that unit in row ${time}`, 'none');

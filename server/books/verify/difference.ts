@@ -20,13 +20,13 @@ export class DifferenceError extends Error {
   }
 }
 
-type Told = string | number | bigint;
+type Printable = string | number | bigint;
 
-export function differ(table: string, row: string, expected: Told, found: Told): never {
+export function differ(table: string, row: string, expected: Printable, found: Printable): never {
   const difference = { table, row, expected: String(expected), found: String(found) };
   throw new DifferenceError(difference);
 }
 
-export function mustEqual(table: string, row: string, expected: Told, found: Told): void {
+export function mustEqual(table: string, row: string, expected: Printable, found: Printable): void {
   if (expected !== found) differ(table, row, expected, found);
 }

@@ -30,7 +30,7 @@ export function checkEvents(
   accounts: VerifiedAccounts,
 ): number {
   let sum = 0;
-  let burnt = 0;
+  let failed = 0;
   let {
     accountCount = 0,
     sealEpoch: epoch = 0,
@@ -41,7 +41,7 @@ export function checkEvents(
   for (const row of eventRows(file, count)) {
     count += 1;
     sum = addSums(sum, eventsSum(row));
-    if (row[EventRowWord.part] !== 0) continue;
+    if (row[EventRowWord.chunk] !== 0) continue;
     notes.check(row);
     const body = row.subarray(EventRowWord.body);
     switch (row[EventRowWord.kind]) {
@@ -52,7 +52,7 @@ export function checkEvents(
         break;
       }
       case RECORD_KIND.burnt:
-        burnt = addSums(burnt, burntSum(body.subarray(0, FAILED_ID_WORDS)));
+        failed = addSums(failed, burntSum(body.subarray(0, FAILED_ID_WORDS)));
         break;
       case RECORD_KIND.seal:
         mustEqual(TABLE, `row ${count} epoch before`, epoch, body[SealBodyWord.after]!);
@@ -68,7 +68,7 @@ export function checkEvents(
   mustEqual(TABLE, 'accounts', accounts.count, accountCount);
   // With archiving the sums can't be compared: some failed ids outlive their events, and a retired
   // one may be deleted before its event.
-  if (base === null) mustEqual(TABLE, 'sum of burnt ids', meta.burntSum, burnt);
+  if (base === null) mustEqual(TABLE, 'sum of burnt ids', meta.burntSum, failed);
   mustEqual('meta', 'epoch', epoch, meta.epoch);
   mustEqual('meta', 'key_generation', keyGeneration, meta.keyGeneration);
   notes.finish();
@@ -86,7 +86,7 @@ function* eventRows(file: CheckedFile, after: number): Generator<Uint32Array> {
     for (let at = 0; at < rows.length; at += EVENT_ROW_WORDS) {
       const row = rows.subarray(at, at + EVENT_ROW_WORDS);
       sequence += 1n;
-      checkPlace(before, row, sequence);
+      checkOrder(before, row, sequence);
       yield row;
       before = row;
     }
@@ -94,18 +94,18 @@ function* eventRows(file: CheckedFile, after: number): Generator<Uint32Array> {
   checkEnd(before, sequence);
 }
 
-function checkPlace(before: Uint32Array, row: Uint32Array, sequence: bigint): void {
+function checkOrder(before: Uint32Array, row: Uint32Array, sequence: bigint): void {
   const time = u64At(row, EventRowWord.rowTimestamp);
   const earliest = u64At(before, EventRowWord.rowTimestamp);
   if (time < earliest) differ(TABLE, `row ${sequence}`, `one at or after row ${earliest}`, time);
-  const part = row[EventRowWord.part]!;
+  const part = row[EventRowWord.chunk]!;
   if (part === 0) checkEnd(before, sequence - 1n);
-  else mustEqual(TABLE, `row ${sequence} part`, before[EventRowWord.part]! + 1, part);
+  else mustEqual(TABLE, `row ${sequence} part`, before[EventRowWord.chunk]! + 1, part);
 }
 
 /** Checks that `row` is the last part of its event, which may span several rows. */
 function checkEnd(row: Uint32Array, sequence: bigint): void {
   if (u64At(row, EventRowWord.sequence) === 0n) return;
-  const last = row[EventRowWord.parts]! - 1;
-  mustEqual(TABLE, `row ${sequence} last part`, last, row[EventRowWord.part]!);
+  const last = row[EventRowWord.chunks]! - 1;
+  mustEqual(TABLE, `row ${sequence} last part`, last, row[EventRowWord.chunk]!);
 }

@@ -1,7 +1,7 @@
 import { RECORD_KIND } from '../../../ledger/audit-layout.ts';
 import { EventRowWord } from '../../../ledger/layout.ts';
 import { fitsHash, isErased, NOTE_BODY_WORDS, noteEnd } from '../../../ledger/note.ts';
-import { hasAskedErasure, sequenceOfNote } from '../../core/books/notes.ts';
+import { hasUserErasure, sequenceOfNote } from '../../core/books/notes.ts';
 import { joinWords, safeIntegerAt } from '../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import {
@@ -26,7 +26,7 @@ export class NoteCheck {
   readonly #file: CheckedFile;
   readonly #notes: Generator<Uint32Array>;
   /** Sequence numbers of erased notes whose erasure event has not been seen yet. */
-  readonly #owed = new Set<number>();
+  readonly #unexplained = new Set<number>();
   readonly #after: number;
   #hasErased = false;
 
@@ -50,12 +50,12 @@ export class NoteCheck {
     const sequence = safeIntegerAt(event, EventRowWord.sequence);
     const body = event.subarray(EventRowWord.body);
     if (kind === RECORD_KIND.note) this.#checkNote(sequence, body);
-    else if (this.#checkErasure(sequence, body)) this.#hasErased ||= hasAskedErasure(event);
+    else if (this.#checkErasure(sequence, body)) this.#hasErased ||= hasUserErasure(event);
   }
 
   finish(): void {
     for (const note of this.#notes) differ(TABLE, `row ${sequenceOfNote(note, 0)}`, 'none', 'one');
-    for (const sequence of this.#owed) {
+    for (const sequence of this.#unexplained) {
       differ(TABLE, `row ${sequence}`, 'its content or an erasure', 'neither');
     }
     const { database } = this.#file;
@@ -67,7 +67,7 @@ export class NoteCheck {
     const read = database.prepare('SELECT * FROM note_part ORDER BY number').raw().safeIntegers();
     const parts = read.all() as [bigint, bigint, bigint, Uint8Array][];
     mustEqual('note_part', 'numbers', numbers.join(), parts.map(([number]) => number).join());
-    let pieces = 0;
+    let chunks = 0;
     for (const [number, first, last, fences] of parts) {
       const part = computePart(database, Number(number));
       const stored = readEntries(database, Number(number));
@@ -83,10 +83,10 @@ export class NoteCheck {
       const expected = fencesOf(entries);
       mustMatch('note_part', row, expected, fences);
       mustMatch('note_reference', row, entries, joinWords([stored]));
-      pieces += expected.length - 1;
+      chunks += expected.length - 1;
     }
     const found = database.prepare('SELECT count(*) FROM note_reference').pluck().get();
-    mustEqual('note_reference', 'rows', pieces, found as number);
+    mustEqual('note_reference', 'rows', chunks, found as number);
   }
 
   #checkNote(sequence: number, body: Uint32Array): void {
@@ -97,7 +97,7 @@ export class NoteCheck {
     if (body.some((word, at) => at < NOTE_BODY_WORDS && word !== note[at])) {
       differ(TABLE, row, 'the head that its event has', 'another');
     }
-    if (isErased(note, 0)) this.#owed.add(sequence);
+    if (isErased(note, 0)) this.#unexplained.add(sequence);
     else if (!fitsHash(note, 0)) differ(TABLE, row, 'the content of its hash', 'another');
   }
 
@@ -106,14 +106,14 @@ export class NoteCheck {
    * accounts for at least one erased note.
    */
   #checkErasure(sequence: number, body: Uint32Array): boolean {
-    const owed = this.#owed.size;
+    const before = this.#unexplained.size;
     for (const [{ words }, at] of new NoteFinder(this.#file.database).find(body, 0)) {
       const hit = sequenceOfNote(words, at);
       if (hit > sequence) continue;
       if (!isErased(words, at)) differ(TABLE, `row ${hit}`, 'an erased note', 'its content');
-      this.#owed.delete(hit);
+      this.#unexplained.delete(hit);
     }
-    return this.#owed.size < owed;
+    return this.#unexplained.size < before;
   }
 }
 

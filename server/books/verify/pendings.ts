@@ -70,7 +70,7 @@ export class PendingCheck {
       WHERE timestamp > ${this.#after}`;
     const counts = this.#file.database.prepare(sql).raw();
     const [pendings, resolved] = this.#file.reading(TABLE, () => counts.get()) as [number, number];
-    if (pendings !== this.#pendings || resolved !== this.#resolved) this.#nameLost();
+    if (pendings !== this.#pendings || resolved !== this.#resolved) this.#findExtra();
     mustEqual(TABLE, 'number of pending transfers', this.#pendings, pendings);
     mustEqual(TABLE, 'number of resolved ones', this.#resolved, resolved);
   }
@@ -156,7 +156,7 @@ export class PendingCheck {
    * Throws for the first stored state that has no pending transfer, or no row that resolves it as
    * it claims. Call it when the counts of states and rows differ.
    */
-  #nameLost(): void {
+  #findExtra(): void {
     const next = this.#file.database.prepare(STATES).raw().safeIntegers();
     const rows = new StoredRows(this.#file);
     let last = this.#after;

@@ -7,10 +7,10 @@ import {
   TransferRowWord,
   TransferWord,
 } from '../../../ledger/layout.ts';
-import { clearsCredit, clearsDebit, hadHold } from '../../../ledger/row-kind.ts';
+import { clearsCredit, clearsDebit, hadReservation } from '../../../ledger/row-kind.ts';
 import { rowKindOf } from '../../core/books/row.ts';
 import { u64At } from '../../core/words.ts';
-import { Column, type VerifiedAccounts } from './accounts.ts';
+import { BalanceAt, type VerifiedAccounts } from './accounts.ts';
 import { type RowChunk, rowName } from './chunk.ts';
 import type { CrossingCheck } from './crossings.ts';
 import { differ } from './difference.ts';
@@ -21,7 +21,7 @@ import { idText, u128At } from './words.ts';
  * Replays transfer rows in timestamp order to recompute the balances. It checks each row's links to
  * its accounts' previous rows, and the balance history.
  */
-export class Replay {
+export class BalanceReplay {
   readonly #accounts: VerifiedAccounts;
   readonly #history: HistoryCheck;
   readonly #crossings: CrossingCheck;
@@ -97,8 +97,8 @@ export class Replay {
     const flags = rows[at + TransferWord.codeAndFlags]! >>> 16;
     const amount = at + TransferWord.amount;
     const move = (pending: boolean, sign: 1 | -1, words = rows, from = amount): void => {
-      const column = pending ? Column.debitsPending : Column.debitsPosted;
-      const other = column + Column.creditsPending;
+      const column = pending ? BalanceAt.debitsPending : BalanceAt.debitsPosted;
+      const other = column + BalanceAt.creditsPending;
       this.#move(rows, at, debit, column, sign, words, from);
       this.#move(rows, at, credit, other, sign, words, from);
     };
@@ -117,7 +117,7 @@ export class Replay {
           else close(resolved, 0, false);
           break;
         }
-        if (hadHold(rows, at)) move(true, -1);
+        if (hadReservation(rows, at)) move(true, -1);
         move((flags & TransferFlag.pending) !== 0, 1);
         close(rows, at, true);
         break;

@@ -65,7 +65,7 @@ export class RequestedCheck {
       .pluck();
     const after = checkedAfter(this.#file);
     const rows = this.#file.reading(TABLE, () => count.get(after) as number);
-    if (rows !== this.#found) this.#nameLost(after);
+    if (rows !== this.#found) this.#findExtra(after);
     mustEqual(TABLE, 'number of rows', this.#found, rows);
     mustEqual('meta', 'requested_count', rows, metaCount);
   }
@@ -74,7 +74,7 @@ export class RequestedCheck {
    * Throws for the first stored requested amount that belongs to no eligible transfer row. Call it
    * when the table has more rows than were matched.
    */
-  #nameLost(after: bigint): void {
+  #findExtra(after: bigint): void {
     const all = this.#file.database
       .prepare(
         'SELECT timestamp & 0xffffffff, timestamp >> 32 FROM requested_row WHERE timestamp > ? ORDER BY timestamp',
@@ -99,11 +99,11 @@ export class RequestedCheck {
  */
 function mayDiffer(rows: Uint32Array, at: number): boolean {
   const flags = rows[at + TransferWord.codeAndFlags]! >>> 16;
-  const leg = rowKindOf(rows, at);
+  const kind = rowKindOf(rows, at);
   const isFirst =
-    leg === RowKind.both ||
-    leg === RowKind.reservation ||
-    (leg === RowKind.debitSide && resolvesPending(rows, at)) ||
+    kind === RowKind.both ||
+    kind === RowKind.reservation ||
+    (kind === RowKind.debitSide && resolvesPending(rows, at)) ||
     (isChained(rows, at) && !resolvesPending(rows, at)) ||
     (startedHere(rows, at) && isEarmarked(rows, at));
   return isFirst && (flags & ASKS_FOR_ANOTHER) !== 0;

@@ -6,7 +6,7 @@ import { CheckedFile } from '../file/checked-file.ts';
 import { openToRead } from '../file/connection.ts';
 import { convertTemporarily, needsConversion, withTempFiles } from '../upgrade/convert.ts';
 import { rowChunks } from './chunk.ts';
-import type { Verified } from './verify.ts';
+import type { VerifyResult } from './verify.ts';
 
 const ID_BYTES = 16;
 
@@ -25,18 +25,18 @@ export interface ReusedIds {
  * `onRows` receives the number of rows read so far.
  */
 export async function reusedIds(
-  books: readonly Verified[],
+  books: readonly VerifyResult[],
   onRows: (count: number) => void,
 ): Promise<ReusedIds> {
   const ids: ReusedIds['ids'][number][] = [];
   let [count, read] = [0, 0];
-  const eachId = (look: (id: Uint8Array, unit: number) => void): void => {
+  const eachId = (visit: (id: Uint8Array, unit: number) => void): void => {
     for (const { file, unit } of books) {
       for (const rows of rowsOf(file)) {
         const bytes = bytesOf(rows);
         for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS, read += 1) {
           if (rowKindOf(rows, at) > RowKind.debitSide) continue;
-          look(bytes.subarray(at * WORD_BYTES, at * WORD_BYTES + ID_BYTES), unit);
+          visit(bytes.subarray(at * WORD_BYTES, at * WORD_BYTES + ID_BYTES), unit);
         }
         onRows(read);
       }

@@ -1,8 +1,8 @@
 import type { CheckedFile } from '../file/checked-file.ts';
 import { TIMESTAMP_MAX } from '../read/stored-rows.ts';
 import { BLOCK_ENTRIES } from '../runs/block.ts';
-import { compare, HISTORY, INDEXES, type Index, timestampOf } from '../runs/entries.ts';
-import type { Run, Span } from '../runs/list.ts';
+import { compare, HISTORY, INDEXES, type LsmIndex, timestampOf } from '../runs/entries.ts';
+import type { Run, RunSpan } from '../runs/list.ts';
 import { RunReader } from '../runs/reader.ts';
 import { type Fence, hashOf } from '../runs/segment.ts';
 import { keyBytes, RunStore } from '../runs/store.ts';
@@ -25,7 +25,7 @@ export class RunCheck {
   #areFound = true;
   readonly #file: CheckedFile;
   readonly #reader: RunReader;
-  readonly #counts = new Map<Index, number>();
+  readonly #counts = new Map<LsmIndex, number>();
   #segments = 0;
   #blocks = 0;
 
@@ -44,14 +44,14 @@ export class RunCheck {
   }
 
   /** Returns the number of entries in the index that are newer than the archive base. */
-  count(index: Index): number {
+  count(index: LsmIndex): number {
     return this.#counts.get(index) ?? 0;
   }
 
   /**
    * Looks up the entry with this key by the normal read path. Returns undefined if there is none.
    */
-  find(index: Index, key: Uint32Array): Uint32Array | undefined {
+  find(index: LsmIndex, key: Uint32Array): Uint32Array | undefined {
     return this.#reader.find(index, { low: key, high: key, limit: 1, reversed: false })[0];
   }
 
@@ -67,7 +67,7 @@ export class RunCheck {
     mustEqual('run_block', 'number of rows', this.#blocks, rowsOf('run_block'));
   }
 
-  #checkSpan(store: RunStore, index: Index, span: Span): void {
+  #checkSpan(store: RunStore, index: LsmIndex, span: RunSpan): void {
     const { keyWords, entryWords } = index;
     const { number } = span.run;
     const row = this.#file.database.prepare(
@@ -94,7 +94,7 @@ export class RunCheck {
       this.#areFound &&= areFound(index, span.run, part.fence, all);
       const [from, end] = [block.countBelow(span.start, false), block.countBelow(span.last, true)];
       const entries = all.subarray(from * entryWords, end * entryWords);
-      this.sums.takeEntries(index, entries, after, TIMESTAMP_MAX);
+      this.sums.subtract(index, entries, after, TIMESTAMP_MAX);
       count += entries.length / entryWords;
       for (let at = 0; isOld && at < entries.length; at += entryWords) {
         if (timestampOf(index, entries, at) <= after) count -= 1;
@@ -110,7 +110,7 @@ export class RunCheck {
  * pass the Bloom filter and be in order, and the fence must have the right first and last key.
  */
 function areFound(
-  index: Index,
+  index: LsmIndex,
   { since, until }: Run,
   fence: Fence,
   entries: Uint32Array,

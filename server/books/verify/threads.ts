@@ -2,11 +2,11 @@ import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
 import { VERIFY_WORKER } from '../../../package/files.ts';
 import { EvenkeelError } from '../../core/error.ts';
-import type { OnProgress, Verified } from './verify.ts';
+import type { OnProgress, VerifyResult } from './verify.ts';
 
 export type FromVerify =
   | { readonly progress: Parameters<OnProgress> }
-  | { readonly verified: Verified }
+  | { readonly verified: VerifyResult }
   | { readonly code: string; readonly message: string };
 
 /**
@@ -16,8 +16,8 @@ export type FromVerify =
 export async function verifyAll(
   files: readonly string[],
   onProgress: (file: number, ...progress: Parameters<OnProgress>) => void,
-): Promise<(Verified | EvenkeelError)[]> {
-  const results: (Verified | EvenkeelError)[] = [];
+): Promise<(VerifyResult | EvenkeelError)[]> {
+  const results: (VerifyResult | EvenkeelError)[] = [];
   const left = files.entries();
   const work = async (): Promise<void> => {
     for (const [i, file] of left) {

@@ -6,7 +6,7 @@ import { EvenkeelError } from '../../core/error.ts';
 import { u64At } from '../../core/words.ts';
 import { BaseReader } from '../file/base.ts';
 import { CheckedFile } from '../file/checked-file.ts';
-import { BooksDamage } from '../file/checksums/damage.ts';
+import { BooksDamage } from '../file/checksums/corruption-error.ts';
 import { tablesOf } from '../file/checksums/tables.ts';
 import { isLocked, openToRead, PAGE_BYTES } from '../file/connection.ts';
 import { hasSchema, type Meta } from '../file/schema.ts';
@@ -22,7 +22,7 @@ import { checkEvents } from './events.ts';
 import { HistoryCheck } from './history.ts';
 import { checkFailedIds, IdCheck } from './ids.ts';
 import { PendingCheck } from './pendings.ts';
-import { Replay } from './replay.ts';
+import { BalanceReplay } from './replay.ts';
 import { RequestedCheck } from './requested.ts';
 import { RunCheck } from './runs.ts';
 import { checkSeals } from './seals.ts';
@@ -37,7 +37,7 @@ export type { Difference } from './difference.ts';
 export type OnProgress = (step: VerifyStep, done: number, total: number) => void;
 export type VerifyStep = 'structure' | 'conversion' | 'accounts' | 'rows' | 'balances' | 'tables';
 
-export interface Verified {
+export interface VerifyResult {
   readonly file: string;
   /** The unit that the file belongs to, or 0 if its `meta` row could not be read. */
   readonly unit: number;
@@ -62,7 +62,7 @@ const CACHE_KIB = 64 * 1_024;
  * even while a server writes the file. Throws `books_foreign` for an unknown format, and
  * `books_unread` if the file can't be read. Neither means corruption.
  */
-export function verifyBooks(path: string, onProgress: OnProgress): Verified {
+export function verifyBooks(path: string, onProgress: OnProgress): VerifyResult {
   const opened = open(path);
   if (!(opened instanceof CheckedFile)) return { ...NOTHING_SEEN, file: path, difference: opened };
   try {
@@ -84,7 +84,7 @@ function open(path: string): CheckedFile | Difference {
  * Verifies a unit's SQLite file as `verifyBooks` does, over the caller's connection, which stays
  * open.
  */
-export function verifyFile(file: CheckedFile, onProgress: OnProgress): Verified {
+export function verifyFile(file: CheckedFile, onProgress: OnProgress): VerifyResult {
   const seen = { ...NOTHING_SEEN };
   let difference: Difference | null = null;
   try {
@@ -140,7 +140,7 @@ export function* checkContents(
   const runs = new RunCheck(file);
   const history = new HistoryCheck(accounts, runs);
   const crossings = new CrossingCheck(file);
-  const replay = new Replay(accounts, history, crossings);
+  const replay = new BalanceReplay(accounts, history, crossings);
   if (base !== null) {
     checkBase(file, archive, base, accounts);
     countRows(file, accounts);
@@ -211,8 +211,9 @@ function checkMeta(file: CheckedFile, { slots }: Meta): void {
 function differenceOf(file: string, error: unknown): Difference {
   if (error instanceof DifferenceError) return error.difference;
   const { cause } = error as { cause?: unknown };
-  for (const told of [error, cause]) {
-    if (told instanceof Sqlite.SqliteError && !isDamage(file, told.code)) throw unread(file, told);
+  for (const thrown of [error, cause]) {
+    if (thrown instanceof Sqlite.SqliteError && !isCorrupt(file, thrown.code))
+      throw unread(file, thrown);
   }
   if (error instanceof BooksDamage) {
     return { table: error.table, row: '', expected: 'sound rows', found: error.text };
@@ -231,7 +232,7 @@ function differenceOf(file: string, error: unknown): Difference {
  * Whether an SQLite error code means that the file is corrupt. False for other causes: a lock,
  * missing permissions or a failed disk.
  */
-function isDamage(file: string, code: string): boolean {
+function isCorrupt(file: string, code: string): boolean {
   if (code === 'SQLITE_NOTADB') return wasDatabase(file);
   return /^SQLITE_(CORRUPT|ERROR|CONSTRAINT|MISMATCH|FORMAT|TOOBIG|RANGE)/.test(code);
 }

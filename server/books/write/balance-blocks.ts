@@ -11,12 +11,12 @@ import {
 } from '../file/account-block.ts';
 import {
   BLOCKS_TABLE,
+  type EntrySpan,
   newestBlock,
   oldestFirst,
   readSpan,
-  type Span,
 } from '../file/account-blocks.ts';
-import type { Table } from '../file/checksums/table.ts';
+import type { CheckedTable } from '../file/checksums/table.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 
 /**
@@ -24,18 +24,18 @@ import { tableOf } from '../file/checksums/tables.ts';
  * accounts are equally busy, a fifth of the dropped entries are still current, and are appended
  * again. A higher limit would save a few writes, but slow down startup and the view `account`.
  */
-const ENTRIES_AN_ACCOUNT = 2;
+const ENTRIES_PER_ACCOUNT = 2;
 /**
  * Limit on the old entries that a commit drops from the log of balances per entry that it adds. It
  * spreads the moving of long-idle accounts over many commits. At least half of a full log is
  * outdated, so the log still shrinks to its limit.
  */
-const DROPPED_AN_ENTRY = 3;
+const DROPS_PER_ENTRY = 3;
 /**
  * Minimum number of stored balance entries that each commit scans after startup, until the
  * per-account counts are rebuilt. Large commits scan more.
  */
-const COUNTED_A_COMMIT = 500_000;
+const SCAN_PER_COMMIT = 500_000;
 
 /**
  * Packer that all units of a thread share, which is safe because a commit is written synchronously.
@@ -51,17 +51,17 @@ const kept = new WordBuffer();
  */
 export class BalanceBlocks {
   readonly #database: Database;
-  readonly #blocks: Table;
+  readonly #blocks: CheckedTable;
   /**
    * For each account handle, its number of entries in the log before the position `#counted`. The
    * log's oldest entry is outdated unless it is its account's only one.
    */
   #counts = new Uint32Array(0);
   #counted: number;
-  readonly #countedACommit: number;
+  readonly #scanPerCommit: number;
 
-  constructor(database: Database, countedACommit: number = COUNTED_A_COMMIT) {
-    this.#countedACommit = countedACommit;
+  constructor(database: Database, scanPerCommit: number = SCAN_PER_COMMIT) {
+    this.#scanPerCommit = scanPerCommit;
     this.#database = database;
     this.#blocks = tableOf(database, BLOCKS_TABLE);
     this.#counted = readSpan(database).first;
@@ -75,14 +75,14 @@ export class BalanceBlocks {
     const added = balances.length / BALANCE_ROW_WORDS;
     if (added === 0) return;
     const span = readSpan(this.#database);
-    const isCounted = this.#countStored(span, accounts, this.#countedACommit + 4 * added);
+    const isCounted = this.#countStored(span, accounts, this.#scanPerCommit + 4 * added);
     let { first } = span;
     kept.truncate(0);
     if (isCounted) {
       this.#count(balances, BALANCE_ROW_WORDS);
-      const surplus = span.next - first + added - ENTRIES_AN_ACCOUNT * accounts;
+      const surplus = span.next - first + added - ENTRIES_PER_ACCOUNT * accounts;
       // Drop first, so that the new blocks reuse the freed pages and no page is written twice.
-      if (surplus > 0) first = this.#dropOldest(span, surplus, DROPPED_AN_ENTRY * added);
+      if (surplus > 0) first = this.#dropOldest(span, surplus, DROPS_PER_ENTRY * added);
     }
     const next = this.#appendAll(this.#takeBackShort(span.next), balances);
     if (isCounted) this.#counted = next;
@@ -93,7 +93,7 @@ export class BalanceBlocks {
    * Adds about `limit` more stored entries to the per-account counts. Returns whether all are
    * counted now.
    */
-  #countStored({ next }: Span, accounts: number, limit: number): boolean {
+  #countStored({ next }: EntrySpan, accounts: number, limit: number): boolean {
     if (accounts > this.#counts.length) {
       const grown = new Uint32Array(accounts + (accounts >>> 3));
       grown.set(this.#counts);
@@ -122,7 +122,7 @@ export class BalanceBlocks {
    * Drops the oldest blocks until `surplus` outdated entries are gone or `limit` entries were read,
    * and saves current entries in `kept`. Returns the log's new first position.
    */
-  #dropOldest(span: Span, surplus: number, limit: number): number {
+  #dropOldest(span: EntrySpan, surplus: number, limit: number): number {
     let first = span.first;
     for (const block of oldestFirst(this.#database, span)) {
       this.#keepNewest(block);

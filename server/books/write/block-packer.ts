@@ -65,13 +65,13 @@ export class BlockPacker {
    * word reduces the number of rows that fit.
    */
   #measure(rows: Uint32Array, at: number): void {
-    const room = BLOCK_WORDS_MAX - blockWords(1, 0);
+    const free = BLOCK_WORDS_MAX - blockWords(1, 0);
     let count = Math.min(BLOCK_ROWS_MAX, (rows.length - at) / ROW_WORDS) | 0;
     let width = 0;
     for (let word = 0; word < ROW_WORDS; word += 1) {
       const varies = !isShared(rows, at + word, count);
       this.#varies[word] = varies ? 1 : 0;
-      if (varies) count = Math.min(count, 1 + ((room / ++width) | 0));
+      if (varies) count = Math.min(count, 1 + ((free / ++width) | 0));
     }
     this.count = count;
     this.#width = width;

@@ -8,7 +8,7 @@ import {
 import { CLOSED_ROW_WORDS } from '../../../ledger/write-batch.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { u64At } from '../../core/words.ts';
-import type { Table } from '../file/checksums/table.ts';
+import type { CheckedTable } from '../file/checksums/table.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 import { packDeltas, unpackDeltas } from '../file/delta-block.ts';
 
@@ -82,7 +82,7 @@ export class BulkCrossings {
 class BlockTable {
   readonly #name: string;
   readonly #layout: Layout;
-  readonly #table: Table;
+  readonly #table: CheckedTable;
 
   constructor(database: Database, table: 'opened' | 'decision', layout: Layout) {
     this.#name = `${database.name}: table ${table}`;

@@ -6,7 +6,7 @@ import {
   TRANSFER_ROW_WORDS,
 } from '../../../ledger/layout.ts';
 import { KEPT_ID_WORDS } from '../../core/books/base.ts';
-import { hasOwnId, pick } from '../../core/books/row.ts';
+import { filterRows, hasOwnId } from '../../core/books/row.ts';
 import { u64At } from '../../core/words.ts';
 import { indexBlockingRows } from '../file/blocking-rows.ts';
 import { tableOf } from '../file/checksums/tables.ts';
@@ -14,7 +14,7 @@ import { keyOf } from '../file/columns.ts';
 import { failedIdCrc } from '../file/with-crc.ts';
 import { HISTORY, historyEntries, IDS, swapOrder, transferEntries } from '../runs/entries.ts';
 import type { WriteSizes } from '../runs/sizes.ts';
-import { RunWriter, taken } from '../runs/writer.ts';
+import { duplicate, RunWriter } from '../runs/writer.ts';
 
 /** Number of a commit's transfer ids that are spot-checked against the failed ids (tombstones). */
 const CHECKED_IDS = 32;
@@ -48,7 +48,7 @@ export class BulkIndexes {
     indexBlockingRows(this.#database, rows);
     for (const [index, all] of transferEntries(rows)) {
       const isRetired = (at: number) => horizon.retires(all.slice(at, at + 4).reverse(), 0);
-      this.#runs.add(index, index === IDS ? pick(all, IDS.entryWords, isRetired) : all);
+      this.#runs.add(index, index === IDS ? filterRows(all, IDS.entryWords, isRetired) : all);
     }
   }
 
@@ -64,10 +64,10 @@ export class BulkIndexes {
 
   insertFailedId(rows: Uint32Array): void {
     if (rows.length === 0) return;
-    const burnt = tableOf(this.#database, 'transfer_id');
+    const failed = tableOf(this.#database, 'transfer_id');
     const entries = new Uint32Array((rows.length / FAILED_ID_ROW_WORDS) * IDS.entryWords);
     for (let at = 0, to = 0; at < rows.length; at += FAILED_ID_ROW_WORDS, to += IDS.entryWords) {
-      burnt.insert(
+      failed.insert(
         keyOf(rows, at),
         u64At(rows, at + FailedIdRowWord.timestamp),
         failedIdCrc(rows, at),
@@ -86,11 +86,11 @@ export class BulkIndexes {
    * out, and checking all would cost a read per random id.
    */
   #assertNew(rows: Uint32Array): void {
-    const burnt = tableOf(this.#database, 'transfer_id');
+    const failed = tableOf(this.#database, 'transfer_id');
     const step = Math.ceil(rows.length / TRANSFER_ROW_WORDS / CHECKED_IDS) * TRANSFER_ROW_WORDS;
     for (let at = 0; at < rows.length; at += step) {
       if (!hasOwnId(rows, at)) continue;
-      if (burnt.get(keyOf(rows, at)) !== undefined) taken(IDS);
+      if (failed.get(keyOf(rows, at)) !== undefined) duplicate(IDS);
     }
   }
 }

@@ -6,7 +6,7 @@ import {
   WORD_BYTES,
 } from '../../../ledger/layout.ts';
 import { u64At } from '../../core/words.ts';
-import { BooksDamage } from '../file/checksums/damage.ts';
+import { BooksDamage } from '../file/checksums/corruption-error.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 import {
   chunks,
@@ -89,7 +89,7 @@ function put(statement: Statement, all: Uint32Array): void {
       states: u32Column(rows, PENDING_ROW_WORDS, PendingRowWord.state),
       deadlines: u64Column(rows, PENDING_ROW_WORDS, PendingRowWord.deadline),
       resolved: u64Column(rows, PENDING_ROW_WORDS, PendingRowWord.resolved),
-      crcs: listRows(statement.database, rows),
+      crcs: trackRows(statement.database, rows),
       count,
     });
     if (changes !== count)
@@ -105,7 +105,7 @@ function put(statement: Statement, all: Uint32Array): void {
  * Records PENDING rows in the Merkle trees of their table and its partial index. Returns their
  * CRC-32s as a bulk-insert blob.
  */
-function listRows(database: Database, rows: Uint32Array): Uint32Array {
+function trackRows(database: Database, rows: Uint32Array): Uint32Array {
   const all = tableOf(database, 'pending_row');
   const unresolved = tableOf(database, 'pending_unresolved');
   const column = new Uint32Array((rows.length / PENDING_ROW_WORDS) * NUMBER_WORDS);
@@ -119,9 +119,9 @@ function listRows(database: Database, rows: Uint32Array): Uint32Array {
       u64At(rows, at + PendingRowWord.resolved),
       crc,
     ];
-    all.list(...row);
-    if (state === PendingState.pending) unresolved.list(...row);
-    else unresolved.unlist({ start: row, end: row });
+    all.track(...row);
+    if (state === PendingState.pending) unresolved.track(...row);
+    else unresolved.untrack({ start: row, end: row });
     putNumber(column, at / PENDING_ROW_WORDS, crc, 0);
   }
   return column;

@@ -10,7 +10,7 @@ import {
 import { copyWords, WordBuffer } from '../../../ledger/words.ts';
 import { addSums } from '../../core/books/sum.ts';
 import { safeIntegerAt } from '../../core/words.ts';
-import { BooksDamage } from '../file/checksums/damage.ts';
+import { BooksDamage } from '../file/checksums/corruption-error.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 import {
   chunks,
@@ -75,7 +75,7 @@ export class BulkTables {
       const rowid = rows[at + AccountRowWord.handle]! + 1;
       putId(ids, row, rows, at);
       rows[at + AccountRowWord.handle] = crc32OfWords(rows, at, ACCOUNT_ROW_WORDS);
-      table.listWords(rowid, rows, at, ACCOUNT_ROW_WORDS);
+      table.trackWords(rowid, rows, at, ACCOUNT_ROW_WORDS);
     }
     for (const [from, count] of chunks(total, NUMBERS)) {
       const { changes } = this.#accounts.run({
@@ -107,8 +107,8 @@ export class BulkTables {
       copyWords(rows, at, words, to, EVENT_ROW_WORDS);
       words[to + EVENT_ROW_WORDS] = crc;
       const sequence = safeIntegerAt(rows, at + EventRowWord.sequence);
-      events.listWords(sequence, words, to, STORED_EVENT_WORDS);
-      if (isAskedErasure(rows, at)) erasures.listWords(sequence, words, to, STORED_EVENT_WORDS);
+      events.trackWords(sequence, words, to, STORED_EVENT_WORDS);
+      if (isAskedErasure(rows, at)) erasures.trackWords(sequence, words, to, STORED_EVENT_WORDS);
     }
     for (const [from, count] of chunks(stored.length / STORED_EVENT_WORDS, NUMBERS)) {
       const some = slice(stored.words, STORED_EVENT_WORDS, from, count);

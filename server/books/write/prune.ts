@@ -18,20 +18,20 @@ import {
 } from '../../../ledger/layout.ts';
 import { writeU64 } from '../../../ledger/words.ts';
 import type { BooksBase } from '../../core/books/base.ts';
-import { pick } from '../../core/books/row.ts';
+import { filterRows } from '../../core/books/row.ts';
 import { burntSum, subtractSum } from '../../core/books/sum.ts';
 import { concat, u64At } from '../../core/words.ts';
 import { BaseReader, putPruned } from '../file/base.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
-import { BooksDamage } from '../file/checksums/damage.ts';
+import { BooksDamage } from '../file/checksums/corruption-error.ts';
 import type { TableName } from '../file/checksums/layouts.ts';
-import type { Key, Range } from '../file/checksums/table.ts';
+import type { KeyRange, TableKey } from '../file/checksums/table.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 import { idWords } from '../file/columns.ts';
 import { readMeta, writeMeta } from '../file/schema.ts';
 import { unpackStored } from '../file/stored-row.ts';
 import { deleteNotes } from '../notes/delete.ts';
-import { Kept } from '../read/kept.ts';
+import { KeptReader } from '../read/kept-reader.ts';
 import { StoredRows } from '../read/stored-rows.ts';
 import { HISTORY, IDS, INDEXES, timestampOf } from '../runs/entries.ts';
 import type { WriteSizes } from '../runs/sizes.ts';
@@ -57,7 +57,7 @@ export function* pruneSteps(
 ): Steps {
   const walk = { database, stepRows: sizes.pruneRows };
   const { horizon } = base;
-  const kept = new Kept(file, base);
+  const kept = new KeptReader(file, base);
   for (const notes of kept.notes()) yield deleteNotes(database, notes, kept.hasNote.bind(kept));
   yield* pruneRows(database, kept, horizon.row, sizes.pruneBlocks);
   // The remaining tables refer to transfer rows. An entry is deleted if its row is.
@@ -88,18 +88,18 @@ export function* pruneSteps(
       runs.save(readMeta(database).transferCount);
     }
   }
-  const inForce = new BaseReader(database).base?.horizon.epoch;
-  invariant(inForce === horizon.epoch, 'the base was replaced while it was pruned');
+  const current = new BaseReader(database).base?.horizon.epoch;
+  invariant(current === horizon.epoch, 'the base was replaced while it was pruned');
   putPruned(database, horizon.epoch);
 }
 
-function* pruneRows(database: Database, kept: Kept, last: bigint, stepBlocks: number): Steps {
+function* pruneRows(database: Database, kept: KeptReader, last: bigint, stepBlocks: number): Steps {
   const table = tableOf(database, 'transfer_row');
   for (let after = 0n; after < last; yield) {
     const values = table.rows<[bigint, Buffer]>({ after: [after], limit: stepBlocks });
     if (values.length === 0) return;
     const all = concat(values.map(([key, value]) => rowsOf(database, key, value)));
-    const rows = pick(all, TRANSFER_ROW_WORDS, (at) => kept.hasRow(all, at));
+    const rows = filterRows(all, TRANSFER_ROW_WORDS, (at) => kept.hasRow(all, at));
     const through = u64At(all, all.length - TRANSFER_ROW_WORDS + TransferRowWord.rowTimestamp);
     if (rows.length < all.length) {
       const changes = table.delete([after + 1n], [through]);
@@ -113,7 +113,7 @@ function* pruneRows(database: Database, kept: Kept, last: bigint, stepBlocks: nu
 
 function countAfter(rows: Uint32Array, timestamp: bigint): number {
   const isAfter = (at: number) => u64At(rows, at + TransferRowWord.rowTimestamp) > timestamp;
-  return pick(rows, TRANSFER_ROW_WORDS, isAfter).length / TRANSFER_ROW_WORDS;
+  return filterRows(rows, TRANSFER_ROW_WORDS, isAfter).length / TRANSFER_ROW_WORDS;
 }
 
 function rowsOf(database: Database, key: bigint, value: Uint8Array): Uint32Array {
@@ -130,11 +130,11 @@ function rowsOf(database: Database, key: bigint, value: Uint8Array): Uint32Array
 function* pruneTable(
   { database, stepRows }: TableWalk,
   name: TableName,
-  range: Range,
+  range: KeyRange,
   isGone: (columns: unknown[]) => boolean,
 ): Steps {
   const table = tableOf(database, name);
-  for (let after: Key | undefined; ; yield) {
+  for (let after: TableKey | undefined; ; yield) {
     const rows = table.rows({ ...range, after, limit: stepRows });
     for (const row of rows) if (isGone(row)) table.delete(row);
     if (rows.length < stepRows) return yield;
@@ -150,20 +150,20 @@ type IsIdGone = (id: Uint32Array, at: number, timestamp: bigint) => boolean;
  */
 function* pruneFailedIds(walk: TableWalk, isIdGone: IsIdGone): Steps {
   const { database } = walk;
-  const burnt: Uint32Array[] = [];
+  const failed: Uint32Array[] = [];
   const isGone = ([key, timestamp]: unknown[]): boolean => {
     const row = new Uint32Array(FAILED_ID_ROW_WORDS);
     row.set(idWords(key as Uint8Array));
     if (!isIdGone(row, FailedIdRowWord.id, timestamp as bigint)) return false;
     writeU64(row, FailedIdRowWord.timestamp, timestamp as bigint);
-    burnt.push(row);
+    failed.push(row);
     return true;
   };
   for (const _ of pruneTable(walk, 'transfer_id', {}, isGone)) {
     const meta = readMeta(database);
-    const burntCount = meta.burntCount - burnt.length;
+    const burntCount = meta.burntCount - failed.length;
     invariant(burntCount >= 0, 'more burnt ids are deleted than the books count');
-    const sum = subtractSum(meta.burntSum, burntSum(concat(burnt.splice(0))));
+    const sum = subtractSum(meta.burntSum, burntSum(concat(failed.splice(0))));
     yield writeMeta(database, { ...meta, burntCount, burntSum: sum });
   }
 }

@@ -13,8 +13,8 @@ import {
   TRANSFER_ROW_WORDS,
 } from '../../../ledger/layout.ts';
 import type { WriteBatch } from '../../../ledger/write-batch.ts';
-import { decodeBase, partsIn } from '../../core/books/base.ts';
-import { hasAskedErasure } from '../../core/books/notes.ts';
+import { decodeBase, decodeBaseParts } from '../../core/books/base.ts';
+import { hasUserErasure } from '../../core/books/notes.ts';
 import { type BooksChunk, SnapshotTable } from '../../core/books/snapshot.ts';
 import { addSums, burntSum, historySum, requestedSum } from '../../core/books/sum.ts';
 import {
@@ -111,7 +111,7 @@ export class BooksWriter {
     this.#endPruning();
     this.#transaction(() => {
       if (table === SnapshotTable.base) putBase(database, decodeBase(rows));
-      else if (table === SnapshotTable.baseParts) putParts(database, partsIn(rows));
+      else if (table === SnapshotTable.baseParts) putParts(database, decodeBaseParts(rows));
       // The stored horizon may be newer than this base's, but it keeps the same rows up to the
       // older horizon.
       else indexKeptRows(database, rows, new Horizon(new BaseReader(database).horizon!));
@@ -182,10 +182,10 @@ export class BooksWriter {
   #write(batch: WriteBatch): void {
     const meta = readMeta(this.#database);
     if (meta.index !== batch.afterIndex) throw wrongIndex(batch, meta.index);
-    const known = countAccounts(this.#database);
-    assertDenseHandles(batch, known);
+    const stored = countAccounts(this.#database);
+    assertDenseHandles(batch, stored);
     this.#balances ??= new BalanceBlocks(this.#database);
-    this.#balances.put(batch.balances, known);
+    this.#balances.put(batch.balances, stored);
     this.#bulk.putAccounts(batch.accounts);
     const sum = this.#rows.insert(batch.transfers);
     const transferCount = meta.transferCount + batch.transfers.length / TRANSFER_ROW_WORDS;
@@ -203,7 +203,7 @@ export class BooksWriter {
     const eventsSum = this.#bulk.insertEvents(batch.events);
     if (batch.notes.length > 0) {
       this.#notes.put(batch.notes, batch.events);
-      if (hasAskedErasure(batch.events)) putErasedIndex(this.#database, batch.throughIndex);
+      if (hasUserErasure(batch.events)) putErasedIndex(this.#database, batch.throughIndex);
     }
     if (batch.horizon !== undefined) putHorizon(this.#database, batch.horizon);
     writeMeta(this.#database, {
@@ -237,7 +237,7 @@ export class BooksWriter {
     const seals = tableOf(this.#database, 'seal');
     for (let at = 0; at < rows.length; at += SEAL_ROW_WORDS) {
       const row = appendCrc(rows.subarray(at, at + SEAL_ROW_WORDS), SEAL_ROW_WORDS);
-      seals.insert(rows[at + SealRowWord.epoch]!, rows[at + SealRowWord.part]!, row);
+      seals.insert(rows[at + SealRowWord.epoch]!, rows[at + SealRowWord.chunk]!, row);
     }
     const firstKept = seals
       .rows()

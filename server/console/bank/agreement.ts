@@ -1,10 +1,10 @@
 import type { LoanInfo, LoanSchedule } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import type { Markup } from '../parts/html.ts';
-import type { Institution } from './frame.ts';
+import type { InstitutionContext } from './institution-context.ts';
 
 type Facts = [string, Markup][];
 
-export function kindOf({ scheduleTerms }: LoanInfo): string {
+export function loanKindOf({ scheduleTerms }: LoanInfo): string {
   return scheduleTerms === undefined ? 'Credit line' : 'Instalment loan';
 }
 
@@ -16,7 +16,7 @@ export function earlyText(early: string): string {
  * Returns the label-value rows of a credit line's agreement. Its terms are its product's current
  * ones.
  */
-export function lineFacts({ firstDay, terms, margin, dueDay }: LoanInfo): Facts {
+export function creditLineFacts({ firstDay, terms, margin, dueDay }: LoanInfo): Facts {
   return [
     ['First day', firstDay],
     ["Product's yearly rate", terms?.rate ?? null],
@@ -32,7 +32,7 @@ export function lineFacts({ firstDay, terms, margin, dueDay }: LoanInfo): Facts 
  * was opened with.
  */
 export function instalmentFacts(
-  { money }: Institution,
+  { money }: InstitutionContext,
   loan: LoanInfo,
   schedule: LoanSchedule,
 ): Facts {

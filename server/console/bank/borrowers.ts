@@ -8,19 +8,19 @@ import {
 } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { type Account, Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { borrowerLink, borrowerOf, loanLink } from '../books/borrower-ids.ts';
-import { Names } from '../books/names.ts';
-import { pages } from '../books/pages.ts';
+import { AccountNames } from '../books/names.ts';
+import { pagedTable } from '../books/paged-table.ts';
 import { postedOf } from '../books/records.ts';
-import { askBank, isRefused, readsAllCodes } from '../cluster/bank.ts';
+import { callBank, isRefused, readsAllCodes } from '../cluster/bank.ts';
 import { html, type Markup } from '../parts/html.ts';
-import { badge, facts, goTo, idLink, moment, section, tiles } from '../parts/pieces.ts';
 import type { Session } from '../parts/session.ts';
 import { type Column, longTable } from '../parts/table.ts';
+import { badge, facts, goTo, idLink, section, tiles, timeLabel } from '../parts/widgets.ts';
 import { idText } from '../text/u128.ts';
-import { kindOf } from './agreement.ts';
+import { loanKindOf } from './agreement.ts';
 import { depositsSection } from './deposits.ts';
-import { ofBorrower } from './find-borrower.ts';
-import { type Institution, inInstitution, sumOf } from './frame.ts';
+import { withBorrower } from './find-borrower.ts';
+import { type InstitutionContext, sumOf, withInstitution } from './institution-context.ts';
 
 export interface BorrowerProps {
   readonly session: Session;
@@ -33,11 +33,11 @@ export interface BorrowerProps {
  * Renders the search form and the list of an institution's customers. The list queries accounts, so
  * only a viewer who may read the whole ledger gets it.
  */
-export function borrowersSection({ session, info: { ledger }, money }: Institution): Markup {
+export function borrowersSection({ session, info: { ledger }, money }: InstitutionContext): Markup {
   const { consoles, format, viewer } = session;
   const columns: Column<Account>[] = [
     { name: 'Customer', cell: (account) => borrowerLink(ledger, borrowerOf(account)!) },
-    { name: 'Since', cell: ({ timestamp }) => moment(format, timestamp) },
+    { name: 'Since', cell: ({ timestamp }) => timeLabel(format, timestamp) },
     { name: 'Current account', isNumber: true, cell: (account) => money(postedOf(account)) },
   ];
   return section(
@@ -49,7 +49,7 @@ export function borrowersSection({ session, info: { ledger }, money }: Instituti
       <button class="primary">Find</button>
     </form>`,
     readsAllCodes(viewer, ledger) &&
-      pages({
+      pagedTable({
         name: 'Customers',
         none: 'There is no customer yet.',
         columns,
@@ -60,14 +60,14 @@ export function borrowersSection({ session, info: { ledger }, money }: Instituti
             ifCode: { case: 'code', value: BorrowerCode.current },
             reversed: true,
           } as const;
-          const answer = await consoles.call(
+          const response = await consoles.call(
             Ledger.method.queryAccounts,
             { ...query, ...page },
             signal,
           );
           return {
-            ...answer,
-            rows: answer.accounts.filter((account) => borrowerOf(account) !== null),
+            ...response,
+            rows: response.accounts.filter((account) => borrowerOf(account) !== null),
           };
         },
       }),
@@ -75,8 +75,8 @@ export function borrowersSection({ session, info: { ledger }, money }: Instituti
 }
 
 export function BorrowerView({ session, ledger, borrower: text }: BorrowerProps): Markup {
-  const show = (institution: Institution) =>
-    ofBorrower(text, {
+  const show = (institution: InstitutionContext) =>
+    withBorrower(text, {
       institution,
       text,
       read: (borrower, signal) =>
@@ -87,16 +87,16 @@ export function BorrowerView({ session, ledger, borrower: text }: BorrowerProps)
       show: (borrower, [customer, loans]) =>
         borrowerSections(institution, borrower, customer, loans),
     });
-  return inInstitution(html`Customer <span class="id">${text}</span>`, { session, ledger, show });
+  return withInstitution(html`Customer <span class="id">${text}</span>`, { session, ledger, show });
 }
 
 async function readCustomer(
-  { session, info: { ledger } }: Institution,
+  { session, info: { ledger } }: InstitutionContext,
   party: bigint,
   signal: AbortSignal,
 ): Promise<GetCustomerResponse> {
   try {
-    return await askBank(
+    return await callBank(
       session.consoles,
       Bank.method.getCustomer,
       { ledger, customer: `${party}` },
@@ -112,7 +112,7 @@ async function readCustomer(
  * Reads all of a borrower's loans, because the totals need them all. There are at most 10 pages.
  */
 async function readLoans(
-  { session, info: { ledger } }: Institution,
+  { session, info: { ledger } }: InstitutionContext,
   borrower: bigint,
   signal: AbortSignal,
 ): Promise<LoanInfo[]> {
@@ -120,7 +120,7 @@ async function readLoans(
   let pageToken = '';
   do {
     const request = { ledger, borrower: `${borrower}`, pageToken };
-    const page = await askBank(session.consoles, Bank.method.listLoans, request, signal);
+    const page = await callBank(session.consoles, Bank.method.listLoans, request, signal);
     loans.push(...page.loans);
     pageToken = page.nextPageToken;
   } while (pageToken !== '');
@@ -128,7 +128,7 @@ async function readLoans(
 }
 
 function borrowerSections(
-  institution: Institution,
+  institution: InstitutionContext,
   borrower: bigint,
   customer: GetCustomerResponse,
   loans: LoanInfo[],
@@ -145,7 +145,7 @@ function borrowerSections(
   });
   const columns: Column<LoanInfo>[] = [
     { name: 'Loan', cell: ({ number }) => loanLink(ledger, borrower, number) },
-    { name: 'Kind', cell: kindOf },
+    { name: 'Kind', cell: loanKindOf },
     { name: 'State', cell: (loan) => stateOf(session, loan) },
     { name: 'Product', cell: ({ product }) => product },
     { name: 'First day', cell: ({ firstDay }) => firstDay },
@@ -176,7 +176,7 @@ function borrowerSections(
         ...(due > 0n ? [{ name: 'Of it due and unpaid', value: money(due), tone }] : []),
         ...(claims > 0n ? [{ name: 'Written off and not recovered', value: money(claims) }] : []),
       ]),
-      h(Names, { session, ledger, accountId }),
+      h(AccountNames, { session, ledger, accountId }),
       facts([
         ['Party number', html`<span class="id">${idText(borrower)}</span>`],
         ['Statement of the current account', idLink('account', accountId, true)],

@@ -5,14 +5,14 @@ import {
   type InterestPosting,
 } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { borrowerLink } from '../books/borrower-ids.ts';
-import { askBank } from '../cluster/bank.ts';
+import { callBank } from '../cluster/bank.ts';
 import { html, type Markup } from '../parts/html.ts';
-import { badge, facts, idLink, section, tiles } from '../parts/pieces.ts';
 import type { Session } from '../parts/session.ts';
 import { type Column, longTable } from '../parts/table.ts';
+import { badge, facts, idLink, section, tiles } from '../parts/widgets.ts';
 import { idText, parseNumber } from '../text/u128.ts';
-import { ofBorrower } from './find-borrower.ts';
-import { type Institution, inInstitution } from './frame.ts';
+import { withBorrower } from './find-borrower.ts';
+import { type InstitutionContext, withInstitution } from './institution-context.ts';
 
 interface Props {
   readonly session: Session;
@@ -22,7 +22,7 @@ interface Props {
 }
 
 export function depositsSection(
-  { session, info, money }: Institution,
+  { session, info, money }: InstitutionContext,
   customer: bigint,
   rows: readonly DepositInfo[],
 ): Markup {
@@ -46,8 +46,8 @@ export function depositsSection(
 }
 
 export function DepositView({ session, ledger, customer: text, number }: Props): Markup {
-  const show = (institution: Institution) =>
-    ofBorrower(`${text} ${number}`, {
+  const show = (institution: InstitutionContext) =>
+    withBorrower(`${text} ${number}`, {
       institution,
       text,
       read: async (customer, signal) => {
@@ -56,11 +56,11 @@ export function DepositView({ session, ledger, customer: text, number }: Props):
           customer: `${customer}`,
           deposit: Number(parseNumber(number, 32)),
         };
-        return askBank(session.consoles, Bank.method.getDeposit, request, signal);
+        return callBank(session.consoles, Bank.method.getDeposit, request, signal);
       },
-      show: (customer, answer) => depositSections(institution, customer, answer),
+      show: (customer, response) => depositSections(institution, customer, response),
     });
-  return inInstitution(html`Deposit ${number} of customer <span class="id">${text}</span>`, {
+  return withInstitution(html`Deposit ${number} of customer <span class="id">${text}</span>`, {
     session,
     ledger,
     show,
@@ -68,11 +68,11 @@ export function DepositView({ session, ledger, customer: text, number }: Props):
 }
 
 function depositSections(
-  { session, info, money }: Institution,
+  { session, info, money }: InstitutionContext,
   customer: bigint,
-  answer: GetDepositResponse,
+  response: GetDepositResponse,
 ): Markup {
-  const deposit = answer.deposit!;
+  const deposit = response.deposit!;
   const { ending, closing, nextPostingDay, renewedDay, graceUntil } = deposit;
   const columns: Column<InterestPosting>[] = [
     { name: 'Days', cell: ({ fromDay, toDay }) => `${fromDay} to ${toDay}` },
@@ -110,11 +110,11 @@ function depositSections(
         ['Penalty', ending && ending.penalty !== '0' ? money(ending.penalty) : null],
       ]),
     ),
-    answer.postings.length > 0 &&
+    response.postings.length > 0 &&
       section(
         'Interest',
         longTable(
-          { name: 'Interest', columns, rows: answer.postings.toReversed() },
+          { name: 'Interest', columns, rows: response.postings.toReversed() },
           session.format,
         ),
       ),

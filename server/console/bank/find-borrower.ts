@@ -1,14 +1,14 @@
 import { h } from 'preact';
 import { customerOfId } from '../../../proto/bank/ids.ts';
 import { Bank, BankStatus } from '../../../proto/evenkeel/v1/bank_pb.ts';
-import { accountsNamed, couldBeName, idOrNull, Rivals } from '../books/names.ts';
-import { askBank, isRefused } from '../cluster/bank.ts';
+import { AmbiguityWarning, accountsNamed, couldBeName, idOrNull } from '../books/names.ts';
+import { callBank, isRefused } from '../cluster/bank.ts';
 import type { Markup } from '../parts/html.ts';
-import { shown, useLoaded } from '../parts/loaded.ts';
-import type { Institution } from './frame.ts';
+import { showLoaded, useLoaded } from '../parts/loaded.ts';
+import type { InstitutionContext } from './institution-context.ts';
 
 interface Props<Value> {
-  readonly institution: Institution;
+  readonly institution: InstitutionContext;
   /** The customer's party number, or the IBAN or number of one of their accounts, as typed. */
   readonly text: string;
   readonly read: (borrower: bigint, signal: AbortSignal) => Promise<Value>;
@@ -19,19 +19,24 @@ interface Props<Value> {
  * Resolves `props.text` to a customer, loads data about them with `read`, and renders it with
  * `show`. It loads again when `key` changes.
  */
-export function ofBorrower<Value>(key: string, props: Props<Value>): Markup {
-  return h(OfBorrower<Value>, { ...props, key });
+export function withBorrower<Value>(key: string, props: Props<Value>): Markup {
+  return h(BorrowerLoader<Value>, { ...props, key });
 }
 
-function OfBorrower<Value>({ institution, text, read, show }: Props<Value>): Markup {
+function BorrowerLoader<Value>({ institution, text, read, show }: Props<Value>): Markup {
   const { session } = institution;
   const { ledger } = institution.info;
   const loaded = useLoaded(async (signal) => {
-    const borrower = await find(institution, text, signal);
+    const borrower = await findBorrower(institution, text, signal);
     return { borrower, value: await read(borrower, signal) };
   });
-  return shown(loaded, ({ borrower, value }) => [
-    h(Rivals, { session, text, ledger, isShown: (id) => customerOfId(id, ledger) === borrower }),
+  return showLoaded(loaded, ({ borrower, value }) => [
+    h(AmbiguityWarning, {
+      session,
+      text,
+      ledger,
+      isShown: (id) => customerOfId(id, ledger) === borrower,
+    }),
     show(borrower, value),
   ]);
 }
@@ -41,8 +46,8 @@ function OfBorrower<Value>({ institution, text, read, show }: Props<Value>): Mar
  * count as an account number only if no customer has them as a party number. Throws RangeError if
  * nothing matches.
  */
-async function find(
-  { session, info: { ledger } }: Institution,
+async function findBorrower(
+  { session, info: { ledger } }: InstitutionContext,
   text: string,
   signal: AbortSignal,
 ): Promise<bigint> {
@@ -50,7 +55,7 @@ async function find(
   if (party !== null) {
     if (!couldBeName(text)) return party;
     try {
-      await askBank(
+      await callBank(
         session.consoles,
         Bank.method.getCustomer,
         { ledger, customer: `${party}` },

@@ -8,21 +8,21 @@ import {
   InstitutionInfoSchema,
   type ProductTerms,
 } from '../../../proto/evenkeel/v1/bank_pb.ts';
-import { askBank } from '../cluster/bank.ts';
+import { callBank } from '../cluster/bank.ts';
 import { html, type Markup } from '../parts/html.ts';
-import { badge, facts, heading, moment, section, tiles, userText } from '../parts/pieces.ts';
 import type { Session } from '../parts/session.ts';
 import { type Column, longTable } from '../parts/table.ts';
+import { badge, facts, heading, section, tiles, timeLabel, userText } from '../parts/widgets.ts';
 import { earlyText } from './agreement.ts';
 import { borrowersSection } from './borrowers.ts';
 import {
   bankHidden,
   bankPages,
-  type Institution,
-  inInstitution,
+  type InstitutionContext,
   institutionLink,
   reportLinks,
-} from './frame.ts';
+  withInstitution,
+} from './institution-context.ts';
 
 export function InstitutionsView({ session }: { session: Session }): Markup {
   const { consoles, format } = session;
@@ -37,12 +37,12 @@ export function InstitutionsView({ session }: { session: Session }): Markup {
   const list = bankPages(
     { name: 'Institutions', order: 'by ledger', none, columns, format },
     async (page, signal) => {
-      const answer = await askBank(consoles, Bank.method.listInstitutions, page, signal);
-      const unreadable = answer.unreadableLedgers.map((ledger) =>
+      const response = await callBank(consoles, Bank.method.listInstitutions, page, signal);
+      const unreadable = response.unreadableLedgers.map((ledger) =>
         create(InstitutionInfoSchema, { ledger, name: `Ledger ${ledger}` }),
       );
-      const rows = [...answer.institutions, ...unreadable].sort((a, b) => a.ledger - b.ledger);
-      return { ...answer, rows };
+      const rows = [...response.institutions, ...unreadable].sort((a, b) => a.ledger - b.ledger);
+      return { ...response, rows };
     },
   );
   return [heading('Institutions'), bankHidden(session) ?? html`<div class="card">${list}</div>`];
@@ -55,7 +55,7 @@ function stateOf({ openDay, overdueDays, unworkedDays }: InstitutionInfo): Marku
 }
 
 export function InstitutionView({ session, ledger }: { session: Session; ledger: string }): Markup {
-  return inInstitution(html`Institution <span class="id">${ledger}</span>`, {
+  return withInstitution(html`Institution <span class="id">${ledger}</span>`, {
     session,
     ledger,
     show: (institution) => [
@@ -68,7 +68,7 @@ export function InstitutionView({ session, ledger }: { session: Session; ledger:
   });
 }
 
-function summary({ session: { format }, info }: Institution): Markup {
+function summary({ session: { format }, info }: InstitutionContext): Markup {
   const backlog = (name: string, count: number, command: string) => ({
     name,
     value: format.count(count),
@@ -94,7 +94,7 @@ function summary({ session: { format }, info }: Institution): Markup {
   );
 }
 
-function days({ session: { consoles, format }, info: { ledger } }: Institution): Markup {
+function days({ session: { consoles, format }, info: { ledger } }: InstitutionContext): Markup {
   const columns: Column<BusinessDay>[] = [
     { name: 'Day', cell: ({ day }) => day },
     {
@@ -106,17 +106,17 @@ function days({ session: { consoles, format }, info: { ledger } }: Institution):
       cell: ({ closed, interestBooked }) =>
         closed && (interestBooked ? badge('good', 'booked') : badge('warn', 'not booked yet')),
     },
-    { name: 'Closed at', cell: (day) => day.closed && moment(format, day.closedTimestamp) },
+    { name: 'Closed at', cell: (day) => day.closed && timeLabel(format, day.closedTimestamp) },
     { name: 'Reports', cell: ({ closed, day }) => closed && reportLinks(ledger, day) },
   ];
   const list = { name: 'Business days', none: 'There is no business day yet.', columns, format };
   return bankPages(list, async (page, signal) => {
-    const answer = await askBank(consoles, Bank.method.listDays, { ledger, ...page }, signal);
-    return { ...answer, rows: answer.days };
+    const response = await callBank(consoles, Bank.method.listDays, { ledger, ...page }, signal);
+    return { ...response, rows: response.days };
   });
 }
 
-function products({ session, terms, money }: Institution): Markup {
+function products({ session, terms, money }: InstitutionContext): Markup {
   const depositText = ({ post, tiers, bands, tax }: DepositTerms) =>
     html`<span class="words">${[
       post === 'maturity' ? 'posted at maturity' : `posted ${post}`,
@@ -147,7 +147,7 @@ function products({ session, terms, money }: Institution): Markup {
   );
 }
 
-function chartOfAccounts({ session, chart }: Institution): Markup {
+function chartOfAccounts({ session, chart }: InstitutionContext): Markup {
   const columns: Column<ChartCode>[] = [
     { name: 'Code', cell: ({ code }) => code },
     { name: 'Name', cell: ({ name }) => html`<span class="words">${userText(name)}</span>` },

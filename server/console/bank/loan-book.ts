@@ -1,18 +1,18 @@
 import { h } from 'preact';
 import { Bank } from '../../../proto/evenkeel/v1/bank_pb.ts';
-import { askBank } from '../cluster/bank.ts';
+import { callBank } from '../cluster/bank.ts';
 import { html, type Markup } from '../parts/html.ts';
-import { shown, useLoaded } from '../parts/loaded.ts';
-import { section, tiles } from '../parts/pieces.ts';
+import { showLoaded, useLoaded } from '../parts/loaded.ts';
 import type { Session } from '../parts/session.ts';
 import { type Column, table } from '../parts/table.ts';
-import { type Institution, inInstitution, sumOf } from './frame.ts';
+import { section, tiles } from '../parts/widgets.ts';
+import { type InstitutionContext, sumOf, withInstitution } from './institution-context.ts';
 
 /**
  * Timeout for reading the loan book. It is below the 30 s after which a server ends a silent call,
  * which the page would mistake for a lost server.
  */
-const ANSWER_SECONDS_MAX = 25;
+const TIMEOUT_SECONDS = 25;
 
 interface Row extends Readonly<Record<'loans' | 'principal' | 'due', bigint>> {
   readonly days: string;
@@ -23,22 +23,22 @@ interface Row extends Readonly<Record<'loans' | 'principal' | 'due', bigint>> {
  * loan.
  */
 export function LoanBookView({ session, ledger }: { session: Session; ledger: string }): Markup {
-  return inInstitution('Loan book', { session, ledger, show: (one) => h(LoanBook, one) });
+  return withInstitution('Loan book', { session, ledger, show: (one) => h(LoanBook, one) });
 }
 
-function LoanBook({ session: { consoles, format }, info, money }: Institution): Markup {
+function LoanBook({ session: { consoles, format }, info, money }: InstitutionContext): Markup {
   const loaded = useLoaded(async (signal) => {
-    const inTime = AbortSignal.any([signal, AbortSignal.timeout(ANSWER_SECONDS_MAX * 1_000)]);
+    const timed = AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_SECONDS * 1_000)]);
     try {
-      return await askBank(consoles, Bank.method.getLoanBook, { ledger: info.ledger }, inTime);
+      return await callBank(consoles, Bank.method.getLoanBook, { ledger: info.ledger }, timed);
     } catch (error) {
-      if (!inTime.aborted) throw error;
+      if (!timed.aborted) throw error;
       throw new Error(
-        `The loans could not be read in ${ANSWER_SECONDS_MAX} seconds. 'evenkeel report loan-book' has no such limit.`,
+        `The loans could not be read in ${TIMEOUT_SECONDS} seconds. 'evenkeel report loan-book' has no such limit.`,
       );
     }
   });
-  return shown(loaded, ({ day, bands, writtenOffLoans, claims }) => {
+  return showLoaded(loaded, ({ day, bands, writtenOffLoans, claims }) => {
     const rows = bands.map(({ fromDays, toDays, loans, principal, due }): Row => {
       const range = toDays === 0 ? `${fromDays} or more` : `${fromDays} to ${toDays}`;
       const days = fromDays === 0 ? 'none' : range;

@@ -1,16 +1,16 @@
 import { h } from 'preact';
 import { Bank, type LoanInfo, type LoanSchedule } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { borrowerLink, loanPath } from '../books/borrower-ids.ts';
-import { askBank } from '../cluster/bank.ts';
+import { callBank } from '../cluster/bank.ts';
 import { html, type Markup } from '../parts/html.ts';
-import { shown, useLoaded } from '../parts/loaded.ts';
-import { facts, goTo, idLink, section, type Tile, tiles } from '../parts/pieces.ts';
+import { showLoaded, useLoaded } from '../parts/loaded.ts';
 import { type Column, table } from '../parts/table.ts';
+import { facts, goTo, idLink, section, type Tile, tiles } from '../parts/widgets.ts';
 import { parseNumber } from '../text/u128.ts';
-import { instalmentFacts, kindOf, lineFacts } from './agreement.ts';
+import { creditLineFacts, instalmentFacts, loanKindOf } from './agreement.ts';
 import type { BorrowerProps } from './borrowers.ts';
-import { ofBorrower } from './find-borrower.ts';
-import { type Institution, inInstitution } from './frame.ts';
+import { withBorrower } from './find-borrower.ts';
+import { type InstitutionContext, withInstitution } from './institution-context.ts';
 import { changesSection, paymentsSection, scheduleSection } from './schedule.ts';
 
 const ACCOUNTS = {
@@ -27,8 +27,8 @@ interface Props extends BorrowerProps {
   readonly day: string;
 }
 
-interface Shown {
-  readonly institution: Institution;
+interface LoanData {
+  readonly institution: InstitutionContext;
   readonly borrower: bigint;
   readonly loan: LoanInfo;
   /** The repayment schedule of an instalment loan. Undefined for a credit line. */
@@ -37,23 +37,23 @@ interface Shown {
 }
 
 export function LoanView({ session, ledger, borrower: text, number, day }: Props): Markup {
-  const show = (institution: Institution) =>
-    ofBorrower(`${text}/${number}`, {
+  const show = (institution: InstitutionContext) =>
+    withBorrower(`${text}/${number}`, {
       institution,
       text,
       read: async (borrower, signal) => {
         const loan = Number(parseNumber(number, 32));
         const request = { ledger: institution.info.ledger, borrower: `${borrower}`, loan };
-        return askBank(session.consoles, Bank.method.getLoan, request, signal);
+        return callBank(session.consoles, Bank.method.getLoan, request, signal);
       },
       show: (borrower, { loan, schedule }) =>
         loanSections({ institution, borrower, loan: loan!, schedule, day }),
     });
   const title = html`${`Loan ${number} of borrower `}<span class="id">${text}</span>`;
-  return inInstitution(title, { session, ledger, show });
+  return withInstitution(title, { session, ledger, show });
 }
 
-function loanSections(all: Shown): Markup {
+function loanSections(all: LoanData): Markup {
   const { institution, borrower, loan, schedule } = all;
   const { info, money } = institution;
   const columns: Column<keyof typeof ACCOUNTS>[] = [
@@ -63,14 +63,14 @@ function loanSections(all: Shown): Markup {
   ];
   const rows = Object.keys(ACCOUNTS) as (keyof typeof ACCOUNTS)[];
   return [
-    section(`On ${loan.openDay}`, loan.writtenOff ? writtenOff(all) : standing(all)),
+    section(`On ${loan.openDay}`, loan.writtenOff ? writtenOff(all) : positionTiles(all)),
     section(
       'Agreement',
       facts([
         ['Borrower', borrowerLink(info.ledger, borrower)],
-        ['Kind', kindOf(loan)],
+        ['Kind', loanKindOf(loan)],
         ['Product', loan.product],
-        ...(schedule ? instalmentFacts(institution, loan, schedule) : lineFacts(loan)),
+        ...(schedule ? instalmentFacts(institution, loan, schedule) : creditLineFacts(loan)),
       ]),
     ),
     schedule && changesSection(institution, schedule),
@@ -80,7 +80,7 @@ function loanSections(all: Shown): Markup {
   ];
 }
 
-function standing(all: Shown): Markup {
+function positionTiles(all: LoanData): Markup {
   const { institution, loan, schedule } = all;
   const { session, money } = institution;
   if (schedule?.drawnDay === '' && loan.owed === '0')
@@ -142,7 +142,7 @@ function standing(all: Shown): Markup {
  * Renders the remaining claim of a written-off loan. The day and amount of the write-off are known
  * only for an instalment loan.
  */
-function writtenOff({ institution: { money }, loan, schedule }: Shown): Markup {
+function writtenOff({ institution: { money }, loan, schedule }: LoanData): Markup {
   const claim = BigInt(loan.claim);
   const when = schedule ? ` on ${schedule.writtenOffDay}` : '';
   return [
@@ -159,7 +159,7 @@ function writtenOff({ institution: { money }, loan, schedule }: Shown): Markup {
   ];
 }
 
-function payOffForm(all: Shown, { drawnDay }: LoanSchedule): Markup {
+function payOffForm(all: LoanData, { drawnDay }: LoanSchedule): Markup {
   const { institution, borrower, loan, day } = all;
   const path = loanPath(institution.info.ledger, borrower, loan.number);
   return [
@@ -173,12 +173,12 @@ function payOffForm(all: Shown, { drawnDay }: LoanSchedule): Markup {
   ];
 }
 
-function PayOff({ institution: { session, info, money }, borrower, loan, day }: Shown): Markup {
+function PayOff({ institution: { session, info, money }, borrower, loan, day }: LoanData): Markup {
   const loaded = useLoaded((signal) => {
     const request = { ledger: info.ledger, borrower: `${borrower}`, loan: loan.number, day };
-    return askBank(session.consoles, Bank.method.getLoan, request, signal);
+    return callBank(session.consoles, Bank.method.getLoan, request, signal);
   });
-  return shown(loaded, ({ schedule }) => {
+  return showLoaded(loaded, ({ schedule }) => {
     const { day: on, payOff } = schedule!;
     const premise =
       on > loan.openDay ? 'if nothing is paid until then' : "after that day's payments";

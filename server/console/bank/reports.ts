@@ -8,15 +8,15 @@ import {
   type ReportSection,
 } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { codeWithName } from '../books/codes.ts';
-import { askBank } from '../cluster/bank.ts';
+import { callBank } from '../cluster/bank.ts';
 import { html, type Markup } from '../parts/html.ts';
-import { shown, useLoaded } from '../parts/loaded.ts';
-import { goTo, section, tiles } from '../parts/pieces.ts';
+import { showLoaded, useLoaded } from '../parts/loaded.ts';
 import type { Session } from '../parts/session.ts';
 import { type Column, longTable } from '../parts/table.ts';
-import { type Institution, inInstitution, reportLinks } from './frame.ts';
+import { goTo, section, tiles } from '../parts/widgets.ts';
+import { type InstitutionContext, reportLinks, withInstitution } from './institution-context.ts';
 
-interface Asked {
+interface ReportQuery {
   readonly view: 'balance-sheet' | 'profit-and-loss';
   /** The business day at whose end the report is taken, or empty for the last closed day. */
   readonly day: string;
@@ -24,10 +24,10 @@ interface Asked {
   readonly from: string;
 }
 
-export function ReportView(props: Asked & { session: Session; ledger: string }): Markup {
+export function ReportView(props: ReportQuery & { session: Session; ledger: string }): Markup {
   const { session, ledger, view, day, from } = props;
   const isSheet = view === 'balance-sheet';
-  const show = (institution: Institution) => {
+  const show = (institution: InstitutionContext) => {
     const { firstDay } = institution.info;
     const field = (label: string, name: string, value: string) =>
       html`<label>${label} <input type="date" name=${name} min=${firstDay} defaultValue=${value} /></label>`;
@@ -41,16 +41,21 @@ export function ReportView(props: Asked & { session: Session; ledger: string }):
       h(Report, { key: `${day} ${from}`, institution, view, day, from: isSheet ? '' : from }),
     ];
   };
-  return inInstitution(isSheet ? 'Balance sheet' : 'Profit and loss', { session, ledger, show });
+  return withInstitution(isSheet ? 'Balance sheet' : 'Profit and loss', { session, ledger, show });
 }
 
-function Report({ institution, view, day, from }: Asked & { institution: Institution }): Markup {
+function Report({
+  institution,
+  view,
+  day,
+  from,
+}: ReportQuery & { institution: InstitutionContext }): Markup {
   const loaded = useLoaded((signal) => {
     const kind = view === 'balance-sheet' ? ReportKind.BALANCE_SHEET : ReportKind.PROFIT_AND_LOSS;
     const request = { ledger: institution.info.ledger, kind, day, fromDay: from };
-    return askBank(institution.session.consoles, Bank.method.getReport, request, signal);
+    return callBank(institution.session.consoles, Bank.method.getReport, request, signal);
   });
-  return shown(loaded, (report) => [
+  return showLoaded(loaded, (report) => [
     !report.interestBooked &&
       html`<p class="note warn">This lacks the interest that <code>evenkeel day run</code> has yet to book.</p>`,
     report.balanceSheet && balanceSheet(institution, report.day, report.balanceSheet),
@@ -58,7 +63,7 @@ function Report({ institution, view, day, from }: Asked & { institution: Institu
   ]);
 }
 
-function balanceSheet(institution: Institution, day: string, sheet: BalanceSheet): Markup {
+function balanceSheet(institution: InstitutionContext, day: string, sheet: BalanceSheet): Markup {
   const { money } = institution;
   const { assets, liabilities, equity, memo } = sheet;
   return [
@@ -79,7 +84,11 @@ function balanceSheet(institution: Institution, day: string, sheet: BalanceSheet
   ];
 }
 
-function profitAndLoss(institution: Institution, day: string, report: ProfitAndLoss): Markup {
+function profitAndLoss(
+  institution: InstitutionContext,
+  day: string,
+  report: ProfitAndLoss,
+): Markup {
   const { money } = institution;
   const { income, expenses, unclassified } = report;
   return [
@@ -101,7 +110,11 @@ function profitAndLoss(institution: Institution, day: string, report: ProfitAndL
   ];
 }
 
-function lines({ session, info, money }: Institution, name: string, part: ReportSection): Markup {
+function lines(
+  { session, info, money }: InstitutionContext,
+  name: string,
+  part: ReportSection,
+): Markup {
   const linked = ({ code, name: words }: Pick<ReportLine, 'code' | 'name'>) =>
     session.viewer.roles.includes('reader')
       ? html`<a href="#/accounts?ledger=${info.ledger}&code=${code}">${codeWithName(code, words)}</a>`

@@ -5,9 +5,9 @@ import type {
   LoanSchedule,
 } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { html, type Markup } from '../parts/html.ts';
-import { badge, idLink, section } from '../parts/pieces.ts';
 import { type Column, longTable } from '../parts/table.ts';
-import { type Institution, sumOf } from './frame.ts';
+import { badge, idLink, section } from '../parts/widgets.ts';
+import { type InstitutionContext, sumOf } from './institution-context.ts';
 
 /** Rows per page: 2 years of monthly instalments. */
 const PAGE_ROWS = 24;
@@ -28,7 +28,10 @@ interface Row extends Readonly<Record<'principal' | 'interest' | 'paid' | 'overd
 }
 
 /** Renders a loan's instalments, opened at the page with the oldest unpaid one. */
-export function scheduleSection({ session, money }: Institution, schedule: LoanSchedule): Markup {
+export function scheduleSection(
+  { session, money }: InstitutionContext,
+  schedule: LoanSchedule,
+): Markup {
   const rows = schedule.instalments.map((one, i) => rowOf(schedule, one, i + 1));
   const columns: Column<Row>[] = [
     { name: 'Instalment', cell: ({ number }) => number || `All ${rows.length}` },
@@ -101,7 +104,10 @@ function premiseOf({ drawnDay, writtenOffDay, due }: LoanSchedule): string | nul
   return BigInt(due) > 0n ? 'Later instalments suppose that what is due is paid today.' : null;
 }
 
-export function paymentsSection({ session, money }: Institution, schedule: LoanSchedule): Markup {
+export function paymentsSection(
+  { session, money }: InstitutionContext,
+  schedule: LoanSchedule,
+): Markup {
   const paidOf = ({ principal, interest, fees }: LoanPayment) =>
     BigInt(principal) + BigInt(interest) + BigInt(fees);
   const optional = (
@@ -134,7 +140,10 @@ export function paymentsSection({ session, money }: Institution, schedule: LoanS
   );
 }
 
-export function changesSection({ session, money }: Institution, { changes }: LoanSchedule): Markup {
+export function changesSection(
+  { session, money }: InstitutionContext,
+  { changes }: LoanSchedule,
+): Markup {
   const columns: Column<LoanChange>[] = [
     { name: 'From', cell: ({ day }) => day },
     { name: 'Booked', cell: ({ bookedDay }) => bookedDay },

@@ -6,20 +6,20 @@ import {
   Ledger,
 } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { limitAccountId } from '../../../proto/statement.ts';
-import { CallError } from '../cluster/consoles.ts';
+import { CallError } from '../cluster/console-client.ts';
 import { html, type Markup } from '../parts/html.ts';
-import { shown, useLoaded } from '../parts/loaded.ts';
-import { facts, goTo, heading, moment, problem, section, tiles } from '../parts/pieces.ts';
+import { showLoaded, useLoaded } from '../parts/loaded.ts';
 import type { Session } from '../parts/session.ts';
+import { facts, goTo, heading, problem, section, tiles, timeLabel } from '../parts/widgets.ts';
 import { parseTime } from '../text/time.ts';
 import { bytesOf, idText, numberOf } from '../text/u128.ts';
 import { loanFacts } from './account-loan.ts';
-import { together } from './accounts-together.ts';
-import { Blocks } from './blocks.ts';
+import { AccountBlocks } from './blocks.ts';
 import { namedCode } from './codes.ts';
+import { readConsistently } from './consistent-read.ts';
 import { Matches } from './find.ts';
-import { Holds } from './holds.ts';
-import { couldBeName, idOrNull, Names, Rivals } from './names.ts';
+import { AccountHolds } from './holds.ts';
+import { AccountNames, AmbiguityWarning, couldBeName, idOrNull } from './names.ts';
 import {
   archivedNote,
   booksHidden,
@@ -45,7 +45,7 @@ interface Props {
 export function AccountView(props: Props): Markup {
   return [
     heading(html`Account <span class="id">${props.id}</span>`),
-    booksHidden(props.session) ?? [scopeNote(props.session), h(Found, props)],
+    booksHidden(props.session) ?? [scopeNote(props.session), h(AccountDetails, props)],
   ];
 }
 
@@ -63,20 +63,20 @@ export async function readAccount(
   const found = await consoles.call(Ledger.method.lookupAccounts, { ids }, signal);
   const accounts = found.accounts.filter((one) => numberOf(one.id) === number);
   const lender = found.accounts.slice(1).find(({ ledger }) => ledger === accounts[0]!.ledger);
-  await ledgers.learn(accounts, signal);
-  const { rows, note } = await together(consoles, accounts, signal);
+  await ledgers.ensureLoaded(accounts, signal);
+  const { rows, note } = await readConsistently(consoles, accounts, signal);
   const sign = rows[0] === undefined ? 1n : await charts.signOf(rows[0], signal);
   return { account: rows[0], lender, note, sign };
 }
 
-function Found({ session, id, at, withControlRecords }: Props): Markup {
+function AccountDetails({ session, id, at, withControlRecords }: Props): Markup {
   const { ledgers, format } = session;
   const loaded = useLoaded(async (signal) => {
     const number = idOrNull(id);
     const found = number === null ? null : await readAccount(session, number, signal);
     return { found, readMs: Date.now(), isName: number === null || couldBeName(id) };
   });
-  return shown(loaded, ({ found, readMs, isName }) => {
+  return showLoaded(loaded, ({ found, readMs, isName }) => {
     const none = 'There is no such account.';
     if (found?.account === undefined)
       return isName
@@ -87,28 +87,28 @@ function Found({ session, id, at, withControlRecords }: Props): Markup {
     const accountId = numberOf(account.id);
     const path = `#/account/${idText(accountId)}`;
     return [
-      h(Rivals, { session, text: id, isShown: (other) => other === accountId }),
-      h(Names, { key: `names ${readMs}`, session, ledger, accountId }),
-      h(Blocks, { key: `blocks ${readMs}`, session, account }),
+      h(AmbiguityWarning, { session, text: id, isShown: (other) => other === accountId }),
+      h(AccountNames, { key: `names ${readMs}`, session, ledger, accountId }),
+      h(AccountBlocks, { key: `blocks ${readMs}`, session, account }),
       section(
         'Balances now',
         note,
         balanceTiles(session, account, account, lender, sign),
         html`<div class="row">
           <p class="quiet">Read at ${format.clock(readMs)}.</p>
-          <button type="button" onClick=${loaded.again}>Read again</button>
+          <button type="button" onClick=${loaded.reload}>Read again</button>
         </div>`,
         facts([
           ['Ledger', `${account.ledger} (${ledgers.of(account.ledger).currency})`],
           ['Code', namedCode(session, ledger, code)],
           ...loanFacts(session, account),
-          ['Opened', moment(format, account.timestamp)],
+          ['Opened', timeLabel(format, account.timestamp)],
           ['Flags', flagsText(account.flags, AccountFlag)],
           ...userDataFacts(account),
         ]),
       ),
       numberOf(account.debitsPending) + numberOf(account.creditsPending) > 0n &&
-        h(Holds, { key: `holds ${readMs}`, session, account }),
+        h(AccountHolds, { key: `holds ${readMs}`, session, account }),
       section(
         'Balances at a time',
         html`<form class="fields" onSubmit=${goTo(path)}>
@@ -118,7 +118,8 @@ function Found({ session, id, at, withControlRecords }: Props): Markup {
           <button class="primary">Show</button>
           ${at !== '' && html`<a href=${path}>Back to now</a>`}
         </form>`,
-        at !== '' && h(Then, { key: `${at} ${readMs}`, session, account, lender, sign, at }),
+        at !== '' &&
+          h(PastBalances, { key: `${at} ${readMs}`, session, account, lender, sign, at }),
       ),
       section(
         at === '' ? 'Statement' : 'Statement up to that time',
@@ -127,7 +128,7 @@ function Found({ session, id, at, withControlRecords }: Props): Markup {
           ${controlRecordsField(withControlRecords, "Show the bank's control records")}
           <a href="#/payments?customer=${idText(accountId)}">Search by amount and day</a>
         </form>`,
-        h(UpTo, {
+        h(StatementUpTo, {
           key: `${at} ${readMs} ${withControlRecords}`,
           session,
           account,
@@ -148,7 +149,7 @@ interface AccountProps extends Pick<Props, 'session' | 'at'> {
   readonly sign: bigint;
 }
 
-function UpTo({ at, ...props }: AccountProps & Pick<Props, 'withControlRecords'>): Markup {
+function StatementUpTo({ at, ...props }: AccountProps & Pick<Props, 'withControlRecords'>): Markup {
   try {
     const none = at === '' ? 'The account has no transfers.' : 'Nothing was booked until then.';
     return h(Statement, {
@@ -161,7 +162,7 @@ function UpTo({ at, ...props }: AccountProps & Pick<Props, 'withControlRecords'>
   }
 }
 
-function Then({ session, account, lender, sign, at }: AccountProps): Markup {
+function PastBalances({ session, account, lender, sign, at }: AccountProps): Markup {
   const loaded = useLoaded(async (signal) => {
     const request = { accountId: account.id, timestamp: parseTime(at) };
     try {
@@ -172,8 +173,8 @@ function Then({ session, account, lender, sign, at }: AccountProps): Markup {
       return horizonIn(error);
     }
   });
-  return shown(loaded, (then) => {
-    const time = moment(session.format, parseTime(at));
+  return showLoaded(loaded, (then) => {
+    const time = timeLabel(session.format, parseTime(at));
     if (then === null) return html`<p class="note">The account was not open yet at ${time}.</p>`;
     if (typeof then === 'bigint') return archivedNote(session.format, then, 'Take a later time.');
     const finality = then.final

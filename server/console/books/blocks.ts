@@ -6,15 +6,21 @@ import {
   type Transfer,
 } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { html, type Markup } from '../parts/html.ts';
-import { idLink, moment, section } from '../parts/pieces.ts';
 import type { Session } from '../parts/session.ts';
 import type { Column } from '../parts/table.ts';
+import { idLink, section, timeLabel } from '../parts/widgets.ts';
 import { numberOf } from '../text/u128.ts';
 import { briefNote, withNotes } from './notes.ts';
-import { pages } from './pages.ts';
+import { pagedTable } from './paged-table.ts';
 
 /** Lists the blocks (freezes) in force on an account. Returns null if its flags show none. */
-export function Blocks({ session, account }: { session: Session; account: Account }): Markup {
+export function AccountBlocks({
+  session,
+  account,
+}: {
+  session: Session;
+  account: Account;
+}): Markup {
   const { consoles, ledgers, format } = session;
   const sides = [
     account.flags & AccountFlag.DEBITS_BLOCKED && 'debits',
@@ -32,26 +38,27 @@ export function Blocks({ session, account }: { session: Session; account: Accoun
           : sidesText(blockedSidesOf(flags)!),
     },
     { name: 'Reason', cell: briefNote },
-    { name: 'Since', cell: ({ timestamp }) => moment(format, timestamp) },
+    { name: 'Since', cell: ({ timestamp }) => timeLabel(format, timestamp) },
     {
       name: 'Ends',
-      cell: ({ expiresTimestamp: end }) => (end === 0n ? 'when it is lifted' : moment(format, end)),
+      cell: ({ expiresTimestamp: end }) =>
+        end === 0n ? 'when it is lifted' : timeLabel(format, end),
     },
   ];
   return section(
     'Blocks',
     html`<p class="note warn">The account is blocked for ${sides.join(' and ')}.</p>`,
-    pages({
+    pagedTable({
       name: 'Blocks',
       none: 'The last block has just ended.',
       columns,
       format,
       read: async (page, leaving) => {
         const query = { accountId: account.id, blocks: true, reversed: true, ...page };
-        const answer = await withNotes(leaving, (notes, signal) =>
+        const response = await withNotes(leaving, (notes, signal) =>
           consoles.call(Ledger.method.getAccountTransfers, { ...query, notes }, signal),
         );
-        return { ...answer, rows: answer.transfers.map(({ transfer }) => transfer!) };
+        return { ...response, rows: response.transfers.map(({ transfer }) => transfer!) };
       },
     }),
   );

@@ -1,11 +1,11 @@
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
 import { html, type Markup } from '../parts/html.ts';
-import { goTo, heading, problem, section } from '../parts/pieces.ts';
 import type { Session } from '../parts/session.ts';
+import { goTo, heading, problem, section } from '../parts/widgets.ts';
 import { parseNumber } from '../text/u128.ts';
 import { findForm } from './find.ts';
-import { accountPages, type Conditions, ledgerField, transferPages } from './lists.ts';
+import { accountPages, ledgerField, type QueryFilters, transferPages } from './lists.ts';
 import { paymentsForm } from './payments.ts';
 import { booksHidden, scopeNote } from './records.ts';
 import { controlRecordsField } from './search.ts';
@@ -20,8 +20,8 @@ interface Props {
   readonly withControlRecords: boolean;
 }
 
-const MOVING = { ifAmountMin: { case: 'amountMin', value: Uint8Array.of(1) } } as const;
-const NOT_ASKED = { customer: '', amount: '', from: '', to: '', ledger: '' };
+const NONZERO_AMOUNT = { ifAmountMin: { case: 'amountMin', value: Uint8Array.of(1) } } as const;
+const EMPTY_SEARCH = { customer: '', amount: '', from: '', to: '', ledger: '' };
 
 /** Lists accounts or transfers, newest first, for browsing without an id. */
 export function BrowseView(props: Props): Markup {
@@ -32,7 +32,7 @@ export function BrowseView(props: Props): Markup {
       scopeNote(session),
       what === 'accounts'
         ? findForm('id', '')
-        : [paymentsForm({ session, ...NOT_ASKED }), findForm('id', '')],
+        : [paymentsForm({ session, ...EMPTY_SEARCH }), findForm('id', '')],
       h(Newest, props),
     ],
   ];
@@ -63,7 +63,7 @@ function Newest(props: Props): Markup {
 }
 
 function list({ session, what, ledger, code, withControlRecords }: Props): Markup {
-  let conditions: Conditions = {};
+  let conditions: QueryFilters = {};
   try {
     if (ledger !== '') {
       conditions = { ifLedger: { case: 'ledger', value: Number(parseNumber(ledger, 32)) } };
@@ -75,5 +75,5 @@ function list({ session, what, ledger, code, withControlRecords }: Props): Marku
   const none = `There are no ${what} to show${ledger === '' ? '' : ' in this ledger'}.`;
   return what === 'accounts'
     ? accountPages(session, conditions, { none })
-    : transferPages(session, { ...conditions, ...(!withControlRecords && MOVING) }, none);
+    : transferPages(session, { ...conditions, ...(!withControlRecords && NONZERO_AMOUNT) }, none);
 }

@@ -1,8 +1,8 @@
 import { h } from 'preact';
 import { html, type Markup } from '../parts/html.ts';
 import { useLoaded } from '../parts/loaded.ts';
-import { userText } from '../parts/pieces.ts';
 import type { Session } from '../parts/session.ts';
+import { userText } from '../parts/widgets.ts';
 
 interface Props {
   readonly session: Session;

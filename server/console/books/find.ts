@@ -1,12 +1,12 @@
 import { h } from 'preact';
 import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { html, type Markup } from '../parts/html.ts';
-import { shown, useLoaded } from '../parts/loaded.ts';
-import { goTo, heading, problem, section } from '../parts/pieces.ts';
+import { showLoaded, useLoaded } from '../parts/loaded.ts';
 import type { Session } from '../parts/session.ts';
 import { table } from '../parts/table.ts';
+import { goTo, heading, problem, section } from '../parts/widgets.ts';
 import { bytesOf, idText, numberOf, parseNumber } from '../text/u128.ts';
-import { together } from './accounts-together.ts';
+import { readConsistently } from './consistent-read.ts';
 import { accountColumns, accountPages, transferColumns, transferPages } from './lists.ts';
 import { accountsNamed, couldBeName, idOrNull } from './names.ts';
 import { withNotes } from './notes.ts';
@@ -106,8 +106,8 @@ export function Matches({ session, text, none, withTransfers, at = '' }: Matches
         ? consoles.call(Ledger.method.lookupAccounts, { ids }, signal)
         : { accounts: [] },
       withTransfers && id !== null
-        ? withNotes(signal, (notes, inTime) =>
-            consoles.call(Ledger.method.lookupTransfers, { ids: [bytesOf(id)], notes }, inTime),
+        ? withNotes(signal, (notes, timed) =>
+            consoles.call(Ledger.method.lookupTransfers, { ids: [bytesOf(id)], notes }, timed),
           ).catch((error: unknown) => {
             horizon = horizonIn(error);
             return { transfers: [] };
@@ -115,7 +115,7 @@ export function Matches({ session, text, none, withTransfers, at = '' }: Matches
         : { transfers: [] },
     ]);
     const all = [...accounts, ...transfers];
-    await ledgers.learn(all, signal);
+    await ledgers.ensureLoaded(all, signal);
     if (all.length === 1 && !signal.aborted) {
       const path = `${accounts.length === 1 ? 'account' : 'transfer'}/${idText(numberOf(all[0]!.id))}`;
       location.replace(`#/${path}${at && `?${new URLSearchParams({ at })}`}`);
@@ -124,7 +124,7 @@ export function Matches({ session, text, none, withTransfers, at = '' }: Matches
       horizon !== null && archivedNote(session.format, horizon, 'This id is from before then.');
     return { accounts, transfers, archived };
   });
-  return shown(loaded, ({ accounts, transfers, archived }) => [
+  return showLoaded(loaded, ({ accounts, transfers, archived }) => [
     accounts.length + transfers.length === 0 &&
       (archived || html`<p class="note" role="status">${none}</p>`),
     accounts.length > 0 &&
@@ -150,7 +150,7 @@ function byUserData(session: Session, bits: string, value: bigint): Markup {
   };
   const accounts = accountPages(session, query, {
     none: 'No account has this user data.',
-    finish: (rows, signal) => together(session.consoles, rows, signal),
+    finish: (rows, signal) => readConsistently(session.consoles, rows, signal),
   });
   const transfers = transferPages(session, query, 'No transfer has this user data.');
   return [section('Accounts', accounts), section('Transfers', transfers)];

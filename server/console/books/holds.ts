@@ -6,13 +6,13 @@ import {
   PendingState,
 } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { html, type Markup } from '../parts/html.ts';
-import { shown, useLoaded } from '../parts/loaded.ts';
-import { idLink, moment, section } from '../parts/pieces.ts';
+import { showLoaded, useLoaded } from '../parts/loaded.ts';
 import type { Session } from '../parts/session.ts';
 import { type Column, longTable } from '../parts/table.ts';
+import { idLink, section, timeLabel } from '../parts/widgets.ts';
 import { numberOf } from '../text/u128.ts';
+import { counterpartyLink, otherIdOf, readNames } from './counterparties.ts';
 import { noteColumn, withNotes } from './notes.ts';
-import { otherIdOf, otherSide, readNames } from './parties.ts';
 import { horizonIn } from './records.ts';
 
 /**
@@ -31,24 +31,26 @@ interface Props {
  * Lists an account's holds: the pending transfers that reserve an amount on it, except blocks
  * (freezes).
  */
-export function Holds({ session, account }: Props): Markup {
+export function AccountHolds({ session, account }: Props): Markup {
   const { ledgers, format } = session;
-  const own = numberOf(account.id);
+  const holder = numberOf(account.id);
   const money = (minor: bigint) => format.money(minor, ledgers.of(account.ledger), true);
   const loaded = useLoaded((signal) => readHolds(session, account, signal));
-  return shown(loaded, ({ holds, isWhole, names }) => {
+  return showLoaded(loaded, ({ holds, isComplete, names }) => {
     const columns: Column<AccountTransfer>[] = [
       { name: 'Hold', cell: ({ transfer }) => idLink('transfer', numberOf(transfer!.id)) },
-      { name: 'Since', cell: (row) => moment(format, row.bookedTimestamp) },
+      { name: 'Since', cell: (row) => timeLabel(format, row.bookedTimestamp) },
       {
         name: 'Expires',
         cell: ({ transfer }) =>
-          transfer!.expiresTimestamp === 0n ? 'never' : moment(format, transfer!.expiresTimestamp),
+          transfer!.expiresTimestamp === 0n
+            ? 'never'
+            : timeLabel(format, transfer!.expiresTimestamp),
       },
       {
         name: 'Other side',
         cell: (row) =>
-          otherSide({ session, ledger: account.ledger, id: otherIdOf(own, row) }, names),
+          counterpartyLink({ session, ledger: account.ledger, id: otherIdOf(holder, row) }, names),
       },
       noteColumn(({ transfer }) => transfer!),
       {
@@ -56,15 +58,15 @@ export function Holds({ session, account }: Props): Markup {
         isNumber: true,
         cell: ({ transfer }) =>
           money(
-            numberOf(transfer!.amount) * (numberOf(transfer!.debitAccountId) === own ? -1n : 1n),
+            numberOf(transfer!.amount) * (numberOf(transfer!.debitAccountId) === holder ? -1n : 1n),
           ),
       },
     ];
-    if (holds.length === 0 && isWhole) return null;
+    if (holds.length === 0 && isComplete) return null;
     return section(
       'Open holds',
       holds.length > 0 && longTable({ name: 'Open holds', columns, rows: holds }, format),
-      !isWhole &&
+      !isComplete &&
         html`<p class="note">More is reserved by older transfers than these, or by transfers to other units that are under way.</p>`,
     );
   });
@@ -76,8 +78,8 @@ async function readHolds(session: Session, account: Account, signal: AbortSignal
   let pageToken: Uint8Array = new Uint8Array(0);
   for (let pages = 0; pages < PAGES_MAX && left !== 0n; pages += 1) {
     const query = { accountId: account.id, reversed: true, limit: PAGE_ROWS, pageToken };
-    const page = await withNotes(signal, (notes, inTime) =>
-      session.consoles.call(Ledger.method.getAccountTransfers, { ...query, notes }, inTime),
+    const page = await withNotes(signal, (notes, timed) =>
+      session.consoles.call(Ledger.method.getAccountTransfers, { ...query, notes }, timed),
     ).catch(horizonIn);
     if (typeof page === 'bigint') break;
     const found = page.transfers.filter(
@@ -100,5 +102,5 @@ async function readHolds(session: Session, account: Account, signal: AbortSignal
     names,
     signal,
   );
-  return { holds, isWhole: left === 0n, names };
+  return { holds, isComplete: left === 0n, names };
 }

@@ -10,19 +10,19 @@ import {
 } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { html, type Markup } from '../parts/html.ts';
 import { useLoaded } from '../parts/loaded.ts';
-import { idLink, moment } from '../parts/pieces.ts';
 import type { Session } from '../parts/session.ts';
 import type { Column } from '../parts/table.ts';
+import { idLink, timeLabel } from '../parts/widgets.ts';
 import { numberOf } from '../text/u128.ts';
 import { namedCode } from './codes.ts';
+import { counterpartyLink, type NamesById, readNames } from './counterparties.ts';
 import { noteColumn, withNotes } from './notes.ts';
-import { type PagedRead, pages } from './pages.ts';
-import { type Names, otherSide, readNames } from './parties.ts';
+import { type PagedRead, pagedTable } from './paged-table.ts';
 import { outcomeOf, postedOf } from './records.ts';
-import type { Search } from './search.ts';
+import type { PaymentFilters } from './search.ts';
 
 /** The filters that account queries and transfer queries have in common. */
-export type Conditions = Pick<
+export type QueryFilters = Pick<
   MessageInitShape<typeof QueryAccountsRequestSchema>,
   'ifLedger' | 'ifCode' | 'ifUserData128' | 'ifUserData64' | 'ifUserData32'
 >;
@@ -33,58 +33,58 @@ export type Conditions = Pick<
 
 export function accountPages(
   session: Session,
-  conditions: Conditions,
+  conditions: QueryFilters,
   more: Pick<PagedRead<Account>, 'none' | 'finish'>,
 ): Markup {
   const { consoles, ledgers, format } = session;
   const signs = new Map<string, bigint>();
-  return pages({
+  return pagedTable({
     name: 'Accounts',
     columns: accountColumns(session, signs),
     format,
     ...more,
     read: async (page, signal) => {
       const request = { ...conditions, ...page, reversed: true };
-      const answer = await consoles.call(Ledger.method.queryAccounts, request, signal);
-      await ledgers.learn(answer.accounts, signal);
-      for (const one of answer.accounts)
+      const response = await consoles.call(Ledger.method.queryAccounts, request, signal);
+      await ledgers.ensureLoaded(response.accounts, signal);
+      for (const one of response.accounts)
         signs.set(`${one.ledger} ${one.code}`, await session.charts.signOf(one, signal));
-      return { ...answer, rows: answer.accounts };
+      return { ...response, rows: response.accounts };
     },
   });
 }
 
 export function transferPages(
   session: Session,
-  conditions: Conditions &
-    Partial<Search> &
+  conditions: QueryFilters &
+    Partial<PaymentFilters> &
     Pick<MessageInitShape<typeof QueryTransfersRequestSchema>, 'ifReference'>,
   none: string,
 ): Markup {
   const { consoles, ledgers, format } = session;
   const names = new Map<bigint, readonly string[]>();
-  return pages({
+  return pagedTable({
     name: 'Transfers',
     none,
     columns: transferColumns(session, names),
     format,
     read: async (page, signal) => {
       const request = { ...conditions, ...page, reversed: true };
-      const answer = await withNotes(signal, (notes, inTime) =>
-        consoles.call(Ledger.method.queryTransfers, { ...request, notes }, inTime),
+      const response = await withNotes(signal, (notes, timed) =>
+        consoles.call(Ledger.method.queryTransfers, { ...request, notes }, timed),
       );
       // Rows are sorted by booking time, which for a cross-unit transfer is later than its own
       // timestamp.
-      const rows = answer.transfers.map((row) => ({
+      const rows = response.transfers.map((row) => ({
         ...row.transfer!,
         timestamp: row.bookedTimestamp,
       }));
-      await ledgers.learn(rows, signal);
+      await ledgers.ensureLoaded(rows, signal);
       for (const [ledger, own] of Map.groupBy(rows, (row) => row.ledger)) {
         const ids = own.flatMap((row) => [row.debitAccountId, row.creditAccountId].map(numberOf));
         await readNames(session, ledger, ids, names, signal);
       }
-      return { ...answer, rows };
+      return { ...response, rows };
     },
   });
 }
@@ -100,7 +100,7 @@ export function accountColumns(
   const { format, ledgers } = session;
   return [
     { name: 'Account', cell: ({ id }) => idLink('account', numberOf(id)) },
-    { name: 'Opened', cell: ({ timestamp }) => moment(format, timestamp) },
+    { name: 'Opened', cell: ({ timestamp }) => timeLabel(format, timestamp) },
     { name: 'Ledger', isNumber: true, cell: ({ ledger }) => ledger },
     { name: 'Code', cell: ({ ledger, code }) => namedCode(session, ledger, code) },
     {
@@ -115,13 +115,16 @@ export function accountColumns(
   ];
 }
 
-export function transferColumns(session: Session, names: Names = new Map()): Column<Transfer>[] {
+export function transferColumns(
+  session: Session,
+  names: NamesById = new Map(),
+): Column<Transfer>[] {
   const { format, ledgers } = session;
   const side = (ledger: number, id: Uint8Array) =>
-    otherSide({ session, ledger, id: numberOf(id) }, names);
+    counterpartyLink({ session, ledger, id: numberOf(id) }, names);
   return [
     { name: 'Transfer', cell: ({ id }) => idLink('transfer', numberOf(id)) },
-    { name: 'Booked', cell: ({ timestamp }) => moment(format, timestamp) },
+    { name: 'Booked', cell: ({ timestamp }) => timeLabel(format, timestamp) },
     { name: 'Outcome', cell: outcomeOf },
     { name: 'Debit account', cell: (row) => side(row.ledger, row.debitAccountId) },
     { name: 'Credit account', cell: (row) => side(row.ledger, row.creditAccountId) },

@@ -1,9 +1,9 @@
 import { Bank, BankStatus } from '../../../proto/evenkeel/v1/bank_pb.ts';
-import { askBank, isRefused, readsAllCodes } from '../cluster/bank.ts';
+import { callBank, isRefused, readsAllCodes } from '../cluster/bank.ts';
 import { html, type Markup } from '../parts/html.ts';
 import { useLoaded } from '../parts/loaded.ts';
-import { idLink } from '../parts/pieces.ts';
 import type { Session } from '../parts/session.ts';
+import { idLink } from '../parts/widgets.ts';
 import { parseNumber } from '../text/u128.ts';
 
 /**
@@ -32,7 +32,7 @@ export async function accountsNamed(
 ): Promise<bigint[]> {
   try {
     const request = { ledger, names: [text] };
-    const { accounts } = await askBank(consoles, Bank.method.resolveNames, request, signal);
+    const { accounts } = await callBank(consoles, Bank.method.resolveNames, request, signal);
     return accounts.flatMap(({ accountId }) => (accountId === '' ? [] : BigInt(accountId)));
   } catch (error) {
     if (!isRefused(error, BankStatus.UNSPECIFIED)) throw error;
@@ -50,12 +50,12 @@ interface NamesProps {
 /**
  * Renders an account's IBANs and account numbers, loaded without holding up the rest of the page.
  */
-export function Names({ session, ledger, accountId }: NamesProps): Markup {
+export function AccountNames({ session, ledger, accountId }: NamesProps): Markup {
   const { value = [], error } = useLoaded(async (signal) => {
     const { consoles, viewer } = session;
     if (!readsAllCodes(viewer, ledger) && !viewer.roles.includes('lender')) return [];
     const request = { ledger, accountIds: [`${accountId}`] };
-    return (await askBank(consoles, Bank.method.resolveNames, request, signal)).names[0]!.names;
+    return (await callBank(consoles, Bank.method.resolveNames, request, signal)).names[0]!.names;
   });
   if (error !== null)
     return html`<p class="quiet">The account's names could not be read: ${error.message}</p>`;
@@ -65,7 +65,7 @@ export function Names({ session, ledger, accountId }: NamesProps): Markup {
   </div></dl>`;
 }
 
-interface RivalsProps {
+interface AmbiguityProps {
   readonly session: Session;
   readonly text: string;
   /** The ledger to search. The default is all ledgers. */
@@ -78,7 +78,7 @@ interface RivalsProps {
  * Warns if the typed digits, which are read as an id first, are also another account's account
  * number.
  */
-export function Rivals({ session, text, ledger, isShown }: RivalsProps): Markup {
+export function AmbiguityWarning({ session, text, ledger, isShown }: AmbiguityProps): Markup {
   const { value = [] } = useLoaded(async (signal) =>
     couldBeName(text) ? accountsNamed(session, text, signal, ledger) : [],
   );

@@ -1,8 +1,8 @@
 import { type Note, type Transfer, TransferFlag } from '../../../proto/evenkeel/v1/ledger_pb.ts';
-import { CallError } from '../cluster/consoles.ts';
+import { CallError } from '../cluster/console-client.ts';
 import { html, type Markup } from '../parts/html.ts';
-import { badge, facts, section, userText } from '../parts/pieces.ts';
 import type { Column } from '../parts/table.ts';
+import { badge, facts, section, userText } from '../parts/widgets.ts';
 
 /**
  * Timeout for reading transfers with their notes (remittance data). A note may be stored in a unit
@@ -14,15 +14,15 @@ export const NOTES_MS_MAX = 8_000;
  * Calls `read` with transfer notes requested. If that times out or a unit is unavailable, calls it
  * again without notes.
  */
-export async function withNotes<Answer>(
+export async function withNotes<Result>(
   signal: AbortSignal,
-  read: (notes: boolean, signal: AbortSignal) => Promise<Answer>,
-): Promise<Answer> {
-  const inTime = AbortSignal.any([signal, AbortSignal.timeout(NOTES_MS_MAX)]);
+  read: (notes: boolean, signal: AbortSignal) => Promise<Result>,
+): Promise<Result> {
+  const timed = AbortSignal.any([signal, AbortSignal.timeout(NOTES_MS_MAX)]);
   try {
-    return await read(true, inTime);
+    return await read(true, timed);
   } catch (error) {
-    const isDown = inTime.aborted || (error instanceof CallError && error.code === 'unavailable');
+    const isDown = timed.aborted || (error instanceof CallError && error.code === 'unavailable');
     if (signal.aborted || !isDown) throw error;
     return read(false, signal);
   }

@@ -3,11 +3,11 @@ import { BorrowerCode } from '../../../proto/bank/codes.ts';
 import { borrowerAccountId } from '../../../proto/bank/ids.ts';
 import { Bank, BankStatus } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { type Account, Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
-import { askBank, isRefused, readsAllCodes } from '../cluster/bank.ts';
+import { callBank, isRefused, readsAllCodes } from '../cluster/bank.ts';
 import { html, type Markup } from '../parts/html.ts';
-import { shown, useLoaded } from '../parts/loaded.ts';
-import { goTo, heading, idLink, section } from '../parts/pieces.ts';
+import { showLoaded, useLoaded } from '../parts/loaded.ts';
 import type { Session } from '../parts/session.ts';
+import { goTo, heading, idLink, section } from '../parts/widgets.ts';
 import { bytesOf, numberOf, parseNumber } from '../text/u128.ts';
 import { readAccount } from './account.ts';
 import { borrowerLink, borrowerOf } from './borrower-ids.ts';
@@ -49,19 +49,19 @@ export function paymentsForm(props: Props): Markup {
 
 /** Finds a payment by what a customer would know: who they are, the amount and a range of days. */
 export function PaymentsView(props: Props): Markup {
-  const { session, ...asked } = props;
-  const isAsked = Object.values(asked).some((text) => text !== '');
+  const { session, ...query } = props;
+  const hasQuery = Object.values(query).some((text) => text !== '');
   return [
     heading('Find a payment'),
     booksHidden(session) ?? [
       scopeNote(session),
       paymentsForm(props),
-      isAsked && h(Found, { ...props, key: JSON.stringify(asked) }),
+      hasQuery && h(PaymentResults, { ...props, key: JSON.stringify(query) }),
     ],
   ];
 }
 
-function Found(props: Props): Markup {
+function PaymentResults(props: Props): Markup {
   const { session, customer } = props;
   const none = 'No payment has this amount on these days.';
   const loaded = useLoaded(async (signal): Promise<Markup> => {
@@ -107,7 +107,7 @@ function Found(props: Props): Markup {
       }),
     );
   });
-  return shown(loaded, (found) => found);
+  return showLoaded(loaded, (found) => found);
 }
 
 /**
@@ -145,7 +145,7 @@ async function accountsOf(
       : found.flatMap((one) => (borrowerOf(one) === number ? one.ledger : []));
   for (const ledger of isParty ? institutions.filter((one) => readsAllCodes(viewer, one)) : []) {
     try {
-      const { accountId, deposits } = await askBank(
+      const { accountId, deposits } = await callBank(
         consoles,
         Bank.method.getCustomer,
         { ledger, customer: `${number}` },

@@ -7,10 +7,10 @@ import {
   type Transfer,
   TransferFlag,
 } from '../../../proto/evenkeel/v1/ledger_pb.ts';
-import { CallError } from '../cluster/consoles.ts';
+import { CallError } from '../cluster/console-client.ts';
 import { html, type Markup } from '../parts/html.ts';
-import { badge, moment, type Tone } from '../parts/pieces.ts';
-import { hidden, type Session } from '../parts/session.ts';
+import { roleNotice, type Session } from '../parts/session.ts';
+import { badge, type Tone, timeLabel } from '../parts/widgets.ts';
 import type { Format } from '../text/format.ts';
 import { idText, numberOf } from '../text/u128.ts';
 
@@ -34,7 +34,7 @@ export function horizonIn(error: unknown): bigint {
 }
 
 export function archivedNote(format: Format, horizon: bigint, more = ''): Markup {
-  return html`<p class="note">Transfers up to ${moment(format, horizon)} are archived. ${more}</p>`;
+  return html`<p class="note">Transfers up to ${timeLabel(format, horizon)} are archived. ${more}</p>`;
 }
 
 /** Renders a badge with a transfer's kind and state, such as "booked" or "pending, voided". */
@@ -102,7 +102,7 @@ export function userDataFacts(record: Account | Transfer): [string, Markup][] {
 
 /** Returns a notice if the viewer has no role that may see accounts and transfers, or else null. */
 export function booksHidden(session: Session): Markup {
-  return hidden(session, 'Accounts and transfers are', 'reader');
+  return roleNotice(session, 'Accounts and transfers are', 'reader');
 }
 
 /**

@@ -15,7 +15,7 @@ export interface SearchTexts {
  * The time and amount filters of a payment search, as fields of a transfer query, either of one
  * account or of all.
  */
-export interface Search {
+export interface PaymentFilters {
   readonly fromTimestamp: bigint;
   readonly toTimestamp: bigint;
   readonly ifAmountMin: { readonly case: 'amountMin'; readonly value: Uint8Array };
@@ -29,7 +29,7 @@ export interface Search {
 export function searchOf(
   { amount, from, to }: SearchTexts,
   currency: Denominated | undefined,
-): Partial<Search> {
+): Partial<PaymentFilters> {
   const times = {
     fromTimestamp: from === '' ? 0n : parseDayStart(from),
     toTimestamp: to === '' ? 0n : parseDayEnd(to),

@@ -6,15 +6,15 @@ import {
   Ledger,
 } from '../../../proto/evenkeel/v1/ledger_pb.ts';
 import { html, type Markup } from '../parts/html.ts';
-import { idLink, moment } from '../parts/pieces.ts';
 import type { Session } from '../parts/session.ts';
 import type { Column } from '../parts/table.ts';
+import { idLink, timeLabel } from '../parts/widgets.ts';
 import { numberOf } from '../text/u128.ts';
+import { counterpartyLink, dropOwnParties, otherIdOf, readNames } from './counterparties.ts';
 import { noteColumn, withNotes } from './notes.ts';
-import { pages } from './pages.ts';
-import { dropOwnParties, otherIdOf, otherSide, readNames } from './parties.ts';
+import { pagedTable } from './paged-table.ts';
 import { isControlRecord, isPosting, outcomeOf, pendingOf, postedOf } from './records.ts';
-import type { Search } from './search.ts';
+import type { PaymentFilters } from './search.ts';
 
 interface Props {
   readonly session: Session;
@@ -23,7 +23,7 @@ interface Props {
   readonly lender: Account | undefined;
   /** -1 if the account's debits are shown as positive (assets and expenses), or else 1. */
   readonly sign: bigint;
-  readonly search: Partial<Search>;
+  readonly search: Partial<PaymentFilters>;
   readonly withControlRecords: boolean;
   readonly none: string;
 }
@@ -56,10 +56,10 @@ export function Statement({
   const { consoles, ledgers, format } = session;
   const { ledger } = account;
   const currency = ledgers.of(ledger);
-  const own = numberOf(account.id);
-  const isDebit = ({ transfer }: AccountTransfer) => numberOf(transfer!.debitAccountId) === own;
-  const isOfLimit = (row: AccountTransfer) =>
-    lender !== undefined && otherIdOf(own, row) === numberOf(lender.id);
+  const holder = numberOf(account.id);
+  const isDebit = ({ transfer }: AccountTransfer) => numberOf(transfer!.debitAccountId) === holder;
+  const changesLimit = (row: AccountTransfer) =>
+    lender !== undefined && otherIdOf(holder, row) === numberOf(lender.id);
   const limits = useRef(new WeakMap<AccountTransfer, bigint>()).current;
   const names = useRef(new Map<bigint, readonly string[]>()).current;
   /**
@@ -74,7 +74,7 @@ export function Statement({
         limit = lent === undefined ? 0n : -postedOf(lent);
       }
       limits.set(row, limit);
-      if (isOfLimit(row) && isPosting(row.transfer!))
+      if (changesLimit(row) && isPosting(row.transfer!))
         limit += numberOf(row.transfer!.amount) * (isDebit(row) ? 1n : -1n);
     }
   };
@@ -82,17 +82,17 @@ export function Statement({
     const amount = sign * numberOf(row.transfer!.amount) * (isDebit(row) ? -1n : 1n);
     const text = format.money(amount, currency, true);
     // An amount that doesn't change the balance is shown in brackets.
-    if (!isPosting(row.transfer!) || isOfLimit(row))
+    if (!isPosting(row.transfer!) || changesLimit(row))
       return html`<span class="quiet">(${text})</span>`;
     return html`<span class=${isDebit(row) === sign < 0n ? 'gain' : undefined}>${text}</span>`;
   };
   const columns: Column<AccountTransfer>[] = [
-    { name: 'Booked', cell: (row) => moment(format, row.bookedTimestamp) },
+    { name: 'Booked', cell: (row) => timeLabel(format, row.bookedTimestamp) },
     { name: 'Transfer', cell: ({ transfer }) => idLink('transfer', numberOf(transfer!.id)) },
     { name: 'Outcome', cell: ({ transfer }) => outcomeOf(transfer!) },
     {
       name: 'Other side',
-      cell: (row) => otherSide({ session, ledger, id: otherIdOf(own, row) }, names),
+      cell: (row) => counterpartyLink({ session, ledger, id: otherIdOf(holder, row) }, names),
     },
     noteColumn(({ transfer }) => transfer!),
     { name: 'Amount', isNumber: true, cell: change },
@@ -108,29 +108,29 @@ export function Statement({
         pendingOf(balances!) !== 0n && format.money(sign * pendingOf(balances!), currency),
     },
   ];
-  return pages({
+  return pagedTable({
     name: 'Statement',
     none,
     columns,
     format,
     read: async (page, signal) => {
       const query = { accountId: account.id, ...search, reversed: true, balances: true };
-      const answer = await withNotes(signal, (notes, inTime) =>
-        consoles.call(Ledger.method.getAccountTransfers, { ...query, ...page, notes }, inTime),
+      const response = await withNotes(signal, (notes, timed) =>
+        consoles.call(Ledger.method.getAccountTransfers, { ...query, ...page, notes }, timed),
       );
-      const rows = answer.transfers.filter(
+      const rows = response.transfers.filter(
         ({ transfer }) => withControlRecords || !isControlRecord(transfer!),
       );
       await readLimits(rows, signal);
       await readNames(
         session,
         ledger,
-        [own, ...rows.map((row) => otherIdOf(own, row))],
+        [holder, ...rows.map((row) => otherIdOf(holder, row))],
         names,
         signal,
       );
-      dropOwnParties({ ledger, id: own }, rows, names);
-      return { ...answer, rows };
+      dropOwnParties({ ledger, id: holder }, rows, names);
+      return { ...response, rows };
     },
   });
 }

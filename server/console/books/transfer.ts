@@ -5,11 +5,11 @@ import {
   type Transfer,
   TransferFlag,
 } from '../../../proto/evenkeel/v1/ledger_pb.ts';
-import { CallError, type Consoles } from '../cluster/consoles.ts';
+import { CallError, type ConsoleClient } from '../cluster/console-client.ts';
 import { html, type Markup } from '../parts/html.ts';
-import { shown, useLoaded } from '../parts/loaded.ts';
-import { facts, heading, idLink, moment, section, tiles } from '../parts/pieces.ts';
+import { showLoaded, useLoaded } from '../parts/loaded.ts';
 import type { Session } from '../parts/session.ts';
+import { facts, heading, idLink, section, tiles, timeLabel } from '../parts/widgets.ts';
 import { bytesOf, numberOf, parseNumber } from '../text/u128.ts';
 import { noteSection, withNotes } from './notes.ts';
 import {
@@ -36,24 +36,24 @@ interface Props {
 export function TransferView(props: Props): Markup {
   return [
     heading(html`Transfer <span class="id">${props.id}</span>`),
-    booksHidden(props.session) ?? [scopeNote(props.session), h(Found, props)],
+    booksHidden(props.session) ?? [scopeNote(props.session), h(TransferDetails, props)],
   ];
 }
 
-function Found({ session, id }: Props): Markup {
+function TransferDetails({ session, id }: Props): Markup {
   const { consoles, ledgers, format } = session;
   const loaded = useLoaded(async (signal) => {
     const ids = [bytesOf(parseNumber(id))];
-    const found = await withNotes(signal, (notes, inTime) =>
-      consoles.call(Ledger.method.lookupTransfers, { ids, notes }, inTime),
+    const found = await withNotes(signal, (notes, timed) =>
+      consoles.call(Ledger.method.lookupTransfers, { ids, notes }, timed),
     ).catch(horizonIn);
     if (typeof found === 'bigint') return { horizon: found };
     const { transfers } = found;
-    await ledgers.learn(transfers, signal);
+    await ledgers.ensureLoaded(transfers, signal);
     const [transfer] = transfers;
-    return { transfer, end: transfer && (await endOf(consoles, transfer, signal)) };
+    return { transfer, end: transfer && (await findPostOrVoid(consoles, transfer, signal)) };
   });
-  return shown(loaded, ({ transfer, end, horizon }) => {
+  return showLoaded(loaded, ({ transfer, end, horizon }) => {
     if (horizon !== undefined) return archivedNote(format, horizon, 'This id is from before then.');
     if (transfer === undefined) {
       return html`<p class="note">There is no such transfer. A transfer that was refused is not stored.</p>`;
@@ -64,7 +64,7 @@ function Found({ session, id }: Props): Markup {
       idLink(kind, numberOf(bytes), true);
     const isPosted = pendingState === PendingState.POSTED;
     const isTimed = pendingState === PendingState.PENDING || pendingState === PendingState.EXPIRED;
-    const far = `one that is not among the next ${format.count(ROWS_SEARCHED_MAX)} of its accounts`;
+    const tooFar = `one that is not among the next ${format.count(ROWS_SEARCHED_MAX)} of its accounts`;
     return [
       section(
         'What moved',
@@ -81,7 +81,7 @@ function Found({ session, id }: Props): Markup {
           ],
           [
             isPosted ? 'Posted by' : 'Voided by',
-            end ? link('transfer', end.id) : isEnded(transfer) ? far : null,
+            end ? link('transfer', end.id) : isEnded(transfer) ? tooFar : null,
           ],
         ]),
       ),
@@ -89,9 +89,12 @@ function Found({ session, id }: Props): Markup {
       section(
         'Details',
         facts([
-          ['Booked', moment(format, transfer.timestamp)],
-          ['Ended', end ? moment(format, end.timestamp) : null],
-          ['Expiry', isTimed && expiresTimestamp !== 0n ? moment(format, expiresTimestamp) : null],
+          ['Booked', timeLabel(format, transfer.timestamp)],
+          ['Ended', end ? timeLabel(format, end.timestamp) : null],
+          [
+            'Expiry',
+            isTimed && expiresTimestamp !== 0n ? timeLabel(format, expiresTimestamp) : null,
+          ],
           ['Ledger', `${ledger} (${ledgers.of(ledger).currency})`],
           ['Code', transfer.code],
           ['Flags', flagsText(transfer.flags, TransferFlag)],
@@ -110,8 +113,8 @@ function isEnded({ pendingState }: Transfer): boolean {
  * Finds the transfer that posted or voided `pending`, or returns undefined. It scans both accounts,
  * because one may have too many later transfers, or be hidden from the viewer.
  */
-async function endOf(
-  consoles: Consoles,
+async function findPostOrVoid(
+  consoles: ConsoleClient,
   pending: Transfer,
   signal: AbortSignal,
 ): Promise<Transfer | undefined> {

@@ -5,10 +5,10 @@ import {
   type CodeBalance,
 } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { html, type Markup } from '../parts/html.ts';
-import { shown, useLoaded } from '../parts/loaded.ts';
-import { badge, goTo, heading, moment, problem, section } from '../parts/pieces.ts';
-import { hidden, type Session } from '../parts/session.ts';
+import { showLoaded, useLoaded } from '../parts/loaded.ts';
+import { roleNotice, type Session } from '../parts/session.ts';
 import { type Column, longTable } from '../parts/table.ts';
+import { badge, goTo, heading, problem, section, timeLabel } from '../parts/widgets.ts';
 import { numberOf, parseNumber } from '../text/u128.ts';
 import { namedCode } from './codes.ts';
 
@@ -47,11 +47,12 @@ interface Props {
 export function TrialBalanceView(props: Props): Markup {
   return [
     heading('Trial balance'),
-    hidden(props.session, 'Trial balances are', 'operator', 'auditor') ?? h(Choice, props),
+    roleNotice(props.session, 'Trial balances are', 'operator', 'auditor') ??
+      h(EpochChooser, props),
   ];
 }
 
-function Choice(props: Props): Markup {
+function EpochChooser(props: Props): Markup {
   const { session, newest, epoch, ledger } = props;
   const { value: ledgers = [] } = useLoaded((signal) => session.ledgers.list(signal));
   const how = html`<p class="quiet">
@@ -78,7 +79,7 @@ function Choice(props: Props): Markup {
   ];
 }
 
-interface Book {
+interface LedgerSums {
   readonly ledger: number;
   readonly settled: CodeBalance[];
   readonly codes: CodeBalance[];
@@ -86,39 +87,39 @@ interface Book {
 }
 
 async function read({ session, epoch, ledger }: Props, signal: AbortSignal) {
-  const asked = {
+  const request = {
     epoch: Number(parseNumber(epoch, 32)),
     ledger: Number(parseNumber(ledger || '0', 32)),
     limit: PAGE_ROWS,
   };
-  const ask = (pageToken: Uint8Array) =>
-    session.consoles.call(Cluster.method.getTrialBalance, { ...asked, pageToken }, signal);
-  const pages = [await ask(new Uint8Array(0))];
+  const readPage = (pageToken: Uint8Array) =>
+    session.consoles.call(Cluster.method.getTrialBalance, { ...request, pageToken }, signal);
+  const pages = [await readPage(new Uint8Array(0))];
   const next = () => pages.at(-1)!.nextPageToken;
-  while (next().length > 0 && pages.length < PAGES_MAX) pages.push(await ask(next()));
+  while (next().length > 0 && pages.length < PAGES_MAX) pages.push(await readPage(next()));
   const parts = Map.groupBy(
     pages.flatMap((page) => page.ledgers),
     (part) => part.ledger,
   );
   const books = [...parts].map(
-    ([number, own]): Book => ({
+    ([number, own]): LedgerSums => ({
       ledger: number,
       settled: own.flatMap(({ settled }) => settled),
       codes: own.flatMap(({ codes }) => codes),
       pairs: own.flatMap(({ pairs }) => pairs),
     }),
   );
-  await session.ledgers.learn(books, signal);
-  const isWhole = next().length === 0;
+  await session.ledgers.ensureLoaded(books, signal);
+  const isComplete = next().length === 0;
   // Drop the last ledger if it was cut short, because its totals would be wrong.
-  return { ...pages[0]!, books: isWhole ? books : books.slice(0, -1), isWhole };
+  return { ...pages[0]!, books: isComplete ? books : books.slice(0, -1), isComplete };
 }
 
 function Sums(props: Props): Markup {
   const { session } = props;
-  return shown(
+  return showLoaded(
     useLoaded((signal) => read(props, signal)),
-    ({ epoch, wrong, cuts, books, isWhole }) => {
+    ({ epoch, wrong, cuts, books, isComplete }) => {
       const lastCut = cuts.reduce(
         (last, { timestamp }) => (timestamp > last ? timestamp : last),
         0n,
@@ -126,19 +127,19 @@ function Sums(props: Props): Markup {
       return [
         html`<p role="status">
           ${wrong.length === 0 ? badge('good', 'debits equal credits') : badge('bad', 'the books do not balance')}
-          ${` in epoch ${epoch}`}${lastCut > 0n && html`, as of ${moment(session.format, lastCut)}`}
+          ${` in epoch ${epoch}`}${lastCut > 0n && html`, as of ${timeLabel(session.format, lastCut)}`}
         </p>`,
         wrong.map(problem),
-        !isWhole &&
+        !isComplete &&
           problem('Further ledgers are left out, because there are too many rows: choose one.'),
-        isWhole && books.length === 0 && html`<p class="note">There was no account.</p>`,
-        books.map((book) => bookSection(session, book)),
+        isComplete && books.length === 0 && html`<p class="note">There was no account.</p>`,
+        books.map((book) => ledgerSection(session, book)),
       ];
     },
   );
 }
 
-function bookSection(session: Session, book: Book): Markup {
+function ledgerSection(session: Session, book: LedgerSums): Markup {
   const { format, ledgers } = session;
   const { ledger, settled, codes, pairs } = book;
   const currency = ledgers.of(ledger);

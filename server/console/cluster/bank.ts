@@ -1,7 +1,7 @@
 import type { DescMessage, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
 import { BankStatus } from '../../../proto/evenkeel/v1/bank_pb.ts';
-import type { Viewer } from '../wire/figures.ts';
-import { CallError, type Consoles, type Method } from './consoles.ts';
+import type { Viewer } from '../wire/metrics.ts';
+import { type ApiMethod, CallError, type ConsoleClient } from './console-client.ts';
 
 /**
  * The `Bank` service refused a call or its arguments. It is a RangeError, so that the page offers
@@ -20,19 +20,19 @@ export class BankRefusal extends RangeError {
  * Calls the `Bank` service. Throws BankRefusal for an invalid argument, or if the response's status
  * is not OK.
  */
-export async function askBank<Input extends DescMessage, Output extends DescMessage>(
-  consoles: Consoles,
-  method: Method<Input, Output>,
+export async function callBank<Input extends DescMessage, Output extends DescMessage>(
+  consoles: ConsoleClient,
+  method: ApiMethod<Input, Output>,
   request: MessageInitShape<Input>,
   signal: AbortSignal,
 ): Promise<MessageShape<Output>> {
-  const answer = await consoles.call(method, request, signal).catch((error: unknown) => {
-    const isTyped = error instanceof CallError && error.code === 'invalid_argument';
-    throw isTyped ? new BankRefusal(BankStatus.UNSPECIFIED, error.message) : error;
+  const response = await consoles.call(method, request, signal).catch((error: unknown) => {
+    const isBadInput = error instanceof CallError && error.code === 'invalid_argument';
+    throw isBadInput ? new BankRefusal(BankStatus.UNSPECIFIED, error.message) : error;
   });
-  const { status, message } = answer as unknown as { status: BankStatus; message: string };
+  const { status, message } = response as unknown as { status: BankStatus; message: string };
   if (status !== BankStatus.OK) throw new BankRefusal(status, message);
-  return answer;
+  return response;
 }
 
 export function isRefused(error: unknown, status: BankStatus): boolean {

@@ -1,4 +1,4 @@
-export interface Checkpoint {
+export interface CheckpointInfo {
   /** Number of audit log records that the checkpoint covers. */
   readonly size: number;
   readonly signers: readonly { readonly zone: string; readonly server: number }[];
@@ -14,7 +14,7 @@ const TIME_AT = 4;
  * Parses an audit log checkpoint from its signed text, without verifying the signatures.
  * `docs/reference/audit-format.md` describes the format.
  */
-export function checkpointOf(note: string): Checkpoint {
+export function checkpointOf(note: string): CheckpointInfo {
   const lines = [...note.matchAll(COSIGNATURE)];
   const times = lines.map(([, , , signature]) => {
     const bytes = Uint8Array.from(atob(signature!), (char) => char.charCodeAt(0));

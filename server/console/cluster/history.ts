@@ -1,18 +1,24 @@
-import type { Figures } from '../wire/figures.ts';
 import {
-  type Change,
-  type HistoryAnswer,
+  type ClusterView,
+  type HistoryResponse,
   HOUR,
+  type LoadStep,
   RECENT,
-  type Step,
-  type View,
+  type ViewChange,
 } from '../wire/history.ts';
-import { type Moment, momentsOf, type News, type Span, storyOf } from './news.ts';
-import { type Picture, pictureOf } from './picture.ts';
+import type { ServerMetrics } from '../wire/metrics.ts';
+import {
+  type ClusterEvent,
+  type Incident,
+  type StatusChange,
+  statusChangesOf,
+  timelineOf,
+} from './events.ts';
 import { reportOf } from './report.ts';
+import { type ClusterStatus, clusterStatusOf } from './status.ts';
 
 /** One point of the load charts: the whole cluster's load in the interval that begins at `atMs`. */
-export interface Sample {
+export interface LoadSample {
   readonly atMs: number;
   /** Null if no server has recorded this interval. */
   readonly transfersPerSecond: number | null;
@@ -22,26 +28,32 @@ export interface Sample {
 /**
  * The cluster's last hour, merged from the servers' histories: load samples, events and incidents.
  */
-export interface Past {
-  readonly recent: readonly Sample[];
-  readonly hour: readonly Sample[];
-  readonly news: readonly News[];
-  readonly spans: readonly Span[];
+export interface ClusterHistory {
+  readonly recent: readonly LoadSample[];
+  readonly hour: readonly LoadSample[];
+  readonly news: readonly ClusterEvent[];
+  readonly spans: readonly Incident[];
   /**
    * Start of the recorded period, in ms since 1970. Null until a server has returned its history.
    */
   readonly sinceMs: number | null;
 }
 
-export const NO_PAST: Past = { recent: [], hour: [], news: [], spans: [], sinceMs: null };
+export const NO_HISTORY: ClusterHistory = {
+  recent: [],
+  hour: [],
+  news: [],
+  spans: [],
+  sinceMs: null,
+};
 
 /** The history that one server process has reported so far. */
 interface Recording {
-  readonly figures: Figures;
+  readonly figures: ServerMetrics;
   readonly untilMs: number;
-  readonly recent: readonly Step[];
-  readonly hour: readonly Step[];
-  readonly changes: readonly Change[];
+  readonly recent: readonly LoadStep[];
+  readonly hour: readonly LoadStep[];
+  readonly changes: readonly ViewChange[];
 }
 
 /**
@@ -55,39 +67,42 @@ const START_MS_MAX = 600_000;
  * restarted, or whose release keeps no history. A server's history stays here after its process
  * ends.
  */
-export class History {
+export class HistoryMerger {
   readonly #recordings = new Map<string, Recording>();
   /**
    * Cache of the cluster's state changes. `key` differs when a server reports a change or stops
    * answering.
    */
-  #told: { readonly key: string; readonly moments: readonly Moment[] } = { key: '', moments: [] };
+  #cached: { readonly key: string; readonly moments: readonly StatusChange[] } = {
+    key: '',
+    moments: [],
+  };
 
   /**
    * Returns the body of the `GetHistory` request that fetches this server's new samples, or null if
    * it has none.
    */
-  requestFor(figures: Figures): string | null {
-    const untilMs = this.#recordings.get(keyOf(figures))?.untilMs ?? 0;
+  requestFor(figures: ServerMetrics): string | null {
+    const untilMs = this.#recordings.get(processKeyOf(figures))?.untilMs ?? 0;
     return !figures.historyMs || figures.historyMs === untilMs ? null : `${untilMs}`;
   }
 
-  take(figures: Figures, answer: HistoryAnswer): void {
-    if (answer.startedMs !== figures.startedMs) return;
-    const { untilMs } = answer;
-    const known = answer.continues ? this.#recordings.get(keyOf(figures)) : undefined;
-    const joined = (old: readonly Step[], added: readonly Step[], keptMs: number) => {
+  add(figures: ServerMetrics, response: HistoryResponse): void {
+    if (response.startedMs !== figures.startedMs) return;
+    const { untilMs } = response;
+    const existing = response.continues ? this.#recordings.get(processKeyOf(figures)) : undefined;
+    const joined = (old: readonly LoadStep[], added: readonly LoadStep[], keptMs: number) => {
       const endMs = added[0]?.atMs ?? Number.POSITIVE_INFINITY;
       return [...old.filter(({ atMs }) => atMs < endMs && atMs > untilMs - keptMs), ...added];
     };
-    const changes = [...(known?.changes ?? []), ...answer.changes];
+    const changes = [...(existing?.changes ?? []), ...response.changes];
     const first = changes.findLastIndex(({ atMs }) => atMs <= untilMs - HOUR.keptMs);
-    this.#recordings.set(keyOf(figures), {
+    this.#recordings.set(processKeyOf(figures), {
       figures,
       untilMs,
       changes: changes.slice(Math.max(0, first)),
-      recent: joined(known?.recent ?? [], answer.recent, RECENT.keptMs),
-      hour: joined(known?.hour ?? [], answer.hour, HOUR.keptMs),
+      recent: joined(existing?.recent ?? [], response.recent, RECENT.keptMs),
+      hour: joined(existing?.hour ?? [], response.hour, HOUR.keptMs),
     });
     for (const [key, other] of this.#recordings) {
       if (other.untilMs < untilMs - HOUR.keptMs) this.#recordings.delete(key);
@@ -98,24 +113,25 @@ export class History {
    * Returns the merged history. `answering` has the latest metrics of the servers that still
    * answer, and every other server's view is taken to end at its last sample.
    */
-  past(answering: readonly Figures[]): Past {
+  past(answering: readonly ServerMetrics[]): ClusterHistory {
     const all = [...this.#recordings.values()].filter(({ changes }) => changes.length > 0);
-    if (all.length === 0) return NO_PAST;
+    if (all.length === 0) return NO_HISTORY;
     const nowMs = Math.max(...all.map(({ untilMs }) => untilMs));
-    const running = new Set(answering.map(keyOf));
+    const running = new Set(answering.map(processKeyOf));
     const timelines = all.map(({ figures, changes, untilMs }) => ({
       figures,
-      changes: running.has(keyOf(figures))
+      changes: running.has(processKeyOf(figures))
         ? changes
         : [...changes, { atMs: untilMs + 1, view: null }],
     }));
     const key = timelines.map(({ changes }) => `${changes.length} ${changes.at(-1)!.atMs}`).join();
-    if (key !== this.#told.key) this.#told = { key, moments: momentsOf(picturesOf(timelines)) };
+    if (key !== this.#cached.key)
+      this.#cached = { key, moments: statusChangesOf(statusesOf(timelines)) };
     const sinceMs = Math.max(
       nowMs - HOUR.keptMs,
       Math.min(...all.map((one) => one.changes[0]!.atMs)),
     );
-    const story = storyOf(this.#told.moments, nowMs);
+    const timeline = timelineOf(this.#cached.moments, nowMs);
     const starts = all
       .filter(({ figures, changes }) => changes[0]!.atMs - figures.startedMs < START_MS_MAX)
       .map(({ figures, changes }) => ({
@@ -133,16 +149,16 @@ export class History {
         HOUR,
         nowMs,
       ),
-      news: [...starts, ...story.news]
+      news: [...starts, ...timeline.events]
         .filter(({ atMs }) => atMs >= sinceMs)
         .sort((a, b) => a.atMs - b.atMs),
-      spans: story.spans,
+      spans: timeline.incidents,
       sinceMs,
     };
   }
 }
 
-function keyOf({ serverId, startedMs }: Figures): string {
+function processKeyOf({ serverId, startedMs }: ServerMetrics): string {
   return `${serverId} ${startedMs}`;
 }
 
@@ -158,9 +174,9 @@ function secondOf(ms: number): number {
  * Replays the servers' recorded views, and yields the cluster's status for each second in which one
  * changed. It uses the same rules as the live status.
  */
-function* picturesOf(
+function* statusesOf(
   timelines: readonly Pick<Recording, 'figures' | 'changes'>[],
-): Iterable<{ atMs: number; picture: Picture }> {
+): Iterable<{ atMs: number; picture: ClusterStatus }> {
   const changes = timelines.flatMap(({ figures, changes: own }) =>
     // A view that ends still held during the second of its last sample.
     own.map(({ atMs, view }) => ({
@@ -169,23 +185,23 @@ function* picturesOf(
       atMs: secondOf(atMs) + (view ? 0 : RECENT.stepMs),
     })),
   );
-  const views = new Map<Figures, Figures>();
+  const views = new Map<ServerMetrics, ServerMetrics>();
   const seconds = Map.groupBy(changes, ({ atMs }) => atMs);
   for (const [atMs, own] of [...seconds].sort(([a], [b]) => a - b)) {
     for (const { figures, view } of own) {
       if (view === null) views.delete(figures);
-      else views.set(figures, figuresWith(figures, view));
+      else views.set(figures, metricsWith(figures, view));
     }
     const reports = [...views.values()].map(
       (one) => [one.serverId, reportOf(one, undefined)] as const,
     );
-    const picture = pictureOf(new Map(reports));
+    const picture = clusterStatusOf(new Map(reports));
     // A server that has not read the cluster registry yet knows nothing of the cluster.
     if (picture !== null && picture.zones.length > 0) yield { atMs, picture };
   }
 }
 
-function figuresWith(figures: Figures, view: View): Figures {
+function metricsWith(figures: ServerMetrics, view: ClusterView): ServerMetrics {
   const indexes = { commit: 0, applied: 0, books: 0, epoch: 0, transfers: 0 };
   const lags = { crossings: 0, oldestCrossingMs: 0, auditBehind: 0, unsignedMs: 0 };
   const replicas = view.replicas.map((replica) => ({ ...indexes, ...lags, ...replica }));
@@ -193,15 +209,15 @@ function figuresWith(figures: Figures, view: View): Figures {
 }
 
 function samplesOf(
-  steps: readonly Step[],
+  steps: readonly LoadStep[],
   { stepMs, keptMs }: { stepMs: number; keptMs: number },
   nowMs: number,
-): Sample[] {
+): LoadSample[] {
   const byTime = Map.groupBy(
     steps.filter(({ atMs }) => atMs >= nowMs - keptMs),
     ({ atMs }) => atMs,
   );
-  const samples: Sample[] = [];
+  const samples: LoadSample[] = [];
   const lastMs = Math.max(...byTime.keys());
   for (let atMs = Math.min(...byTime.keys()); atMs <= lastMs; atMs += stepMs) {
     const own = byTime.get(atMs) ?? [];
@@ -225,7 +241,7 @@ function samplesOf(
  * - the lowest count of a server that replicates all units, because one that is catching up counts
  *   too many.
  */
-function rateOf(steps: readonly Step[]): number {
+function rateOf(steps: readonly LoadStep[]): number {
   const perSecond = (count: number, ms: number) => (1_000 * count) / Math.max(ms, 1);
   const longestMs = Math.max(...steps.map(({ ms }) => ms));
   // A server that started or ended within the interval covers only part of it.

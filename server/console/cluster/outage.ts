@@ -1,5 +1,5 @@
 import { unitsText } from '../text/format.ts';
-import { isAway, type Picture, type ServerPicture, type UnitPicture } from './picture.ts';
+import { type ClusterStatus, isUnreachable, type ServerStatus, type UnitStatus } from './status.ts';
 
 /**
  * How long units must be unable to commit before it counts as an outage. Elections and leader
@@ -29,8 +29,8 @@ type Cause = keyof typeof SECTIONS;
  * Returns the outage, or null if all units can commit. It goes by leaders, voters and paused
  * replicas instead of throughput, so an idle cluster has no outage.
  */
-export function outageOf(picture: Picture): Outage | null {
-  const away = picture.servers.filter(isAway);
+export function outageOf(picture: ClusterStatus): Outage | null {
+  const away = picture.servers.filter(isUnreachable);
   const byCause = Map.groupBy(picture.units, (unit) => causeOf(unit, away));
   const stopped = picture.units.filter((unit) => causeOf(unit, away) !== null);
   if (stopped.length === 0) return null;
@@ -48,7 +48,7 @@ export function outageOf(picture: Picture): Outage | null {
   };
 }
 
-function causeOf(unit: UnitPicture, away: readonly ServerPicture[]): Cause | null {
+function causeOf(unit: UnitStatus, away: readonly ServerStatus[]): Cause | null {
   const { leader, voters, standstills } = unit;
   const present = voters.filter((id) => !away.some((server) => server.id === id));
   const isMajority = (some: readonly number[]) => 2 * some.length > voters.length;
@@ -62,14 +62,14 @@ function causeOf(unit: UnitPicture, away: readonly ServerPicture[]): Cause | nul
   return leader === 0 ? 'no leader' : null;
 }
 
-function textOf(cause: Cause, units: readonly UnitPicture[], { servers }: Picture): string {
+function textOf(cause: Cause, units: readonly UnitStatus[], { servers }: ClusterStatus): string {
   const which = unitsText(units.map(({ id }) => id));
-  const serversWith = (has: (unit: UnitPicture, server: ServerPicture) => boolean) =>
+  const serversWith = (has: (unit: UnitStatus, server: ServerStatus) => boolean) =>
     serversText(servers.filter((server) => units.some((unit) => has(unit, server))));
   switch (cause) {
     case 'no majority': {
       const gone = serversWith(
-        ({ voters }, server) => isAway(server) && voters.includes(server.id),
+        ({ voters }, server) => isUnreachable(server) && voters.includes(server.id),
       );
       return `Most servers of ${which} are gone: ${gone} cannot be reached, and a commit needs a majority.`;
     }
@@ -84,7 +84,7 @@ function textOf(cause: Cause, units: readonly UnitPicture[], { servers }: Pictur
   }
 }
 
-function serversText(servers: readonly ServerPicture[]): string {
+function serversText(servers: readonly ServerStatus[]): string {
   const ids = servers.map(({ id }) => id);
   if (ids.length === 1) return `server ${ids[0]}`;
   return `servers ${ids.slice(0, -1).join(', ')} and ${ids.at(-1)}`;

@@ -1,22 +1,22 @@
-import type { Figures } from '../wire/figures.ts';
+import type { ServerMetrics } from '../wire/metrics.ts';
 
 /** The metrics that a server last returned to this page, and the rates since the poll before. */
-export interface Report {
-  readonly figures: Figures;
+export interface ServerReport {
+  readonly figures: ServerMetrics;
   /** Whether the server answered its most recent poll. */
   readonly isFresh: boolean;
   /** Rates between the last two polls. Null after the first poll of a server process. */
-  readonly rates: Rates | null;
+  readonly rates: ServerRates | null;
 }
 
-export interface Rates {
+export interface ServerRates {
   /** Transfers per second that the server applied as leader, by unit. */
   readonly transfers: ReadonlyMap<number, number>;
   /** CPU use, where 1 is one full core. */
   readonly cpu: number;
 }
 
-export function reportOf(figures: Figures, last: Report | undefined): Report {
+export function reportOf(figures: ServerMetrics, last: ServerReport | undefined): ServerReport {
   if (last?.figures.startedMs !== figures.startedMs) return { figures, isFresh: true, rates: null };
   const before = last.figures;
   const ms = figures.uptimeMs - before.uptimeMs;

@@ -33,10 +33,10 @@ export interface DrillReport {
   /**
    * The run's throughput and latency over time. Only HTML reports have it, so it is null for JSON.
    */
-  readonly timeline: Timeline | null;
+  readonly timeline: DrillTimeline | null;
 }
 
-export interface Timeline {
+export interface DrillTimeline {
   readonly stepMs: number;
   readonly series: ReadonlyMap<string, readonly (number | null)[]>;
 }
@@ -63,9 +63,9 @@ export function drillReportsOf(text: string): DrillReport[] {
     const hypothesis = between(text, '<blockquote>', '<');
     return [
       {
-        ...reportOf(parsed(line)),
+        ...reportOf(parseStrict(line)),
         hypothesis,
-        timeline: series === null ? null : timelineOf(parsed(series)),
+        timeline: series === null ? null : timelineOf(parseStrict(series)),
       },
     ];
   } catch (cause) {
@@ -84,14 +84,14 @@ function runsOf(text: string): DrillReport[] {
   // Each run's object begins at the start of a line, even if a tool such as jq has pretty-printed
   // it.
   const runs = list(text.trim().split(/\n(?=\{)/), 'runs', RUNS_MAX);
-  return runs.map((run) => reportOf(parsed(run as string)));
+  return runs.map((run) => reportOf(parseStrict(run as string)));
 }
 
 /**
  * Parses JSON, and throws if an object has a duplicate key, which `JSON.parse` would silently drop.
  * It compares the number of keys parsed with the number of colons outside strings.
  */
-function parsed(json: string): unknown {
+function parseStrict(json: string): unknown {
   // Starts at -1, because the reviver is also called for the root value.
   let keys = -1;
   const value: unknown = JSON.parse(json, function (this: unknown, _, one: unknown) {
@@ -116,7 +116,7 @@ function reportOf(value: unknown): DrillReport {
   const latency = fields(run.latency_ms, 'latency_ms');
   return {
     drill: text(run, 'drill'),
-    seed: figure(run.seed, 'seed') ?? 0,
+    seed: numberOrNull(run.seed, 'seed') ?? 0,
     mode: text(run, 'mode'),
     topology: text(run, 'topology'),
     passed: text(run, 'verdict') === 'pass',
@@ -130,26 +130,27 @@ function reportOf(value: unknown): DrillReport {
       ];
       return { check: name, bound, measured, pass: check.pass === true };
     }),
-    transfersPerSecond: figure(run.transfers_per_second, 'transfers_per_second'),
-    availability: figure(run.availability, 'availability'),
-    acknowledged: figure(run.acknowledged, 'acknowledged'),
-    lost: figure(run.acknowledged_lost, 'acknowledged_lost'),
-    recoveryMs: figure(run.rto_ms, 'rto_ms'),
-    longestGapMs: figure(run.longest_gap_ms, 'longest_gap_ms'),
-    p50Ms: figure(latency.p50, 'p50'),
-    p99Ms: figure(latency.p99, 'p99'),
+    transfersPerSecond: numberOrNull(run.transfers_per_second, 'transfers_per_second'),
+    availability: numberOrNull(run.availability, 'availability'),
+    acknowledged: numberOrNull(run.acknowledged, 'acknowledged'),
+    lost: numberOrNull(run.acknowledged_lost, 'acknowledged_lost'),
+    recoveryMs: numberOrNull(run.rto_ms, 'rto_ms'),
+    longestGapMs: numberOrNull(run.longest_gap_ms, 'longest_gap_ms'),
+    p50Ms: numberOrNull(latency.p50, 'p50'),
+    p99Ms: numberOrNull(latency.p99, 'p99'),
     hypothesis: null,
     timeline: null,
   };
 }
 
-function timelineOf(value: unknown): Timeline {
+function timelineOf(value: unknown): DrillTimeline {
   const { bucketMs, names, rows } = fields(value, 'the timeline');
   const steps = list(rows, 'steps', STEPS_MAX).map((row) => list(row, 'values of a step', 100));
-  const stepMs = figure(bucketMs, 'bucketMs') ?? 0;
+  const stepMs = numberOrNull(bucketMs, 'bucketMs') ?? 0;
   if (stepMs <= 0 || steps.length === 0) throw new Error('its timeline is empty');
   const series = list(names, 'names', 100).map(
-    (name, i) => [String(name), steps.map((step) => figure(step[i], 'a value of a step'))] as const,
+    (name, i) =>
+      [String(name), steps.map((step) => numberOrNull(step[i], 'a value of a step'))] as const,
   );
   return { stepMs, series: new Map(series) };
 }
@@ -170,7 +171,7 @@ function text(of: Record<string, unknown>, name: string): string {
   throw new Error(`${name} is not a text`);
 }
 
-function figure(value: unknown, name: string): number | null {
+function numberOrNull(value: unknown, name: string): number | null {
   if (value === null || (typeof value === 'number' && Number.isFinite(value))) return value;
   throw new Error(`${name} is not a number`);
 }

@@ -1,17 +1,17 @@
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
-import { Chart } from '../parts/chart.ts';
+import { LineChart } from '../parts/chart.ts';
 import { html, type Markup } from '../parts/html.ts';
-import { shown, useLoaded } from '../parts/loaded.ts';
-import { badge, heading, tiles } from '../parts/pieces.ts';
+import { showLoaded, useLoaded } from '../parts/loaded.ts';
 import { type Column, table } from '../parts/table.ts';
+import { badge, heading, tiles } from '../parts/widgets.ts';
 import type { Format } from '../text/format.ts';
 import {
   type DrillCheck,
   type DrillReport,
+  type DrillTimeline,
   drillReportsOf,
   FILE_BYTES_MAX,
-  type Timeline,
 } from './report.ts';
 
 const CHECK_COLUMNS: Column<DrillCheck>[] = [
@@ -43,7 +43,7 @@ export function DrillView({ format }: { format: Format }): Markup {
         ${' writes one, and the lines of '}<code>--json</code> do too. The file stays in your browser.
       </p>
     </div>`,
-    shown(loaded, (reports) => reports.map((report) => runOf(report, format))),
+    showLoaded(loaded, (reports) => reports.map((report) => runOf(report, format))),
   ];
 }
 
@@ -87,7 +87,7 @@ function runOf(report: DrillReport, format: Format): Markup {
   </article>`;
 }
 
-function charts({ stepMs, series }: Timeline, format: Format): Markup {
+function charts({ stepMs, series }: DrillTimeline, format: Format): Markup {
   const line = (name: string, key: string) => ({ name, values: series.get(key) ?? [] });
   const times = ([...series.values()][0] ?? []).map((_, i) => i * stepMs);
   const shared = {
@@ -97,13 +97,13 @@ function charts({ stepMs, series }: Timeline, format: Format): Markup {
     timeText: (ms: number) => format.duration(ms),
   };
   return html`<div class="pair">
-    ${h(Chart, {
+    ${h(LineChart, {
       ...shared,
       title: 'Requests a second',
       lines: [line('answered', 'answered/s'), line('errors', 'errors/s')],
       valueText: (value: number) => format.count(value),
     })}
-    ${h(Chart, {
+    ${h(LineChart, {
       ...shared,
       title: 'Latency',
       lines: [line('median', 'p50 ms'), line('99 %', 'p99 ms')],

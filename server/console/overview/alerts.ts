@@ -1,5 +1,5 @@
-import { originAt, pathAt } from '../cluster/consoles.ts';
-import { isAway, type Picture, type ServerPicture } from '../cluster/picture.ts';
+import { originAt, pathAt } from '../cluster/console-client.ts';
+import { type ClusterStatus, isUnreachable, type ServerStatus } from '../cluster/status.ts';
 import type { Format } from '../text/format.ts';
 
 export interface Alert {
@@ -12,7 +12,7 @@ export interface Alert {
  * consoles that this page may call.
  */
 export function alertsOf(
-  picture: Picture,
+  picture: ClusterStatus,
   origins: readonly string[],
   format: Format,
   nowMs: number,
@@ -22,7 +22,8 @@ export function alertsOf(
   for (const { name, isLost, servers } of picture.zones) {
     if (isLost) add('bad', `Zone ${name} is lost: no other zone can reach it.`);
     else
-      for (const { id, state } of servers.filter(isAway)) add('bad', `Server ${id} is ${state}.`);
+      for (const { id, state } of servers.filter(isUnreachable))
+        add('bad', `Server ${id} is ${state}.`);
   }
   for (const server of picture.servers) {
     const { certificate = null, troubles = [] } = server.figures ?? {};
@@ -38,7 +39,7 @@ export function alertsOf(
   return alerts.sort((a, b) => Number(b.tone === 'bad') - Number(a.tone === 'bad'));
 }
 
-function unseenText({ id, consoleAddress }: ServerPicture, origins: readonly string[]): string {
+function unseenText({ id, consoleAddress }: ServerStatus, origins: readonly string[]): string {
   const lacks = `No figures from server ${id}`;
   if (consoleAddress === null) return `${lacks}, which has no console.`;
   return [originAt, pathAt].some((at) => origins.includes(at(origins[0]!, consoleAddress)))

@@ -1,25 +1,25 @@
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
 import { Cluster, type OpenCrossing } from '../../../proto/evenkeel/v1/cluster_pb.ts';
-import type { UnitPicture } from '../cluster/picture.ts';
+import type { UnitStatus } from '../cluster/status.ts';
 import { html, type Markup } from '../parts/html.ts';
-import { shown, useLoaded } from '../parts/loaded.ts';
-import { idLink, section } from '../parts/pieces.ts';
-import { hidden, type Session } from '../parts/session.ts';
+import { showLoaded, useLoaded } from '../parts/loaded.ts';
+import { roleNotice, type Session } from '../parts/session.ts';
 import { type Column, longTable } from '../parts/table.ts';
+import { idLink, section } from '../parts/widgets.ts';
 import { numberOf } from '../text/u128.ts';
 
 /**
  * Maximum units to query, those with the oldest open transfers first. Each query adds 2 lines to
  * the access log.
  */
-const UNITS_ASKED_MAX = 8;
+const UNITS_QUERIED_MAX = 8;
 const ROWS_OF_UNIT_MAX = 200;
 const PAGE_ROWS = 8;
 
 interface Props {
   readonly session: Session;
-  readonly units: readonly UnitPicture[];
+  readonly units: readonly UnitStatus[];
 }
 
 /** Lists, at the press of a button, the cross-unit transfers (crossings) that are in flight. */
@@ -27,7 +27,7 @@ export function Crossings(props: Props): Markup {
   const [round, setRound] = useState(0);
   return section(
     'Transfers in flight between units',
-    hidden(props.session, 'Transfers in flight are', 'operator') ?? [
+    roleNotice(props.session, 'Transfers in flight are', 'operator') ?? [
       html`<div class="row">
         <p class="quiet">A transfer between two units is reserved in the first until the second has decided.</p>
         <button type="button" onClick=${() => setRound(round + 1)}>List them now</button>
@@ -42,11 +42,11 @@ function List({ session, units }: Props): Markup {
   const loaded = useLoaded(async (signal) => {
     // A unit without a leader would not answer.
     const led = units.filter(({ leader }) => leader !== 0);
-    const asked = led
+    const queried = led
       .sort((a, b) => b.oldestCrossingMs - a.oldestCrossingMs)
-      .slice(0, UNITS_ASKED_MAX);
+      .slice(0, UNITS_QUERIED_MAX);
     const pages = await Promise.all(
-      asked.map(({ id }) =>
+      queried.map(({ id }) =>
         consoles.call(
           Cluster.method.listOpenCrossings,
           { unitId: id, limit: ROWS_OF_UNIT_MAX },
@@ -57,9 +57,13 @@ function List({ session, units }: Props): Markup {
     const rows = pages
       .flatMap(({ crossings }) => crossings)
       .sort((a, b) => Number(b.ageNs - a.ageNs));
-    await ledgers.learn(rows, signal);
-    const unasked = units.filter((unit) => unit.crossings > 0 && !asked.includes(unit));
-    return { rows, atMs: Date.now(), isPart: unasked.length > 0 || pages.some(({ more }) => more) };
+    await ledgers.ensureLoaded(rows, signal);
+    const skipped = units.filter((unit) => unit.crossings > 0 && !queried.includes(unit));
+    return {
+      rows,
+      atMs: Date.now(),
+      isPartial: skipped.length > 0 || pages.some(({ more }) => more),
+    };
   });
   const columns: Column<OpenCrossing>[] = [
     { name: 'Transfer', cell: ({ id }) => idLink('transfer', numberOf(id)) },
@@ -76,7 +80,7 @@ function List({ session, units }: Props): Markup {
       cell: ({ ageNs }) => format.duration(Number(ageNs) / 1e6),
     },
   ];
-  return shown(loaded, ({ rows, atMs, isPart }) => {
+  return showLoaded(loaded, ({ rows, atMs, isPartial }) => {
     const readable = rows.filter((row) => !row.hidden);
     const sums = [...Map.groupBy(readable, ({ ledger }) => ledger)].map(([ledger, own]) =>
       format.money(
@@ -87,7 +91,7 @@ function List({ session, units }: Props): Markup {
     const unread = rows.length - readable.length;
     const parts = unread === 0 ? sums : [...sums, `amounts that you may not read (${unread})`];
     const what = rows.length === 0 ? 'nothing was' : `${parts.join(' and ')} were`;
-    const rest = isPart
+    const rest = isPartial
       ? " The list is incomplete: 'evenkeel unit crossings' lists all those of a unit."
       : '';
     return [

@@ -1,10 +1,10 @@
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
-import type { Past } from '../cluster/history.ts';
-import type { Picture, UnitPicture } from '../cluster/picture.ts';
-import { Chart } from '../parts/chart.ts';
+import type { ClusterHistory } from '../cluster/history.ts';
+import type { ClusterStatus, UnitStatus } from '../cluster/status.ts';
+import { LineChart } from '../parts/chart.ts';
 import { html, type Markup } from '../parts/html.ts';
-import { type Tile, tiles } from '../parts/pieces.ts';
+import { type Tile, tiles } from '../parts/widgets.ts';
 import type { Format } from '../text/format.ts';
 import { BUCKETS, quantileMs } from '../wire/buckets.ts';
 import { RECENT } from '../wire/history.ts';
@@ -18,7 +18,7 @@ const LATENCY_STEPS = 5;
  */
 const SLOW_MS = 5_000;
 
-export function loadTiles(picture: Picture, past: Past, format: Format): Markup {
+export function loadTiles(picture: ClusterStatus, past: ClusterHistory, format: Format): Markup {
   const { units, servers, registry } = picture;
   const hasRates = servers.some(({ rates }) => rates !== null);
   const recent = past.recent.slice(-LATENCY_STEPS);
@@ -26,7 +26,7 @@ export function loadTiles(picture: Picture, past: Past, format: Format): Markup 
     sum(recent, (one) => one.writeTimes[i] ?? 0),
   );
   const [p50, p99] = [quantileMs(times, 0.5), quantileMs(times, 0.99)];
-  const most = (of: (unit: UnitPicture) => number) => Math.max(0, ...units.map(of));
+  const most = (of: (unit: UnitStatus) => number) => Math.max(0, ...units.map(of));
   const oldestMs = most((unit) => unit.oldestCrossingMs);
   const unsignedMs = most((unit) => unit.unsignedMs);
   const crossings = sum(units, (unit) => unit.crossings);
@@ -67,7 +67,7 @@ export function loadTiles(picture: Picture, past: Past, format: Format): Markup 
   ]);
 }
 
-function certificateTile({ servers }: Picture, format: Format): Tile {
+function certificateTile({ servers }: ClusterStatus, format: Format): Tile {
   const name = 'Certificates expire in';
   const [first] = servers
     .flatMap(({ figures }) => figures?.certificate ?? [])
@@ -86,7 +86,7 @@ function certificateTile({ servers }: Picture, format: Format): Tile {
  * Charts throughput and write latency over the last hour, or over the last 5 minutes second by
  * second.
  */
-export function LoadCharts({ past, format }: { past: Past; format: Format }): Markup {
+export function LoadCharts({ past, format }: { past: ClusterHistory; format: Format }): Markup {
   const [wantsRecent, setWantsRecent] = useState(false);
   const isLong = (past.hour.at(-1)?.atMs ?? 0) - (past.hour[0]?.atMs ?? 0) >= RECENT.keptMs;
   const samples = isLong && !wantsRecent ? past.hour : past.recent;
@@ -104,19 +104,19 @@ export function LoadCharts({ past, format }: { past: Past; format: Format }): Ma
   const shared = { times, fromMs, toMs, bands, timeText: (ms: number) => format.clock(ms) };
   const choice = (name: string, isRecent: boolean) =>
     html`<button type="button" aria-pressed=${wantsRecent === isRecent} onClick=${() => setWantsRecent(isRecent)}>${name}</button>`;
-  const latency = (name: string, share: number) => ({
+  const latency = (name: string, quantile: number) => ({
     name,
-    values: samples.map(({ writeTimes }) => quantileMs(writeTimes, share)),
+    values: samples.map(({ writeTimes }) => quantileMs(writeTimes, quantile)),
   });
   return html`${isLong && html`<div class="choices">${choice('Last hour', false)}${choice('Last 5 minutes', true)}</div>`}
   <div class="pair">
-    ${h(Chart, {
+    ${h(LineChart, {
       ...shared,
       title: 'Transfers a second',
       lines: [{ name: 'transfers', values: samples.map((one) => one.transfersPerSecond) }],
       valueText: (value: number) => format.count(value),
     })}
-    ${h(Chart, {
+    ${h(LineChart, {
       ...shared,
       title: 'Latency of writes',
       lines: [latency('median', 0.5), latency('99 %', 0.99)],

@@ -1,32 +1,32 @@
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
-import type { Past } from '../cluster/history.ts';
-import type { Picture } from '../cluster/picture.ts';
-import type { Sight } from '../cluster/watch.ts';
+import type { ClusterHistory } from '../cluster/history.ts';
+import type { LiveState } from '../cluster/poller.ts';
+import type { ClusterStatus } from '../cluster/status.ts';
 import { html, type Markup } from '../parts/html.ts';
-import { badge, heading, section } from '../parts/pieces.ts';
 import type { Session } from '../parts/session.ts';
+import { badge, heading, section } from '../parts/widgets.ts';
 import type { Format } from '../text/format.ts';
 import { farServerOf } from '../wire/far-server.ts';
 import { type Alert, alertsOf } from './alerts.ts';
 import { Crossings } from './crossings.ts';
 import { LoadCharts, loadTiles } from './load.ts';
-import { Units } from './units.ts';
-import { zones } from './zones.ts';
+import { UnitsTable } from './units.ts';
+import { zonesSection } from './zones.ts';
 
-const NEWS_MAX = 500;
+const EVENTS_MAX = 500;
 
 /**
  * The live dashboard of the whole cluster. Its Pause button freezes the display, for those who need
  * time to read it.
  */
-export function Overview({ session, sight: live }: { session: Session; sight: Sight }): Markup {
-  const [paused, pause] = useState<Sight | null>(null);
-  const { past, outage, origins, source, ...sight } = paused ?? live;
-  const picture = sight.picture!;
+export function Overview({ session, state: live }: { session: Session; state: LiveState }): Markup {
+  const [paused, pause] = useState<LiveState | null>(null);
+  const { past, outage, origins, source, ...state } = paused ?? live;
+  const picture = state.picture!;
   const { format, consoles } = session;
   const alerts = alertsOf(picture, consoles.origins, format, Date.now());
-  const beside = html`<span role="status">${source === null ? badge('quiet', 'unknown') : verdict(alerts, outage !== null)}</span>
+  const beside = html`<span role="status">${source === null ? badge('quiet', 'unknown') : healthBadge(alerts, outage !== null)}</span>
     <button type="button" onClick=${() => pause(paused === null ? live : null)}>
       ${paused === null ? 'Pause' : 'Resume'}
     </button>`;
@@ -39,15 +39,15 @@ export function Overview({ session, sight: live }: { session: Session; sight: Si
       </ul>`
       }
       ${loadTiles(picture, past, format)}
-      ${zones(picture, format)}
+      ${zonesSection(picture, format)}
       ${farServer(picture)}
       ${h(LoadCharts, { past, format })}
-      ${h(Units, { session, picture, origins, isPaused: paused !== null })}
-      <div class="pair">${newsLog(past, format)}${h(Crossings, { session, units: picture.units })}</div>
+      ${h(UnitsTable, { session, picture, origins, isPaused: paused !== null })}
+      <div class="pair">${eventLog(past, format)}${h(Crossings, { session, units: picture.units })}</div>
     </div>`;
 }
 
-function farServer({ servers }: Picture): Markup {
+function farServer({ servers }: ClusterStatus): Markup {
   const { isPromotable, state, serverId, text } = farServerOf(
     servers.flatMap(({ figures }) => figures ?? []),
   );
@@ -57,7 +57,7 @@ function farServer({ servers }: Picture): Markup {
   return html`<p>${badge(tone, word)} Far server: ${text}.</p>`;
 }
 
-function verdict([worst]: readonly Alert[], isOutage: boolean): Markup {
+function healthBadge([worst]: readonly Alert[], isOutage: boolean): Markup {
   if (isOutage) return badge('bad', 'outage');
   if (worst === undefined) return badge('good', 'healthy');
   return badge(worst.tone, worst.tone === 'bad' ? 'degraded' : 'needs attention');
@@ -67,9 +67,9 @@ function verdict([worst]: readonly Alert[], isOutage: boolean): Markup {
  * Renders the "What happened" log, newest first. It has the ARIA role `log`, so a screen reader
  * announces new events, and none of the changing metrics.
  */
-function newsLog({ news, sinceMs }: Past, format: Format): Markup {
+function eventLog({ news, sinceMs }: ClusterHistory, format: Format): Markup {
   const lines = news
-    .slice(-NEWS_MAX)
+    .slice(-EVENTS_MAX)
     .toReversed()
     .map(
       ({ atMs, text }) =>
@@ -78,8 +78,8 @@ function newsLog({ news, sinceMs }: Past, format: Format): Markup {
   const about = [
     sinceMs !== null &&
       `${news.length === 0 ? 'Nothing has changed' : 'Recorded by the servers'} since ${format.clock(sinceMs)}.`,
-    news.length > NEWS_MAX &&
-      `The newest ${NEWS_MAX} of ${format.count(news.length)} events are shown.`,
+    news.length > EVENTS_MAX &&
+      `The newest ${EVENTS_MAX} of ${format.count(news.length)} events are shown.`,
   ];
   return section(
     'What happened',

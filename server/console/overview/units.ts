@@ -1,11 +1,11 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { type Checkpoint, checkpointOf } from '../cluster/checkpoint.ts';
-import type { Picture, UnitPicture } from '../cluster/picture.ts';
+import { type CheckpointInfo, checkpointOf } from '../cluster/checkpoint.ts';
+import type { ClusterStatus, UnitStatus } from '../cluster/status.ts';
 import { html, type Markup } from '../parts/html.ts';
-import { badge, section } from '../parts/pieces.ts';
-import { hidden, type Session } from '../parts/session.ts';
+import { roleNotice, type Session } from '../parts/session.ts';
 import { type Column, longTable } from '../parts/table.ts';
-import type { CheckpointsAnswer } from '../wire/figures.ts';
+import { badge, section } from '../parts/widgets.ts';
+import type { CheckpointsResponse } from '../wire/metrics.ts';
 
 const PAGE_ROWS = 16;
 /**
@@ -13,41 +13,41 @@ const PAGE_ROWS = 16;
  */
 const CHECKPOINTS_MS = 2_000;
 const CHECKPOINTS_LOG_MS = 30;
-const ANSWER_MS_MAX = 10_000;
+const POLL_TIMEOUT_MS = 10_000;
 const EPOCHS_LOG = 0;
 
 interface Props {
   readonly session: Session;
-  readonly picture: Picture;
+  readonly picture: ClusterStatus;
   readonly origins: ReadonlyMap<number, string>;
   readonly isPaused: boolean;
 }
 
 /** Renders the table of units, each with its leader, lags and newest audit log checkpoint. */
-export function Units(props: Props): Markup {
+export function UnitsTable(props: Props): Markup {
   const { session, picture } = props;
   const { format } = session;
   const hasLogs = picture.servers.some(({ figures }) => figures?.hasAuditLog);
-  const refusal = hasLogs && hidden(session, 'Checkpoints and who signed them are', 'auditor');
+  const refusal = hasLogs && roleNotice(session, 'Checkpoints and who signed them are', 'auditor');
   const checkpoints = useCheckpoints(props, hasLogs && !refusal);
-  const count = (name: string, of: (unit: UnitPicture) => number): Column<UnitPicture> => ({
+  const count = (name: string, of: (unit: UnitStatus) => number): Column<UnitStatus> => ({
     name,
     isNumber: true,
     cell: (unit) => (unit.leader === null ? '–' : format.count(of(unit))),
   });
-  const signedText = ({ signers, signedMs }: Checkpoint) => {
+  const signedText = ({ signers, signedMs }: CheckpointInfo) => {
     const names = signers.map(({ zone, server }) => `${server} (${zone})`).join(', ');
     return signedMs === null ? 'no server' : `${names} at ${format.clock(signedMs)}`;
   };
-  const ofCheckpoint = (text: (checkpoint: Checkpoint) => string) => (unit: UnitPicture) => {
+  const ofCheckpoint = (text: (checkpoint: CheckpointInfo) => string) => (unit: UnitStatus) => {
     const checkpoint = checkpoints.get(unit.id);
     return checkpoint === undefined ? '–' : text(checkpoint);
   };
-  const signed: Column<UnitPicture>[] = [
+  const signed: Column<UnitStatus>[] = [
     { name: 'Checkpoint', isNumber: true, cell: ofCheckpoint(({ size }) => format.count(size)) },
     { name: 'Signed by servers', cell: ofCheckpoint(signedText) },
   ];
-  const columns: Column<UnitPicture>[] = [
+  const columns: Column<UnitStatus>[] = [
     { name: 'Unit', cell: ({ id }) => id },
     { name: 'Leader', cell: (unit) => leaderText(unit, picture) },
     count('Term', (unit) => unit.term),
@@ -70,7 +70,7 @@ export function Units(props: Props): Markup {
   );
 }
 
-function leaderText({ leader }: UnitPicture, { servers }: Picture): Markup {
+function leaderText({ leader }: UnitStatus, { servers }: ClusterStatus): Markup {
   if (leader === null) return badge('quiet', 'unknown');
   if (leader === 0) return badge('bad', 'none');
   return `server ${leader} (${servers.find(({ id }) => id === leader)?.zone})`;
@@ -80,36 +80,36 @@ function leaderText({ leader }: UnitPicture, { servers }: Picture): Markup {
  * Polls for the newest checkpoint of each audit log, keyed by unit, or by 0 for the log over all
  * units. It asks the server with the most replicas, and others only if they add a unit.
  */
-function useCheckpoints(props: Props, isWanted: boolean): ReadonlyMap<number, Checkpoint> {
-  const [checkpoints, setCheckpoints] = useState(new Map<number, Checkpoint>());
+function useCheckpoints(props: Props, isWanted: boolean): ReadonlyMap<number, CheckpointInfo> {
+  const [checkpoints, setCheckpoints] = useState(new Map<number, CheckpointInfo>());
   const newest = useRef(props);
   newest.current = props;
   useEffect(() => {
     if (!isWanted || props.isPaused) return;
     let timer = 0;
     let isOver = false;
-    const ask = async () => {
+    const poll = async () => {
       const { session, picture, origins } = newest.current;
       const up = picture.servers
         .filter(({ id, state }) => state === 'up' && origins.has(id))
         .sort((a, b) => b.holds.length - a.holds.length);
-      const asked = up.filter(({ holds }, i) =>
+      const polled = up.filter(({ holds }, i) =>
         holds.some((unit) => up.findIndex((one) => one.holds.includes(unit)) === i),
       );
-      const answers = asked.map(({ id }) =>
+      const responses = polled.map(({ id }) =>
         session.consoles
-          .poll<CheckpointsAnswer>(origins.get(id)!, 'Console/GetCheckpoints', ANSWER_MS_MAX)
+          .poll<CheckpointsResponse>(origins.get(id)!, 'Console/GetCheckpoints', POLL_TIMEOUT_MS)
           .catch(() => []),
       );
-      const notes = (await Promise.all(answers)).flat();
+      const notes = (await Promise.all(responses)).flat();
       if (isOver) return;
       // Keep the old checkpoints if none arrive. Each shows its time, so they don't mislead.
       if (notes.length > 0)
         setCheckpoints(new Map(notes.map(({ log, note }) => [log, checkpointOf(note)])));
       const waitMs = CHECKPOINTS_MS + CHECKPOINTS_LOG_MS * picture.units.length;
-      timer = window.setTimeout(() => void ask(), waitMs);
+      timer = window.setTimeout(() => void poll(), waitMs);
     };
-    void ask();
+    void poll();
     return () => {
       isOver = true;
       clearTimeout(timer);

@@ -18,15 +18,15 @@ export interface ChartProps {
 }
 
 /** A line chart over time. The SVG is stretched to fit its box, so all text is HTML outside it. */
-export function Chart(props: ChartProps): Markup {
+export function LineChart(props: ChartProps): Markup {
   const { title, lines, times, fromMs, toMs, bands = [], timeText, valueText } = props;
   const [pointedShare, point] = useState<number | null>(null);
-  const known = lines.map(({ values }) => values.filter((value) => value !== null));
-  const top = roundAbove(Math.max(0, ...known.flat()));
+  const present = lines.map(({ values }) => values.filter((value) => value !== null));
+  const top = roundAbove(Math.max(0, ...present.flat()));
   const x = (ms: number) => (100 * (ms - fromMs)) / (toMs - fromMs);
   const at = pointedShare === null ? -1 : times.findLastIndex((ms) => x(ms) <= 100 * pointedShare);
   const summary = lines.map(({ name }, i) => {
-    const values = known[i]!;
+    const values = present[i]!;
     if (values.length === 0) return `${name}: no values yet`;
     const [least, most] = [Math.min(...values), Math.max(...values)].map(valueText);
     return `${name}: from ${least} to ${most}, last ${valueText(values.at(-1)!)}`;
@@ -41,7 +41,7 @@ export function Chart(props: ChartProps): Markup {
     return html`<span class="key line-${i}">${name} ${value !== null && html`<b>${valueText(value)}</b>`}</span>`;
   });
   const drawn = lines.map(({ values }, i) =>
-    runsOf(
+    segmentsOf(
       values.map((value, k) => (value === null ? null : [x(times[k]!), 100 - (100 * value) / top])),
     ).map((run) => {
       const path = `M${run.map((dot) => dot.map((n) => n.toFixed(2)).join()).join('L')}h0`;
@@ -82,7 +82,7 @@ function roundAbove(value: number): number {
 }
 
 /** Splits a series at its nulls into unbroken line segments. */
-function runsOf<Dot>(dots: readonly (Dot | null)[]): Dot[][] {
+function segmentsOf<Dot>(dots: readonly (Dot | null)[]): Dot[][] {
   const runs: Dot[][] = [[]];
   for (const dot of dots) {
     if (dot === null) runs.push([]);

@@ -9,7 +9,7 @@ export interface Loaded<Value> {
   readonly value: Value | undefined;
   readonly error: Error | null;
   readonly isLoading: boolean;
-  readonly again: () => void;
+  readonly reload: () => void;
 }
 
 /**
@@ -21,7 +21,7 @@ export function useLoaded<Value>(
   inputs: readonly unknown[] = [],
 ): Loaded<Value> {
   const [round, setRound] = useState(0);
-  const [state, setState] = useState<Omit<Loaded<Value>, 'again'>>({
+  const [state, setState] = useState<Omit<Loaded<Value>, 'reload'>>({
     value: undefined,
     error: null,
     isLoading: true,
@@ -38,17 +38,17 @@ export function useLoaded<Value>(
     );
     return () => leaving.abort();
   }, [round, ...inputs]);
-  return { ...state, again: () => setRound(round + 1) };
+  return { ...state, reload: () => setRound(round + 1) };
 }
 
 /**
  * Renders a load's state: "Loading…", the value, or the error with a retry button. A RangeError
  * means bad user input, so it gets no button.
  */
-export function shown<Value>(loaded: Loaded<Value>, show: (value: Value) => Markup): Markup {
-  const { value, error, isLoading, again } = loaded;
+export function showLoaded<Value>(loaded: Loaded<Value>, show: (value: Value) => Markup): Markup {
+  const { value, error, isLoading, reload } = loaded;
   if (error !== null) {
-    const retry = html`<button type="button" onClick=${again}>Try again</button>`;
+    const retry = html`<button type="button" onClick=${reload}>Try again</button>`;
     return html`<p class="note bad" role="alert">
       ${error.message} ${!(error instanceof RangeError) && retry}
     </p>`;

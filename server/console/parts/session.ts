@@ -1,8 +1,8 @@
-import type { Charts } from '../cluster/charts.ts';
-import type { Consoles } from '../cluster/consoles.ts';
-import type { Ledgers } from '../cluster/ledgers.ts';
+import type { ChartCache } from '../cluster/chart-cache.ts';
+import type { ConsoleClient } from '../cluster/console-client.ts';
+import type { LedgerCache } from '../cluster/ledger-cache.ts';
 import type { Format } from '../text/format.ts';
-import type { Viewer } from '../wire/figures.ts';
+import type { Viewer } from '../wire/metrics.ts';
 import { html, type Markup } from './html.ts';
 
 /**
@@ -10,9 +10,9 @@ import { html, type Markup } from './html.ts';
  * viewer or their rights change.
  */
 export interface Session {
-  readonly consoles: Consoles;
-  readonly ledgers: Ledgers;
-  readonly charts: Charts;
+  readonly consoles: ConsoleClient;
+  readonly ledgers: LedgerCache;
+  readonly charts: ChartCache;
   readonly format: Format;
   readonly viewer: Viewer;
 }
@@ -21,7 +21,7 @@ export interface Session {
  * Returns null if the viewer has one of `roles`, or else a notice that the content is hidden.
  * `what` begins the sentence, as in "Trial balances are".
  */
-export function hidden({ viewer }: Session, what: string, ...roles: string[]): Markup {
+export function roleNotice({ viewer }: Session, what: string, ...roles: string[]): Markup {
   if (roles.some((role) => viewer.roles.includes(role))) return null;
   return html`<p class="note">
     ${`${what} hidden: ${viewer.name} lacks the role ${roles.join(' or ')}. `}

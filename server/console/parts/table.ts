@@ -54,18 +54,18 @@ export interface Pager {
   /** Goes to the previous page. Null on the first page. */
   readonly back: (() => void) | null;
   /** Goes to the next page. Null on the last page. */
-  readonly on: (() => void) | null;
+  readonly next: (() => void) | null;
 }
 
 /**
  * Renders the Previous and Next buttons. They use `aria-disabled`, because a really disabled button
  * would lose the keyboard focus.
  */
-export function pager({ name, text, back, on }: Pager, beside?: Markup): Markup {
+export function pager({ name, text, back, next }: Pager, beside?: Markup): Markup {
   const button = (label: string, go: (() => void) | null) =>
     html`<button type="button" aria-disabled=${go === null} onClick=${go}>${label}</button>`;
   return html`<div class="pager" role="group" aria-label="Pages of ${name}">
-    <span role="status">${text}</span>${beside}${button('Previous', back)}${button('Next', on)}
+    <span role="status">${text}</span>${beside}${button('Previous', back)}${button('Next', next)}
   </div>`;
 }
 
@@ -103,7 +103,7 @@ function LongTable<Row>(props: Paging<Row> & { all: Table<Row>; format: Format }
         name: all.name,
         text: `${format.count(from + 1)} to ${format.count(to)} of ${format.count(length)}`,
         back: page > 0 ? () => setPage(page - 1) : null,
-        on: to < length ? () => setPage(page + 1) : null,
+        next: to < length ? () => setPage(page + 1) : null,
       },
       choice,
     ),

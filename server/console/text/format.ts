@@ -34,9 +34,9 @@ export class Format {
   }
 
   /** Formats a ratio from 0 to 1 as a percentage. It rounds down, so that only 1 shows as 100 %. */
-  percent(share: number, decimalsMax = 0): string {
+  percent(ratio: number, decimalsMax = 0): string {
     const options = { maximumFractionDigits: decimalsMax, roundingMode: 'floor' } as const;
-    return this.#number({ style: 'percent', ...options }).format(share);
+    return this.#number({ style: 'percent', ...options }).format(ratio);
   }
 
   /**

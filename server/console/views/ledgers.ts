@@ -1,9 +1,9 @@
 import type { LedgerInfo } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { html, type Markup } from '../parts/html.ts';
-import { shown, useLoaded } from '../parts/loaded.ts';
-import { heading } from '../parts/pieces.ts';
+import { showLoaded, useLoaded } from '../parts/loaded.ts';
 import type { Session } from '../parts/session.ts';
 import { type Column, longTable } from '../parts/table.ts';
+import { heading } from '../parts/widgets.ts';
 
 const EXAMPLE = 1_234_567n;
 
@@ -20,7 +20,7 @@ export function LedgersView({ session: { ledgers, format } }: { session: Session
   ];
   return [
     heading('Ledgers'),
-    shown(
+    showLoaded(
       useLoaded((signal) => ledgers.list(signal)),
       (rows) =>
         html`<div class="card">${longTable({ name: 'Ledgers', columns, rows }, format)}</div>`,

@@ -1,20 +1,23 @@
-import { originAt } from '../cluster/consoles.ts';
-import type { Picture, ServerPicture, ZonePicture } from '../cluster/picture.ts';
+import { originAt } from '../cluster/console-client.ts';
+import type { ClusterStatus, ServerStatus, ZoneStatus } from '../cluster/status.ts';
 import { stateBadge } from '../overview/zones.ts';
 import { html, type Markup } from '../parts/html.ts';
-import { badge, facts, heading, section } from '../parts/pieces.ts';
 import type { Session } from '../parts/session.ts';
 import { type Column, table } from '../parts/table.ts';
+import { badge, facts, heading, section } from '../parts/widgets.ts';
 
-export function membersView({ format }: Session, { registry, servers, zones }: Picture): Markup {
-  const certificate = ({ figures }: ServerPicture) => {
+export function membersView(
+  { format }: Session,
+  { registry, servers, zones }: ClusterStatus,
+): Markup {
+  const certificate = ({ figures }: ServerStatus) => {
     if (!figures?.certificate) return figures === null ? '–' : 'no TLS';
     const day = format.day(figures.certificate.endsMs);
     return figures.certificate.endsSoon ? badge('warn', `${day}, soon`) : day;
   };
-  const consoleLink = ({ consoleAddress: at }: ServerPicture) =>
+  const consoleLink = ({ consoleAddress: at }: ServerStatus) =>
     at === null ? '–' : html`<a class="id" href=${originAt(location.origin, at)}>${at}</a>`;
-  const serverColumns: Column<ServerPicture>[] = [
+  const serverColumns: Column<ServerStatus>[] = [
     { name: 'Server', cell: ({ id }) => id },
     { name: 'Zone', cell: ({ zone }) => zone },
     { name: 'State', cell: stateBadge },
@@ -30,9 +33,9 @@ export function membersView({ format }: Session, { registry, servers, zones }: P
     },
     { name: 'Certificate expires', cell: certificate },
   ];
-  const zoneState = ({ isLost, drained }: ZonePicture) =>
+  const zoneState = ({ isLost, drained }: ZoneStatus) =>
     isLost ? badge('bad', 'lost') : drained ? badge('warn', 'drained') : badge('good', 'up');
-  const zoneColumns: Column<ZonePicture>[] = [
+  const zoneColumns: Column<ZoneStatus>[] = [
     { name: 'Zone', cell: ({ name }) => name },
     { name: 'City', cell: ({ city }) => city },
     {
@@ -43,7 +46,7 @@ export function membersView({ format }: Session, { registry, servers, zones }: P
     { name: 'Leader weight', isNumber: true, cell: ({ leaderWeight }) => leaderWeight },
   ];
   const { clusterId, unitCount, survives, keepers, registryLeader, rightsInForce } = registry;
-  const former = registry.promotion?.formers.at(-1)?.clusterId;
+  const predecessor = registry.promotion?.formers.at(-1)?.clusterId;
   return [
     heading('Members'),
     section('Servers', table({ name: 'Servers', columns: serverColumns, rows: servers })),
@@ -52,7 +55,10 @@ export function membersView({ format }: Session, { registry, servers, zones }: P
       'Cluster',
       facts([
         ['Id', html`<span class="id">${clusterId}</span>`],
-        ['Successor of', former === undefined ? null : html`<span class="id">${former}</span>`],
+        [
+          'Successor of',
+          predecessor === undefined ? null : html`<span class="id">${predecessor}</span>`,
+        ],
         ['Units', unitCount],
         ['A commit survives', `the loss of one ${survives}`],
         [

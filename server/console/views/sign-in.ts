@@ -1,5 +1,5 @@
 import { useRef } from 'preact/hooks';
-import type { Sight } from '../cluster/watch.ts';
+import type { LiveState } from '../cluster/poller.ts';
 import { html, type Markup } from '../parts/html.ts';
 
 /**
@@ -17,7 +17,7 @@ function signInUrl(): string {
  * Redirects to the proxy's sign-in when the session has expired. It does so only if the session
  * once worked, to avoid a redirect loop.
  */
-export function useNewSignIn({ viewer, wantsName }: Sight, isProxied: boolean): void {
+export function useNewSignIn({ viewer, wantsName }: LiveState, isProxied: boolean): void {
   const hasWorked = useRef(false);
   hasWorked.current ||= viewer !== null;
   if (!isProxied || wantsName === null || !hasWorked.current || isLeaving) return;

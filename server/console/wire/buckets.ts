@@ -15,8 +15,8 @@ export function bucketOf(ms: number): number {
  * Returns a quantile (0 to 1) of a latency histogram, as the upper bound of its bucket in ms.
  * Returns null if the histogram is empty.
  */
-export function quantileMs(counts: readonly number[], share: number): number | null {
-  const wanted = share * counts.reduce((sum, count) => sum + count, 0);
+export function quantileMs(counts: readonly number[], quantile: number): number | null {
+  const wanted = quantile * counts.reduce((sum, count) => sum + count, 0);
   let reached = 0;
   for (const [bucket, count] of counts.entries()) {
     reached += count;

@@ -5,7 +5,7 @@
  * What one server reports about disaster promotion, in which a server in another city founds a new
  * cluster. Older releases don't report it.
  */
-export interface PromotionFigures {
+export interface PromotionMetrics {
   readonly farServerIds: readonly number[];
   readonly state: string;
   /**
@@ -34,7 +34,7 @@ export interface FarServer {
 
 interface View {
   readonly serverId: number;
-  readonly promotion?: PromotionFigures | undefined;
+  readonly promotion?: PromotionMetrics | undefined;
 }
 
 const REASONS: Readonly<Record<string, string>> = {

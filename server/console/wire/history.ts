@@ -1,6 +1,6 @@
 // The history that a server sends to the console page, as JSON. A page also polls servers of other
 // releases, so fields may only be added.
-import type { Figures, ReplicaFigures } from './figures.ts';
+import type { ReplicaMetrics, ServerMetrics } from './metrics.ts';
 
 /** The fine resolution of a server's load history: 1-second steps for 5 minutes. */
 export const RECENT = { stepMs: 1_000, keptMs: 300_000 } as const;
@@ -11,7 +11,7 @@ export const HOUR = { stepMs: 10_000, keptMs: 3_600_000 } as const;
  * The response of `Console/GetHistory`. The request is the previous response's `untilMs` in
  * decimal, or 0 or empty for the whole history. All times are by the server's wall clock.
  */
-export interface HistoryAnswer {
+export interface HistoryResponse {
   /**
    * When the server's process started. It distinguishes one process from the next after a restart.
    */
@@ -26,13 +26,13 @@ export interface HistoryAnswer {
   /**
    * The server's load in 1-second steps. A step replaces one received earlier with the same `atMs`.
    */
-  readonly recent: readonly Step[];
-  readonly hour: readonly Step[];
-  readonly changes: readonly Change[];
+  readonly recent: readonly LoadStep[];
+  readonly hour: readonly LoadStep[];
+  readonly changes: readonly ViewChange[];
 }
 
 /** The load that one server counted in the interval that begins at `atMs`. */
-export interface Step {
+export interface LoadStep {
   readonly atMs: number;
   /** The duration that the counts cover, in ms. */
   readonly ms: number;
@@ -54,15 +54,16 @@ export interface Step {
  * A change in one server's view of the cluster, valid from `atMs` on. `view` is null while the
  * server was stalled.
  */
-export interface Change {
+export interface ViewChange {
   readonly atMs: number;
-  readonly view: View | null;
+  readonly view: ClusterView | null;
 }
 
 /**
  * The part of a server's metrics that changes only on an event: zones, members, leaders, voters and
  * paused replicas.
  */
-export interface View extends Pick<Figures, 'zones' | 'members' | 'registryLeader' | 'voters'> {
-  readonly replicas: readonly Pick<ReplicaFigures, 'unit' | 'leader' | 'term' | 'standstill'>[];
+export interface ClusterView
+  extends Pick<ServerMetrics, 'zones' | 'members' | 'registryLeader' | 'voters'> {
+  readonly replicas: readonly Pick<ReplicaMetrics, 'unit' | 'leader' | 'term' | 'standstill'>[];
 }

@@ -24,13 +24,13 @@ import { CODE_RANGES_MAX, GRANTS_PER_NAME_MAX, NAME_CHARS_MAX } from '../limits.
  * The roles of releases up to 0.2.0. Never extend this list: replaying those releases' log entries
  * must grant exactly these roles.
  */
-export const FIRST_ROLES = ['reader', 'writer', 'operator', 'auditor', 'administrator'] as const;
+export const ROLES_0_2 = ['reader', 'writer', 'operator', 'auditor', 'administrator'] as const;
 /**
  * The roles of release 0.3.0. Never extend this list: replaying that release's log entries must
  * grant exactly these roles.
  */
-export const SECOND_ROLES = [...FIRST_ROLES, 'lender', 'compliance'] as const;
-export const ROLES = [...SECOND_ROLES, 'overdrawer'] as const;
+export const ROLES_0_3 = [...ROLES_0_2, 'lender', 'compliance'] as const;
+export const ROLES = [...ROLES_0_3, 'overdrawer'] as const;
 export type Role = (typeof ROLES)[number];
 
 /** The name of any caller that connects without TLS from the server's own machine. */
@@ -80,16 +80,16 @@ export function unlimitedGrant(name: string, role: Role): Grant {
  */
 export function nameProblem(name: string): string | null {
   if (name === LOCAL) return null;
-  const own = NAME.exec(name)?.[1];
-  if (own === undefined) {
+  const suffix = NAME.exec(name)?.[1];
+  if (suffix === undefined) {
     return `${JSON.stringify(name)} is not a valid name: write cert:COMMON-NAME, token:NAME, group:NAME, or another form that 'evenkeel access whoami' shows`;
   }
   if (name.length > NAME_CHARS_MAX) return `a name has at most ${NAME_CHARS_MAX} characters`;
-  if (name.startsWith('dns:') && own !== own.toLowerCase()) {
+  if (name.startsWith('dns:') && suffix !== suffix.toLowerCase()) {
     return `${JSON.stringify(name)} is not a valid name: write a DNS name in lower case`;
   }
   // The approver of a grant must be able to see whom it is for.
-  return own === own.trim() && !/[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/u.test(own)
+  return suffix === suffix.trim() && !/[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/u.test(suffix)
     ? null
     : `${JSON.stringify(name)} has invisible characters, or spaces at an end: leave them out`;
 }
@@ -112,7 +112,7 @@ export const NO_GROUP_ADMINISTERS = "a group can't be administrator: name each p
  * Whether the name is `local`, `cert:…` or `token:…`. False for the other forms, such as `dn:`,
  * `uri:` and `dns:`, which certificates from a CA for workloads or staff have.
  */
-export function isOfFirstForms(name: string): boolean {
+export function isBasicName(name: string): boolean {
   return name === LOCAL || /^(?:cert|token):/.test(name);
 }
 

@@ -64,7 +64,7 @@ export class Scope {
  * account's unit. An account's ledger and code never change, so a lagging replica's true or false
  * is correct.
  */
-export type IsInside = (scope: Scope, ids: Uint32Array, at: number) => boolean | null | undefined;
+export type IsInScope = (scope: Scope, ids: Uint32Array, at: number) => boolean | null | undefined;
 
 function inRanges(ranges: readonly number[], code: number): boolean {
   for (let at = 0; at < ranges.length; at += 2) {

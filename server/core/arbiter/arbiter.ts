@@ -40,7 +40,7 @@ import { canCommit } from '../placement/risk.ts';
 import type { RegistryUnit } from '../registry/unit.ts';
 import type { CommitRule } from '../replication/commit-rule.ts';
 import type { Group } from '../replication/group.ts';
-import { MembersQuestions } from '../replication/members-report.ts';
+import { MembersRequests } from '../replication/members-report.ts';
 import {
   type ArbiterSetting,
   REGISTRY_UNIT,
@@ -51,9 +51,9 @@ import {
 import {
   type ArbiterHost,
   type ArbiterRecord,
-  type Found,
-  Records,
-  type Statement,
+  ArbiterRecords,
+  type ArbiterStatement,
+  type RecordCallback,
 } from './records.ts';
 
 const TIMES = { aloneMs: ARBITER_ALONE_MS, steadyMs: ARBITER_STEADY_MS, readMs: ARBITER_READ_MS };
@@ -106,8 +106,8 @@ export class Arbiter implements ArbiterView {
   rule: CommitRule | null = null;
   readonly #options: ArbiterOptions;
   readonly #times: typeof TIMES;
-  readonly #records: Records;
-  readonly #questions: MembersQuestions;
+  readonly #records: ArbiterRecords;
+  readonly #requests: MembersRequests;
   /**
    * The committed Raft membership that each unit's leader last reported, by unit. Never iterated.
    */
@@ -122,24 +122,24 @@ export class Arbiter implements ArbiterView {
    * Whether a read, or a create, is in flight. They are tracked separately because a store may keep
    * the loser of a create race waiting for seconds, and reads must continue meanwhile.
    */
-  readonly #isOpen = { read: false, create: false };
+  readonly #inFlight = { read: false, create: false };
   #isEnded = false;
   #nowMs = 0;
   #dueMs = 0;
-  #askedMs = Number.NEGATIVE_INFINITY;
+  #sentMs = Number.NEGATIVE_INFINITY;
   /**
    * Time since which the server in the other city has been healthy and no new `alone` record has
    * appeared.
    */
-  #wellSinceMs = Number.NEGATIVE_INFINITY;
+  #fitSinceMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: ArbiterOptions) {
     this.setting = options.setting;
     this.generation = options.setting.generation;
     this.#options = options;
     this.#times = { ...TIMES, ...options.times };
-    this.#records = new Records(options.host, options.clusterId, options.setting);
-    this.#questions = new MembersQuestions(options.router);
+    this.#records = new ArbiterRecords(options.host, options.clusterId, options.setting);
+    this.#requests = new MembersRequests(options.router);
   }
 
   /**
@@ -155,10 +155,10 @@ export class Arbiter implements ArbiterView {
     this.aloneMs = silences.length === 0 ? 0 : Math.min(...silences);
     const setting = topology.layout!.arbiter!;
     const far = farServersOf(topology, setting.city)[0] ?? 0;
-    if (far === 0 || !isFit(far)) this.#wellSinceMs = nowMs;
+    if (far === 0 || !isFit(far)) this.#fitSinceMs = nowMs;
     const isLeaving = setting.next !== undefined;
     this.rule = this.#nextRule(far, isLeaving);
-    if (!registry.group.serving) this.#questions.cancelAll();
+    if (!registry.group.serving) this.#requests.cancelAll();
     if (this.#isHeldUp(far)) this.#append({ says: 'alone', far });
     else if (registry.group.serving && isLeaving) this.#leave(topology, far);
     else if (registry.group.serving && this.#isBothDue(topology, far))
@@ -170,7 +170,7 @@ export class Arbiter implements ArbiterView {
   end(): void {
     this.#isEnded = true;
     this.rule = null;
-    this.#questions.cancelAll();
+    this.#requests.cancelAll();
   }
 
   /**
@@ -195,7 +195,7 @@ export class Arbiter implements ArbiterView {
     const isAlone = this.newest?.says === 'alone';
     // Without a record the groups have never gone on alone. An unreadable bucket proves nothing.
     const isFirst = this.#isRead && this.newest === null;
-    const isSteady = isFirst || this.#nowMs - this.#wellSinceMs >= this.#times.steadyMs;
+    const isSteady = isFirst || this.#nowMs - this.#fitSinceMs >= this.#times.steadyMs;
     if (isAlone && !isSteady && this.#waiver > waiver)
       return { isWaived: true, waiver: this.#waiver };
     if (isLeaving) return isWaived || isHeard(far) ? { waiver: this.#floor } : null;
@@ -273,7 +273,7 @@ export class Arbiter implements ArbiterView {
       const reported = this.#reported.get(unit);
       if (reported !== undefined && fits(reported)) continue;
       haveAll = false;
-      this.#questions.ask(unit, ({ membership }) => this.#reported.set(unit, membership));
+      this.#requests.ask(unit, ({ membership }) => this.#reported.set(unit, membership));
     }
     return haveAll;
   }
@@ -284,27 +284,27 @@ export class Arbiter implements ArbiterView {
     const isIdle = isCalm && raft.role !== 'leader' && raft.hearsLeader;
     const pauseMs =
       isIdle && raft.membership.inTwoCities ? ARBITER_IDLE_READ_MS : this.#times.readMs;
-    if (this.#isOpen.read || this.#nowMs - this.#askedMs < pauseMs) return;
-    if (this.#isRead) this.#records.findAfter(this.newest, this.#ask('read'));
-    else this.#records.findFromWaiver(raft.membership.waiver ?? 0, this.#ask('read'));
+    if (this.#inFlight.read || this.#nowMs - this.#sentMs < pauseMs) return;
+    if (this.#isRead) this.#records.findAfter(this.newest, this.#track('read'));
+    else this.#records.findFromWaiver(raft.membership.waiver ?? 0, this.#track('read'));
   }
 
   /**
    * Tries to create the next record in the bucket. After a failure it does nothing until a read has
    * succeeded, which shows whether the failed create took effect.
    */
-  #append(statement: Statement): void {
-    if (this.#isOpen.create || !this.#isRead || this.problem !== null) return;
-    this.#records.append(this.newest, statement, this.#ask('create'));
+  #append(statement: ArbiterStatement): void {
+    if (this.#inFlight.create || !this.#isRead || this.problem !== null) return;
+    this.#records.append(this.newest, statement, this.#track('create'));
   }
 
   /** Marks a bucket request as in flight, and returns the callback that handles its result. */
-  #ask(kind: 'read' | 'create'): Found {
+  #track(kind: 'read' | 'create'): RecordCallback {
     const known = this.newest?.number;
-    this.#isOpen[kind] = true;
-    this.#askedMs = this.#nowMs;
+    this.#inFlight[kind] = true;
+    this.#sentMs = this.#nowMs;
     return (error, newest) => {
-      this.#isOpen[kind] = false;
+      this.#inFlight[kind] = false;
       if (this.#isEnded) return;
       const isRefused = kind === 'create' && newest?.number === known;
       if (error !== null) this.#fail(error.message);
@@ -331,7 +331,7 @@ export class Arbiter implements ArbiterView {
     this.newest = newest;
     this.#dueMs = 0;
     log('info', `the arbiter's newest record says ${newest.says}`, { record: newest.number });
-    if (newest.says === 'alone') this.#wellSinceMs = this.#nowMs;
+    if (newest.says === 'alone') this.#fitSinceMs = this.#nowMs;
     if (newest.says !== 'promoted') return;
     this.end();
     host.promoted(newest);

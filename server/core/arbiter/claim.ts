@@ -1,9 +1,9 @@
 import type { Membership, ServerId } from '../../../consensus/types.ts';
 import type { Topology } from '../topology.ts';
-import { type ArbiterRecord, type Bucket, type Found, Records } from './records.ts';
+import { type ArbiterRecord, ArbiterRecords, type Bucket, type RecordCallback } from './records.ts';
 
 /** What the arbiter's newest record means for the disaster promotion of one server. */
-export interface Verdict {
+export interface PromotionVerdict {
   /**
    * Whether this server has every commit. If so, the first city can commit nothing more while this
    * server is stopped.
@@ -14,7 +14,7 @@ export interface Verdict {
   readonly newest: ArbiterRecord | null;
 }
 
-export type Judged = (error: Error | null, verdict: Verdict | null) => void;
+export type VerdictCallback = (error: Error | null, verdict: PromotionVerdict | null) => void;
 
 /**
  * The server that is to be promoted after the loss of a city. Its topology must have an arbiter.
@@ -39,9 +39,9 @@ export function readVerdict(
   bucket: Bucket,
   cluster: string,
   claimant: Claimant,
-  done: Judged,
+  done: VerdictCallback,
 ): void {
-  const records = new Records(bucket, cluster, claimant.topology.layout!.arbiter!);
+  const records = new ArbiterRecords(bucket, cluster, claimant.topology.layout!.arbiter!);
   records.findFromWaiver(waiverOf(claimant), (error, newest) =>
     done(error, error === null ? verdictOf(claimant, newest) : null),
   );
@@ -57,11 +57,11 @@ export function claimPromotion(
   cluster: string,
   claimant: Claimant,
   acceptsLoss: boolean,
-  done: Judged,
+  done: VerdictCallback,
 ): void {
-  const records = new Records(bucket, cluster, claimant.topology.layout!.arbiter!);
+  const records = new ArbiterRecords(bucket, cluster, claimant.topology.layout!.arbiter!);
   let claims = 0;
-  const claim: Found = (error, newest) => {
+  const claim: RecordCallback = (error, newest) => {
     if (error !== null) return done(error, null);
     const verdict = verdictOf(claimant, newest);
     if (newest?.says === 'promoted' || !(verdict.isLossless || acceptsLoss))
@@ -78,7 +78,7 @@ function waiverOf({ registryMemberships }: Claimant): number {
   return registryMemberships[0]?.waiver ?? 0;
 }
 
-function verdictOf({ self }: Claimant, newest: ArbiterRecord | null): Verdict {
+function verdictOf({ self }: Claimant, newest: ArbiterRecord | null): PromotionVerdict {
   const isOwn = newest?.far === self;
   return {
     isLossless: isOwn && (newest.after ?? newest.says) === 'both',

@@ -1,13 +1,18 @@
 import { describe, expect, it } from 'vitest';
 import { votersOnly } from '../../../consensus/membership.ts';
 import { type Topology, waiverOf } from '../topology.ts';
-import { claimPromotion, readVerdict, type Verdict } from './claim.ts';
-import { type ArbiterRecord, type Bucket, Records, type Statement } from './records.ts';
+import { claimPromotion, type PromotionVerdict, readVerdict } from './claim.ts';
+import {
+  type ArbiterRecord,
+  ArbiterRecords,
+  type ArbiterStatement,
+  type Bucket,
+} from './records.ts';
 
 const CLUSTER = 'c'.repeat(32);
 const SETTING = { url: 's3://bank/retail', city: 'hz', generation: 3 };
-const BOTH: Statement = { says: 'both', far: 3 };
-const ALONE: Statement = { says: 'alone', far: 3 };
+const BOTH: ArbiterStatement = { says: 'both', far: 3 };
+const ALONE: ArbiterStatement = { says: 'alone', far: 3 };
 
 class MapBucket implements Bucket {
   readonly objects = new Map<string, string>();
@@ -31,11 +36,11 @@ class MapBucket implements Bucket {
   };
 }
 
-function setUp(statements: readonly Statement[]) {
+function setUp(statements: readonly ArbiterStatement[]) {
   const bucket = new MapBucket();
-  const records = new Records(bucket, CLUSTER, SETTING);
+  const records = new ArbiterRecords(bucket, CLUSTER, SETTING);
   let last: ArbiterRecord | null = null;
-  const append = (statement: Statement) =>
+  const append = (statement: ArbiterStatement) =>
     records.append(last, statement, (_, newest) => {
       last = newest;
     });
@@ -46,7 +51,7 @@ function setUp(statements: readonly Statement[]) {
     registryMemberships: [{ ...votersOnly([1, 2, 3]), waiver: waiverOf(3, 0) }],
   });
   const claim = (acceptsLoss = false, self = 3) => {
-    let result: Error | Verdict | null = null;
+    let result: Error | PromotionVerdict | null = null;
     claimPromotion(bucket, CLUSTER, claimantOf(self), acceptsLoss, (error, verdict) => {
       result = error ?? verdict;
     });
@@ -57,7 +62,7 @@ function setUp(statements: readonly Statement[]) {
 
 describe("the arbiter's records", () => {
   it.each([0, 1, 2, 3, 7, 8, 1_000])('are searched in few reads: %i', (count) => {
-    const { bucket, records } = setUp(new Array<Statement>(count).fill(ALONE));
+    const { bucket, records } = setUp(new Array<ArbiterStatement>(count).fill(ALONE));
     const found: number[] = [];
     records.findAfter(null, (_, newest) => found.push(newest?.number ?? 0));
     expect(bucket.reads).toBeLessThanOrEqual(2 * Math.log2(count + 1) + 1);

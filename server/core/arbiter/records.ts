@@ -27,7 +27,7 @@ export interface ArbiterHost extends Bucket {
 }
 
 /** The content of an arbiter record: which of the two cities may commit. */
-export interface Statement {
+export interface ArbiterStatement {
   /**
    * `both`: the far server (in the second city) has every commit. `alone`: the first city may
    * commit without it. `promoted`: the far server continues as a new cluster, and no record
@@ -43,7 +43,7 @@ export interface Statement {
   readonly after?: 'both' | 'alone';
 }
 
-export interface ArbiterRecord extends Statement {
+export interface ArbiterRecord extends ArbiterStatement {
   readonly cluster: string;
   readonly generation: number;
   /** The record's sequence number, from 1 and without gaps. */
@@ -54,13 +54,13 @@ export interface ArbiterRecord extends Statement {
  * Receives a record from the arbiter's bucket. `newest` is null if there is none, and after an
  * error.
  */
-export type Found = (error: Error | null, newest: ArbiterRecord | null) => void;
+export type RecordCallback = (error: Error | null, newest: ArbiterRecord | null) => void;
 
 /**
  * The append-only sequence of numbered records in the arbiter's bucket, for one cluster and one
  * setting (generation) of the arbiter.
  */
-export class Records {
+export class ArbiterRecords {
   readonly #bucket: Bucket;
   readonly #cluster: string;
   readonly #url: string;
@@ -78,7 +78,7 @@ export class Records {
    * `waiver`. That record is known to say `alone`, so it need not be read, and earlier ones may
    * have been deleted.
    */
-  findFromWaiver(waiver: number, done: Found): void {
+  findFromWaiver(waiver: number, done: RecordCallback): void {
     const number = waiver - waiverOf(this.#generation, 0);
     if (generationOf(waiver) !== this.#generation || number === 0) this.findAfter(null, done);
     else this.findAfter(this.#recordOf(number, { says: 'alone', far: 0 }), done);
@@ -88,7 +88,7 @@ export class Records {
    * Finds the newest record by exponential and then binary search. That takes 1 read if `known` is
    * the newest, and never more than 58.
    */
-  findAfter(known: ArbiterRecord | null, done: Found): void {
+  findAfter(known: ArbiterRecord | null, done: RecordCallback): void {
     const probe = (found: ArbiterRecord | null, step: number, missing: number | null): void => {
       const low = found?.number ?? 0;
       if (missing === low + 1) {
@@ -109,7 +109,7 @@ export class Records {
    * Creates the record that follows `last`, unless another writer was first. A store may refuse a
    * writer's own retried request, so `done` gets whichever record is the newest afterwards.
    */
-  append(last: ArbiterRecord | null, statement: Statement, done: Found): void {
+  append(last: ArbiterRecord | null, statement: ArbiterStatement, done: RecordCallback): void {
     const record = this.#recordOf((last?.number ?? 0) + 1, statement);
     const text = `${JSON.stringify(record)}\n`;
     this.#bucket.create(this.#url, this.#nameOf(record.number), text, (error, isCreated) => {
@@ -120,7 +120,7 @@ export class Records {
   }
 
   /** Reads the record with this number. `done` gets null if the bucket has none. */
-  read(number: number, done: Found): void {
+  read(number: number, done: RecordCallback): void {
     const name = this.#nameOf(number);
     this.#bucket.read(this.#url, name, (error, text) => {
       if (error !== null || text === null) return done(error, null);
@@ -131,7 +131,7 @@ export class Records {
     });
   }
 
-  #recordOf(number: number, statement: Statement): ArbiterRecord {
+  #recordOf(number: number, statement: ArbiterStatement): ArbiterRecord {
     return { cluster: this.#cluster, generation: this.#generation, number, ...statement };
   }
 

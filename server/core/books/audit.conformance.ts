@@ -165,10 +165,10 @@ function expectedOf({ transfers, requested, events }: WriteBatch): string[] {
     all.push({ time, event: 0, text });
   }
   for (let at = 0; at < events.length; at += EVENT_ROW_WORDS) {
-    if (events[at + EventRowWord.part] !== 0) continue;
+    if (events[at + EventRowWord.chunk] !== 0) continue;
     const time = u64At(events, at + EventRowWord.rowTimestamp);
     const body = events.subarray(at + EventRowWord.body, at + EVENT_ROW_WORDS);
-    const leg = events[at + EventRowWord.leg]!;
+    const leg = events[at + EventRowWord.rowKind]!;
     const text = recordText(events[at + EventRowWord.kind]!, leg, time, body);
     all.push({ time, event: events[at]!, text });
   }

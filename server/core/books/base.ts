@@ -5,7 +5,12 @@
  * replica computes the same base for a horizon.
  */
 import { crc32 } from 'node:zlib';
-import { type BasePart, contentOf, imageOf, type StoredBase } from '../../../ledger/audit/base.ts';
+import {
+  type BasePart,
+  baseContentOf,
+  baseImageOf,
+  type StoredBase,
+} from '../../../ledger/audit/base.ts';
 import { HORIZON_WORDS, Horizon } from '../../../ledger/horizon.ts';
 import { SealWord } from '../../../ledger/layout.ts';
 import { NOTE_BODY_WORDS, noteEnd } from '../../../ledger/note.ts';
@@ -64,7 +69,7 @@ export function decodeBase(words: Uint32Array): BooksBase {
  * is archived.
  */
 export function sealIndexOf(stored: StoredBase): number {
-  return readSafeU64(contentOf(stored, imageOf(stored)), SealWord.index);
+  return readSafeU64(baseContentOf(stored, baseImageOf(stored)), SealWord.index);
 }
 
 function countAt(i: number): number {
@@ -75,7 +80,7 @@ function countAt(i: number): number {
  * Packs the parts of the archived audit log's summary: for each, its kind, epoch, number (u64) and
  * length, then its words.
  */
-export function encodeParts(parts: readonly BasePart[]): Uint32Array {
+export function encodeBaseParts(parts: readonly BasePart[]): Uint32Array {
   return concat(
     parts.flatMap(({ kind, epoch, number, words }) => [
       Uint32Array.of(kind, epoch, number, number / 2 ** 32, words.length),
@@ -84,8 +89,8 @@ export function encodeParts(parts: readonly BasePart[]): Uint32Array {
   );
 }
 
-/** Reverses `encodeParts`. */
-export function* partsIn(rows: Uint32Array): Generator<BasePart> {
+/** Reverses `encodeBaseParts`. */
+export function* decodeBaseParts(rows: Uint32Array): Generator<BasePart> {
   for (let at = 0; at < rows.length; at += PART_HEAD_WORDS + rows[at + 4]!) {
     const words = rows.subarray(at + PART_HEAD_WORDS, at + PART_HEAD_WORDS + rows[at + 4]!);
     yield { kind: rows[at]!, epoch: rows[at + 1]!, number: readSafeU64(rows, at + 2), words };

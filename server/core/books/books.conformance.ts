@@ -133,7 +133,7 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
       for (let i = 0; i < 3; i += 1) {
         const batch = maker.next({ accounts: 2, transfers: 1_000 });
         firsts.push(batch.transfers.slice(0, RECORD_WORDS));
-        const transfers = books.roomForRows(batch.transfers.length);
+        const transfers = books.allocateRows(batch.transfers.length);
         transfers.set(batch.transfers);
         await commit(books, { ...batch, transfers });
       }

@@ -3,7 +3,7 @@
 import type { LookUpResult } from '../../../ledger/ids/look-up.ts';
 import type { BooksImage, WriteBatch } from '../../../ledger/write-batch.ts';
 import type { ReferencePage, ReferenceQuery } from './notes.ts';
-import type { BooksBuild, BooksReading, BooksState, SnapshotForm } from './snapshot.ts';
+import type { BooksBuild, BooksState, SnapshotCursor, SnapshotForm } from './snapshot.ts';
 
 /**
  * The durable state of one replica of a unit: its accounts and transfers as of one log index. A
@@ -26,7 +26,7 @@ export interface Books {
    * Returns uninitialized memory for the `transfers`, `balances`, `events` or `notes` of the next
    * commit. Once that commit starts, the memory belongs to the books again and must not be touched.
    */
-  roomForRows(words: number): Uint32Array;
+  allocateRows(words: number): Uint32Array;
   /**
    * Writes a batch of applied entries, asynchronously. Only one commit may run at a time, and
    * `batch.afterIndex` must equal `index()`. `done` is called once reads see the commit, which need
@@ -122,7 +122,11 @@ export interface Books {
    * null. If more than `partRows` immutable rows are missing, it reads only the next part of them;
    * null disables parts.
    */
-  copy(have: BooksState | null, partRows: number | null, form?: SnapshotForm): BooksReading;
+  readSnapshot(
+    have: BooksState | null,
+    partRows: number | null,
+    form?: SnapshotForm,
+  ): SnapshotCursor;
   /**
    * Pins the LSM indexes' sorted runs numbered under `below` until the next call, so that a
    * snapshot can read them: they are neither compacted nor pruned. `done` is called asynchronously
@@ -137,7 +141,7 @@ export interface Books {
    */
   readonly corruption: string | null;
   /** Sets `corruption`, which then persists across restarts until the books are replaced. */
-  noteCorruption(corruption: string): void;
+  recordCorruption(corruption: string): void;
   /**
    * Starts building a new generation of the books from a snapshot, or resumes a partial one. A new
    * build starts from the current books' rows (`own`) or empty (`nothing`). Only one build exists

@@ -6,7 +6,7 @@ const CORRUPT = 'books_rotten';
  * Prefix of `Books.corruption` for books that are well-formed but disagree with the other replicas.
  * Such books are never loaded again.
  */
-export const DIFFERS = 'this replica differs from the others';
+export const REPLICA_DIFFERS = 'this replica differs from the others';
 
 export function corruptBooks(text: string, cause?: unknown): EvenkeelError {
   return new EvenkeelError(CORRUPT, text, { cause });

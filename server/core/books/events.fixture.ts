@@ -4,7 +4,7 @@ import {
   EventRowWord,
   FAILED_ID_ROW_WORDS,
   RECORD_WORDS,
-  SEAL_PART_WORDS,
+  SEAL_CHUNK_WORDS,
   SEAL_ROW_WORDS,
   SealRowWord,
   SealWord,
@@ -32,10 +32,10 @@ export class MadeEvents {
   /** `rows` holds the rows of one seal, or nothing if there was none. */
   addSeal(rowTimestamp: bigint, rows: Uint32Array, accountCount: number): void {
     if (rows.length === 0) return;
-    const seal = new Uint32Array((rows.length / SEAL_ROW_WORDS) * SEAL_PART_WORDS);
+    const seal = new Uint32Array((rows.length / SEAL_ROW_WORDS) * SEAL_CHUNK_WORDS);
     for (let part = 0; part * SEAL_ROW_WORDS < rows.length; part += 1) {
       const from = part * SEAL_ROW_WORDS + SealRowWord.words;
-      seal.set(rows.subarray(from, from + SEAL_PART_WORDS), part * SEAL_PART_WORDS);
+      seal.set(rows.subarray(from, from + SEAL_CHUNK_WORDS), part * SEAL_CHUNK_WORDS);
     }
     const body = new Uint32Array(BODY_WORDS);
     body[SealBodyWord.epoch] = seal[SealWord.epoch]!;
@@ -70,8 +70,8 @@ export class MadeEvents {
       row[EventRowWord.sequence] = this.#last;
       putU64(row, EventRowWord.rowTimestamp, rowTimestamp);
       row[EventRowWord.kind] = kind;
-      row[EventRowWord.parts] = bodies.length;
-      row[EventRowWord.part] = part;
+      row[EventRowWord.chunks] = bodies.length;
+      row[EventRowWord.chunk] = part;
       row.set(body.subarray(0, RECORD_WORDS), EventRowWord.body);
       this.#rows.push(row);
     }

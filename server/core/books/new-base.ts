@@ -10,9 +10,9 @@ import {
 } from '../../../ledger/layout.ts';
 import { readSeal } from '../../../ledger/state/seals.ts';
 import { u64At } from '../words.ts';
-import { type BooksBase, encodeBase, encodeParts, KeptTotals } from './base.ts';
+import { type BooksBase, encodeBase, encodeBaseParts, KeptTotals } from './base.ts';
 import type { BaseExtent } from './retention.ts';
-import { pick } from './row.ts';
+import { filterRows } from './row.ts';
 import {
   type BooksChunk,
   SNAPSHOT_CHUNK_BYTES,
@@ -27,7 +27,7 @@ import { SnapshotTotals } from './snapshot-totals.ts';
  */
 export interface BaseSource {
   readonly horizon: Horizon;
-  readonly former: BooksBase | null;
+  readonly previous: BooksBase | null;
   readonly stored: StoredBase | null;
   readonly source: AuditSource;
   readonly saltKey: Uint8Array;
@@ -44,24 +44,26 @@ export interface BaseSource {
  * `audit_differs` if the rows don't match the horizon's backup.
  */
 export function* computeBase(books: BaseSource): Generator<BooksChunk> {
-  const { horizon, former } = books;
+  const { horizon, previous } = books;
   const seal = yield* partChunks(makeBase(books, books.stored, horizon));
   const extent = { horizon, eventCount: seal.cursor.event, notesFrom: oldestOpen(seal.content) };
   const none = { transferCount: 0, requestedCount: 0, eventCount: 0, rowSum: 0 };
   const totals = new SnapshotTotals({
-    ...(former ?? none),
-    lastRowTimestamp: former?.horizon.row ?? 0n,
+    ...(previous ?? none),
+    lastRowTimestamp: previous?.horizon.row ?? 0n,
   });
   for (const chunk of books.rows(extent)) {
     totals.add(chunk);
-    yield nothing();
+    yield emptyChunk();
   }
   const kept = new KeptTotals();
   for (const chunk of books.kept(extent)) {
     kept.add(chunk.rows, SNAPSHOT_ROW_WORDS[chunk.table]!);
-    const isNew = (at: number) => former?.horizon.covers(chunk.rows, at) !== true;
+    const isNew = (at: number) => previous?.horizon.covers(chunk.rows, at) !== true;
     const isRows = chunk.table === SnapshotTable.keptTransfers;
-    yield isRows ? { ...chunk, rows: pick(chunk.rows, TRANSFER_ROW_WORDS, isNew) } : nothing();
+    yield isRows
+      ? { ...chunk, rows: filterRows(chunk.rows, TRANSFER_ROW_WORDS, isNew) }
+      : emptyChunk();
   }
   const { epoch: sealEpoch, accountCount, generation: keyGeneration } = seal;
   const counts = { keptCount: kept.keptCount, keptSum: kept.keptSum, accountCount };
@@ -82,7 +84,7 @@ export function* partChunks<T>(groups: Iterator<BasePart[], T>): Generator<Books
       bytes += part.words.byteLength;
     }
     if (next.done || next.value.length === 0 || bytes >= SNAPSHOT_CHUNK_BYTES / 2) {
-      yield { table: SnapshotTable.baseParts, rows: encodeParts(parts.splice(0)) };
+      yield { table: SnapshotTable.baseParts, rows: encodeBaseParts(parts.splice(0)) };
       bytes = 0;
     }
     if (next.done) return next.value;
@@ -99,11 +101,11 @@ function oldestOpen(content: Uint32Array): bigint {
   let oldest = 2n ** 63n - 1n;
   for (let at = 0; at < opened.length; at += OPEN_ROW_WORDS) {
     const timestamp = u64At(opened, at + OpenRowWord.record + TransferWord.timestamp);
-    if (timestamp < oldest && opened[at + OpenRowWord.askedBy] === 0) oldest = timestamp;
+    if (timestamp < oldest && opened[at + OpenRowWord.requester] === 0) oldest = timestamp;
   }
   return oldest;
 }
 
-function nothing(): BooksChunk {
+function emptyChunk(): BooksChunk {
   return { table: SnapshotTable.baseParts, rows: new Uint32Array(0) };
 }

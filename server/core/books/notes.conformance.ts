@@ -119,7 +119,7 @@ export function describeNotes(name: string, make: () => BooksUnderTest): void {
         madeNote(i, BigInt(i), `R${i}`, 'Rent for May'),
       );
       const inRoom = (rows: Uint32Array): Uint32Array => {
-        const room = books.roomForRows(rows.length);
+        const room = books.allocateRows(rows.length);
         room.set(rows);
         return room;
       };

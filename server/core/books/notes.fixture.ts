@@ -45,7 +45,10 @@ export function headOf(note: Uint32Array): Uint32Array {
   return head;
 }
 
-export function erasureOf(note: Uint32Array, reason: number = ErasureReason.asked): Uint32Array {
+export function erasureOf(
+  note: Uint32Array,
+  reason: number = ErasureReason.requested,
+): Uint32Array {
   const erasure = new Uint32Array(NOTE_HEAD_WORDS);
   erasure.set(keyOf(note));
   erasure[ERASURE_REASON_WORD] = reason;

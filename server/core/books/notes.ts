@@ -89,7 +89,7 @@ export function erasuresIn(events: Uint32Array): Uint32Array {
  * Whether any of the EVENT rows is a note erasure that a user requested, rather than the automatic
  * one for a transfer that was not booked.
  */
-export function hasAskedErasure(events: Uint32Array): boolean {
+export function hasUserErasure(events: Uint32Array): boolean {
   for (let at = 0; at < events.length; at += EVENT_ROW_WORDS) {
     if (events[at + EventRowWord.kind] !== RECORD_KIND.erasure) continue;
     if (events[at + EventRowWord.body + ERASURE_REASON_WORD] !== ErasureReason.notBooked)

@@ -53,7 +53,7 @@ function isClearingAccount(row: Uint32Array, accountId: Uint32Array): boolean {
  * Returns a copy of the rows that pass `test`. Pass `rowWords` 1 for variable-length transfer
  * notes.
  */
-export function pick(
+export function filterRows(
   rows: Uint32Array,
   rowWords: number,
   test: (at: number) => boolean,

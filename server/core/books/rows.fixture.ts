@@ -11,8 +11,8 @@ import {
   REQUESTED_ROW_WORDS,
   RequestedRowWord,
   RuleVersion,
+  SEAL_CHUNK_WORDS,
   SEAL_HEADER_WORDS,
-  SEAL_PART_WORDS,
   SEAL_ROW_WORDS,
   SealRowWord,
   SealWord,
@@ -92,7 +92,7 @@ export function channelRow(otherUnit: number, last: bigint, forgotten: bigint): 
 /** The seal has no accounts but one open crossing, so it has more than one part. */
 export function sealRows(epoch: number, after = epoch - 1): Uint32Array {
   const parts = 2;
-  const seal = new Uint32Array(parts * SEAL_PART_WORDS);
+  const seal = new Uint32Array(parts * SEAL_CHUNK_WORDS);
   seal[SealWord.epoch] = epoch;
   seal[SealWord.after] = after;
   seal[SealWord.openCount] = 1;
@@ -101,10 +101,10 @@ export function sealRows(epoch: number, after = epoch - 1): Uint32Array {
   for (let part = 0; part < parts; part += 1) {
     const at = part * SEAL_ROW_WORDS;
     rows[at + SealRowWord.epoch] = epoch;
-    rows[at + SealRowWord.parts] = parts;
-    rows[at + SealRowWord.part] = part;
-    const from = part * SEAL_PART_WORDS;
-    rows.set(seal.subarray(from, from + SEAL_PART_WORDS), at + SealRowWord.words);
+    rows[at + SealRowWord.chunks] = parts;
+    rows[at + SealRowWord.chunk] = part;
+    const from = part * SEAL_CHUNK_WORDS;
+    rows.set(seal.subarray(from, from + SEAL_CHUNK_WORDS), at + SealRowWord.words);
   }
   return rows;
 }

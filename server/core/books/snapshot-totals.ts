@@ -25,8 +25,8 @@ export class SnapshotTotals {
   #transferCount: number;
   #requestedCount: number;
   #rowSum: number;
-  #burntCount = 0;
-  #burntSum = 0;
+  #failedCount = 0;
+  #failedSum = 0;
   #decisionCount = 0;
   #eventCount: number;
   #lastRowTimestamp: bigint;
@@ -55,7 +55,7 @@ export class SnapshotTotals {
   add({ table, rows }: BooksChunk): void {
     const rowWords = SNAPSHOT_ROW_WORDS[table];
     if (rowWords === undefined || rows.length % rowWords !== 0) {
-      throw differs(`${rows.length} words of table ${table} are no rows`);
+      throw snapshotDiffers(`${rows.length} words of table ${table} are no rows`);
     }
     const count = rows.length / rowWords;
     switch (table) {
@@ -71,9 +71,9 @@ export class SnapshotTotals {
       case SnapshotTable.history:
         this.#rowSum = addSums(this.#rowSum, historySum(rows));
         break;
-      case SnapshotTable.burnt:
-        this.#burntCount += count;
-        this.#burntSum = addSums(this.#burntSum, burntSum(rows));
+      case SnapshotTable.failedIds:
+        this.#failedCount += count;
+        this.#failedSum = addSums(this.#failedSum, burntSum(rows));
         break;
       case SnapshotTable.decisions:
         this.#decisionCount += count;
@@ -93,7 +93,7 @@ export class SnapshotTotals {
       case SnapshotTable.keptRequested:
       case SnapshotTable.keptIds:
       case SnapshotTable.keptNotes:
-        if (this.base === null) throw differs('kept rows come without their base');
+        if (this.base === null) throw snapshotDiffers('kept rows come without their base');
         this.#kept.add(rows, rowWords);
         break;
     }
@@ -104,7 +104,7 @@ export class SnapshotTotals {
    * to `last`.
    */
   addBlock(count: number, sum: number, first: bigint, last: bigint): void {
-    if (first <= this.#lastRowTimestamp) throw differs(`row ${first} comes twice or late`);
+    if (first <= this.#lastRowTimestamp) throw snapshotDiffers(`row ${first} comes twice or late`);
     this.#lastRowTimestamp = last;
     this.#transferCount += count;
     this.addToSum(sum);
@@ -141,9 +141,9 @@ export class SnapshotTotals {
   finish(state: BooksState): void {
     this.finishRows(state);
     mustAgree([
-      ['burnt ids', this.#burntCount, state.burntCount],
+      ['burnt ids', this.#failedCount, state.burntCount],
       ['decisions', this.#decisionCount, state.decisionCount],
-      ['sum of burnt ids', this.#burntSum, state.burntSum],
+      ['sum of burnt ids', this.#failedSum, state.burntSum],
     ]);
   }
 
@@ -164,16 +164,17 @@ export class SnapshotTotals {
         noteEnd(notes, at) <= notes.length &&
         this.#owedNotes.get(sequence)?.every((word, i) => word === notes[at + i]) === true &&
         (form === NoteForm.erased || (form === NoteForm.whole && fitsHash(notes, at)));
-      if (!isSound) throw differs(`note ${sequence} is not that of its event`);
+      if (!isSound) throw snapshotDiffers(`note ${sequence} is not that of its event`);
       this.#owedNotes.delete(sequence);
     }
   }
 
   #assertComplete(): void {
-    for (const sequence of this.#owedNotes.keys()) throw differs(`note ${sequence} is missing`);
+    for (const sequence of this.#owedNotes.keys())
+      throw snapshotDiffers(`note ${sequence} is missing`);
     const { keptCount, keptSum } = this.base ?? this.#kept;
     if (keptCount === this.#kept.keptCount && keptSum === this.#kept.keptSum) return;
-    throw differs('the rows behind the base are not those that it keeps');
+    throw snapshotDiffers('the rows behind the base are not those that it keeps');
   }
 
   #takeBase(base: BooksBase): void {
@@ -182,7 +183,9 @@ export class SnapshotTotals {
     this.#kept = new KeptTotals();
     if (!isStart) {
       if (this.#eventCount >= base.eventCount && this.#lastRowTimestamp >= base.horizon.row) return;
-      throw differs('the source has deleted rows that this replica lacks, so it starts anew');
+      throw snapshotDiffers(
+        'the source has deleted rows that this replica lacks, so it starts anew',
+      );
     }
     this.#transferCount = base.transferCount;
     this.#requestedCount = base.requestedCount;
@@ -195,7 +198,7 @@ export class SnapshotTotals {
     for (let at = TransferRowWord.rowTimestamp; at < rows.length; at += TRANSFER_ROW_WORDS) {
       const timestamp = u64At(rows, at);
       if (timestamp <= this.#lastRowTimestamp)
-        throw differs(`row ${timestamp} comes twice or late`);
+        throw snapshotDiffers(`row ${timestamp} comes twice or late`);
       this.#lastRowTimestamp = timestamp;
     }
   }
@@ -203,11 +206,11 @@ export class SnapshotTotals {
 
 function mustAgree(found: readonly [string, number | bigint, number | bigint][]): void {
   for (const [what, is, should] of found) {
-    if (is !== should) throw differs(`${what}: ${is}, the source has ${should}`);
+    if (is !== should) throw snapshotDiffers(`${what}: ${is}, the source has ${should}`);
   }
 }
 
 /** Returns the error `copy_differs`: a received snapshot doesn't match its source. */
-export function differs(what: string): EvenkeelError {
+export function snapshotDiffers(what: string): EvenkeelError {
   return new EvenkeelError('copy_differs', `copy_differs: ${what}`);
 }

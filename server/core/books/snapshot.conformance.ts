@@ -8,11 +8,11 @@ import type { Books } from './books.ts';
 import {
   type BooksBuild,
   type BooksChunk,
-  type BooksOffer,
-  type BooksReading,
   type BooksState,
   SNAPSHOT_CHUNK_BYTES,
   SNAPSHOT_ROW_WORDS,
+  type SnapshotCursor,
+  type SnapshotOffer,
   SnapshotTable,
 } from './snapshot.ts';
 
@@ -26,7 +26,7 @@ const NEVER_CHANGING: readonly number[] = [
 ];
 
 /** The contract of snapshots from one server's books to another's. */
-export function describeCopies(name: string, make: () => BooksUnderTest): void {
+export function describeSnapshots(name: string, make: () => BooksUnderTest): void {
   describe(`${name} are copied to another server`, () => {
     let hosts: [BooksUnderTest, BooksUnderTest];
     let source: Books;
@@ -123,7 +123,7 @@ export function describeCopies(name: string, make: () => BooksUnderTest): void {
       await batch(target, writeBatches.slice(0, 1));
       const wanted = await dump(source);
       const build = target.build('own');
-      const reading = source.copy(await openBuild(build), null);
+      const reading = source.readSnapshot(await openBuild(build), null);
       const { state } = await openReading(reading);
       const first = await nextChunk(reading);
       await batch(source, writeBatches.slice(3));
@@ -143,7 +143,7 @@ export function describeCopies(name: string, make: () => BooksUnderTest): void {
     test('not at all if a row is corrupt, lost, duplicated, or from elsewhere', async () => {
       const writeBatches = someWriteBatches(new WriteBatchMaker(UNIT, { seed: 7 }));
       await batch(source, writeBatches);
-      const reading = source.copy(null, null);
+      const reading = source.readSnapshot(null, null);
       const { state } = await openReading(reading);
       const chunks = await allChunks(reading);
       reading.close();
@@ -151,15 +151,15 @@ export function describeCopies(name: string, make: () => BooksUnderTest): void {
         ['damaged', (all) => rowsOfTable(all, SnapshotTable.transfers)[7]!++],
         ['damaged', (all) => rowsOfTable(all, SnapshotTable.history)[6]!++],
         ['damaged', (all) => rowsOfTable(all, SnapshotTable.requested)[5]!++],
-        ['damaged', (all) => rowsOfTable(all, SnapshotTable.burnt)[1]!++],
+        ['damaged', (all) => rowsOfTable(all, SnapshotTable.failedIds)[1]!++],
         ['damaged', (all) => rowsOfTable(all, SnapshotTable.events)[9]!++],
         ['lost', (all) => all.splice(at(all, SnapshotTable.transfers), 1)],
-        ['lost', (all) => all.splice(at(all, SnapshotTable.burnt), 1)],
+        ['lost', (all) => all.splice(at(all, SnapshotTable.failedIds), 1)],
         ['lost', (all) => all.splice(at(all, SnapshotTable.decisions), 1)],
         ['lost', (all) => all.splice(at(all, SnapshotTable.events), 1)],
         ['doubled', (all) => all.push(all[at(all, SnapshotTable.transfers)]!)],
         ['no table', (all) => all.push({ table: 77, rows: new Uint32Array(8) })],
-        ['no row', (all) => all.push({ table: SnapshotTable.burnt, rows: new Uint32Array(7) })],
+        ['no row', (all) => all.push({ table: SnapshotTable.failedIds, rows: new Uint32Array(7) })],
       ];
       for (const [what, spoil] of bad) {
         const spoilt = structuredClone(chunks);
@@ -197,7 +197,7 @@ export function describeCopies(name: string, make: () => BooksUnderTest): void {
       const old = await dump(target);
       for (const steps of [1, 2, 3]) {
         const build = target.build('own');
-        const reading = source.copy(await openBuild(build), null);
+        const reading = source.readSnapshot(await openBuild(build), null);
         const { state } = await openReading(reading);
         const chunks = await allChunks(reading);
         if (steps > 1) for (const chunk of chunks) await addChunk(build, chunk);
@@ -248,7 +248,7 @@ export function describeCopies(name: string, make: () => BooksUnderTest): void {
       const writeBatches = someWriteBatches(new WriteBatchMaker(UNIT, { seed: 13 }));
       await batch(source, writeBatches.slice(0, 4));
       const build = target.build('nothing');
-      const reading = source.copy(await openBuild(build), PART_ROWS);
+      const reading = source.readSnapshot(await openBuild(build), PART_ROWS);
       const { state, isPart } = await openReading(reading);
       expect(isPart).toBe(true);
       await batch(source, writeBatches.slice(4));
@@ -350,8 +350,8 @@ async function readOut(
   source: Books,
   have: BooksState | null,
   partRows: number | null,
-): Promise<BooksOffer & { chunks: BooksChunk[] }> {
-  const reading = source.copy(have, partRows);
+): Promise<SnapshotOffer & { chunks: BooksChunk[] }> {
+  const reading = source.readSnapshot(have, partRows);
   const offer = await openReading(reading);
   const chunks = await allChunks(reading);
   reading.close();
@@ -391,19 +391,19 @@ function rowsOfTable(chunks: readonly BooksChunk[], table: number): Uint32Array 
 }
 
 /** Opens a snapshot, as a promise. */
-function openReading(reading: BooksReading): Promise<BooksOffer> {
+function openReading(reading: SnapshotCursor): Promise<SnapshotOffer> {
   return new Promise((resolve, reject) =>
     reading.open((error, offer) => (error === null ? resolve(offer!) : reject(error))),
   );
 }
 
-function nextChunk(reading: BooksReading): Promise<BooksChunk | null> {
+function nextChunk(reading: SnapshotCursor): Promise<BooksChunk | null> {
   return new Promise((resolve, reject) =>
     reading.next((error, chunk) => (error === null ? resolve(chunk) : reject(error))),
   );
 }
 
-async function allChunks(reading: BooksReading): Promise<BooksChunk[]> {
+async function allChunks(reading: SnapshotCursor): Promise<BooksChunk[]> {
   const chunks: BooksChunk[] = [];
   for (;;) {
     const chunk = await nextChunk(reading);
@@ -438,7 +438,7 @@ function installBuild(build: BooksBuild): Promise<void> {
 
 /** Collects everything that the books hold: their state, and every row by table. */
 async function dump(books: Books): Promise<{ state: BooksState; tables: Map<number, number[]> }> {
-  const reading = books.copy(null, null);
+  const reading = books.readSnapshot(null, null);
   const { state } = await openReading(reading);
   const tables = new Map<number, number[]>();
   for (const { table, rows } of await allChunks(reading)) {

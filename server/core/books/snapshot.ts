@@ -76,7 +76,7 @@ export const SnapshotTable = {
   pendings: 3,
   requested: 4,
   history: 5,
-  burnt: 6,
+  failedIds: 6,
   opened: 7,
   decisions: 8,
   channels: 9,
@@ -107,7 +107,7 @@ export const SNAPSHOT_ROW_WORDS: Readonly<Record<number, number>> = {
   [SnapshotTable.pendings]: PENDING_ROW_WORDS,
   [SnapshotTable.requested]: REQUESTED_ROW_WORDS,
   [SnapshotTable.history]: HISTORY_ROW_WORDS,
-  [SnapshotTable.burnt]: FAILED_ID_ROW_WORDS,
+  [SnapshotTable.failedIds]: FAILED_ID_ROW_WORDS,
   [SnapshotTable.opened]: OPEN_ROW_WORDS,
   [SnapshotTable.decisions]: DECISION_ROW_WORDS,
   [SnapshotTable.channels]: CHANNEL_ROW_WORDS,
@@ -136,7 +136,7 @@ export interface BooksChunk {
 }
 
 /** Describes the data that a SnapshotCursor is about to return. */
-export interface BooksOffer {
+export interface SnapshotOffer {
   readonly state: BooksState;
   /**
    * Whether only the next batch of immutable rows follows, because too many are missing to send
@@ -161,9 +161,9 @@ export interface BooksOffer {
  *   everything that is kept behind it, and rows start after it. The receiver must then have all
  *   rows up to the base, or none.
  */
-export interface BooksReading {
+export interface SnapshotCursor {
   /** Opens the snapshot and reports what it will contain. Call it first. */
-  open(done: (error: Error | null, offer: BooksOffer | null) => void): void;
+  open(done: (error: Error | null, offer: SnapshotOffer | null) => void): void;
   /** Reads the next chunk, of at most SNAPSHOT_CHUNK_BYTES, or null at the end. */
   next(done: (error: Error | null, chunk: BooksChunk | null) => void): void;
   /** Ends the read, at any time. No callback is called afterwards. */
@@ -230,13 +230,13 @@ export function* chunksOf(table: number, rows: Uint32Array): Generator<BooksChun
     return;
   }
   const rowWords = SNAPSHOT_ROW_WORDS[table]!;
-  const words = rowWords * copyRowsMax(table);
+  const words = rowWords * chunkRowsMax(table);
   for (let at = 0; at < rows.length; at += words) yield { table, rows: rows.slice(at, at + words) };
 }
 
 function* chunksOfNotes(table: number, notes: Uint32Array): Generator<BooksChunk> {
   for (let from = 0, to = 0; from < notes.length; from = to) {
-    while (to < notes.length && noteEnd(notes, to) - from <= copyRowsMax(table)) {
+    while (to < notes.length && noteEnd(notes, to) - from <= chunkRowsMax(table)) {
       to = noteEnd(notes, to);
     }
     yield { table, rows: notes.slice(from, to) };
@@ -244,7 +244,7 @@ function* chunksOfNotes(table: number, notes: Uint32Array): Generator<BooksChunk
 }
 
 /** Returns the maximum number of rows in a snapshot chunk of `table`. */
-export function copyRowsMax(table: number): number {
+export function chunkRowsMax(table: number): number {
   return Math.floor(SNAPSHOT_CHUNK_BYTES / (SNAPSHOT_ROW_WORDS[table]! * 4));
 }
 

@@ -40,26 +40,26 @@ export function subtractSum(sum: number, part: number): number {
 }
 
 export function transfersSum(rows: Uint32Array): number {
-  return sumOf(rows, TRANSFER_ROW_WORDS, TRANSFER_CRC_WORDS);
+  return crcSum(rows, TRANSFER_ROW_WORDS, TRANSFER_CRC_WORDS);
 }
 
 export function requestedSum(rows: Uint32Array): number {
-  return sumOf(rows, REQUESTED_ROW_WORDS, REQUESTED_ROW_WORDS);
+  return crcSum(rows, REQUESTED_ROW_WORDS, REQUESTED_ROW_WORDS);
 }
 
 export function historySum(rows: Uint32Array): number {
-  return sumOf(rows, HISTORY_ROW_WORDS, HISTORY_ROW_WORDS);
+  return crcSum(rows, HISTORY_ROW_WORDS, HISTORY_ROW_WORDS);
 }
 
 export function eventsSum(rows: Uint32Array): number {
-  return sumOf(rows, EVENT_ROW_WORDS, EVENT_ROW_WORDS);
+  return crcSum(rows, EVENT_ROW_WORDS, EVENT_ROW_WORDS);
 }
 
 export function burntSum(rows: Uint32Array): number {
-  return sumOf(rows, FAILED_ID_ROW_WORDS, FAILED_ID_CRC_WORDS);
+  return crcSum(rows, FAILED_ID_ROW_WORDS, FAILED_ID_CRC_WORDS);
 }
 
-function sumOf(rows: Uint32Array, rowWords: number, crcWords: number): number {
+function crcSum(rows: Uint32Array, rowWords: number, crcWords: number): number {
   const bytes = new Uint8Array(rows.buffer, rows.byteOffset, rows.byteLength);
   let sum = 0;
   for (let at = 0; at < rows.length; at += rowWords) {

@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib';
 import { SNAPSHOT_ROW_WORDS } from '../books/snapshot.ts';
 import type { SnapshotMessage } from '../peers/messages.ts';
-import type { SentState } from './state-text.ts';
+import type { SnapshotHandshake } from './state-text.ts';
 
 /**
  * Receives the chunks of one part of a snapshot: a batch of immutable rows, or the final part with
@@ -10,8 +10,8 @@ import type { SentState } from './state-text.ts';
 export class IncomingPart {
   readonly id: number;
   /** The request that opened this part, kept for resending. */
-  asked: SnapshotMessage | null = null;
-  opened: SentState | null = null;
+  request: SnapshotMessage | null = null;
+  opened: SnapshotHandshake | null = null;
   #expected = 0;
   #added = 0;
   #waiting: SnapshotMessage[] = [];

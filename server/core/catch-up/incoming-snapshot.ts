@@ -5,12 +5,12 @@ import { SNAPSHOT_REFUSED_MS, SNAPSHOT_RETRY_MS, SNAPSHOT_SILENCE_MS_MAX } from 
 import type { LogLine } from '../log-line.ts';
 import { SnapshotKind, type SnapshotMessage } from '../peers/messages.ts';
 import { IncomingPart } from './incoming-part.ts';
-import { Pace } from './pace.ts';
 import type { ReceivingUnit } from './receiving-unit.ts';
-import type { SourceOptions, Sources } from './sources.ts';
-import { asciiText, decodeState, encodeState, type SentState } from './state-text.ts';
+import { SnapshotThrottle } from './snapshot-throttle.ts';
+import type { SnapshotSourceOptions, SnapshotSources } from './sources.ts';
+import { asciiText, decodeState, encodeState, type SnapshotHandshake } from './state-text.ts';
 
-export interface IncomingOptions extends SourceOptions {
+export interface IncomingSnapshotOptions extends SnapshotSourceOptions {
   send(to: ServerId, message: SnapshotMessage): void;
   readonly nowMs: () => number;
   random(): number;
@@ -34,7 +34,7 @@ export interface SnapshotPlan {
    */
   readonly offer: Snapshot | null;
   readonly from: 'own' | 'nothing';
-  readonly sources: Sources;
+  readonly sources: SnapshotSources;
   /** Returns this snapshot's share of the server's rate limit. */
   bytesPerSecond(): number;
   ended(how: SnapshotEnd, source: ServerId): void;
@@ -79,13 +79,13 @@ const PARTS_AT_ONCE_MAX = 64;
 export class IncomingSnapshot {
   readonly unit: ReceivingUnit;
   readonly #plan: SnapshotPlan;
-  readonly #options: IncomingOptions;
+  readonly #options: IncomingSnapshotOptions;
   readonly #build: BooksBuild;
-  readonly #pace = new Pace();
+  readonly #limiter = new SnapshotThrottle();
   /** Followers that could not supply a further part, and are not asked again. */
-  readonly #passed = new Set<ServerId>();
+  readonly #exhausted = new Set<ServerId>();
   /** Servers that supplied the parts saved so far. */
-  readonly #givers = new Set<ServerId>();
+  readonly #suppliers = new Set<ServerId>();
   /** The newest InstallSnapshot message from a leader. Null during a repair. */
   #offer: Snapshot | null;
   #from: ServerId = 0;
@@ -97,12 +97,12 @@ export class IncomingSnapshot {
    */
   #has: BooksState | null = null;
   /** Number of the source's rows that were still missing after the last part. */
-  #lacking = Number.POSITIVE_INFINITY;
+  #missingRows = Number.POSITIVE_INFINITY;
   /** Whether all missing rows are requested next, in one final part. */
   #takesAll = false;
   /** Time of the last progress, for the silence timeout. */
   #progressMs: number;
-  #askedMs: number;
+  #requestMs: number;
   /**
    * Time at which the first part began, and the new books' size then. Used to estimate progress.
    */
@@ -110,14 +110,14 @@ export class IncomingSnapshot {
   #receivedBytes = 0;
   #sourceBytes = 0;
 
-  constructor(plan: SnapshotPlan, options: IncomingOptions) {
+  constructor(plan: SnapshotPlan, options: IncomingSnapshotOptions) {
     this.unit = plan.unit;
     this.#plan = plan;
     this.#options = options;
     this.#offer = plan.offer;
     this.#part = new IncomingPart(options.random());
     this.#progressMs = options.nowMs();
-    this.#askedMs = this.#progressMs;
+    this.#requestMs = this.#progressMs;
     this.#build = plan.unit.books.build(plan.from);
     const why = plan.offer === null ? ', which are corrupt here' : '';
     options.log('info', `unit ${plan.unit.unit}: receiving a snapshot of the books${why}`);
@@ -130,7 +130,7 @@ export class IncomingSnapshot {
   }
 
   get hasKeptPart(): boolean {
-    return this.#givers.size > 0;
+    return this.#suppliers.size > 0;
   }
 
   /**
@@ -159,13 +159,13 @@ export class IncomingSnapshot {
   }
 
   offered(offer: Snapshot): void {
-    const former = this.#leader;
+    const oldLeader = this.#leader;
     if (this.#offer === null) this.unit.pauseApplying(false);
     if (offer.term > (this.#offer?.term ?? 0)) this.#offer = offer;
     if (this.#phase === 'ready') this.#install();
-    else if (this.#isAsking && this.#from === former && this.#leader !== former) {
+    else if (this.#isAsking && this.#from === oldLeader && this.#leader !== oldLeader) {
       // A deposed leader can still finish an intermediate part.
-      if (this.#part.opened?.parts === true && this.#options.isInTouch(former)) return;
+      if (this.#part.opened?.parts === true && this.#options.isInTouch(oldLeader)) return;
       this.end('interrupted', `server ${offer.from} leads now`);
     }
   }
@@ -196,7 +196,7 @@ export class IncomingSnapshot {
       this.#plan.sources.failed(this.#from);
       this.end('interrupted', `server ${this.#from} has stopped sending`);
     } else if (this.#phase === 'ready' && this.#offer === null) this.#install();
-    else if (nowMs - this.#askedMs > SNAPSHOT_RETRY_MS) this.#repeatQuestion();
+    else if (nowMs - this.#requestMs > SNAPSHOT_RETRY_MS) this.#repeatRequest();
     if (this.#phase === 'copying' && this.#part.hasWaiting) this.#add();
   }
 
@@ -249,12 +249,12 @@ export class IncomingSnapshot {
   #ask(): void {
     const [offer, leader] = [this.#offer, this.#leader];
     const voters = offer === null ? this.unit.others.voters : votersOf(offer.membership);
-    const hasParts = !this.#takesAll && this.#lacking > 0;
-    const followers = hasParts ? voters.filter((server) => !this.#passed.has(server)) : [];
+    const hasParts = !this.#takesAll && this.#missingRows > 0;
+    const followers = hasParts ? voters.filter((server) => !this.#exhausted.has(server)) : [];
     this.#from = this.#plan.sources.choose(leader, followers);
     this.#part = new IncomingPart(this.#options.random());
     this.#progressMs = this.#options.nowMs();
-    this.#askedMs = this.#progressMs;
+    this.#requestMs = this.#progressMs;
     this.#phase = this.#from === 0 ? 'yielding' : 'opening';
     if (this.#from === 0) return;
     // Repaired books replace the state machine's state, so they must not be behind it.
@@ -263,7 +263,7 @@ export class IncomingSnapshot {
     // A repair is not urgent, and builds its own indexes, in case the indexes are what is wrong.
     const form = offer === null && this.#has!.lacksRuns !== true ? 'blocks' : 'runs';
     const body = encodeState({ state: { ...this.#has!, index }, parts: !this.#takesAll, form });
-    this.#part.asked = this.#send(SnapshotKind.open, 0, body);
+    this.#part.request = this.#send(SnapshotKind.open, 0, body);
   }
 
   #refused(reason: string): void {
@@ -279,12 +279,12 @@ export class IncomingSnapshot {
     if (this.#from === this.#leader) this.end(how, reason);
     else {
       this.#send(SnapshotKind.close, 0);
-      this.#passed.add(this.#from);
+      this.#exhausted.add(this.#from);
       this.#ask();
     }
   }
 
-  #opened(opened: SentState | null): void {
+  #opened(opened: SnapshotHandshake | null): void {
     const problem = this.#problemOf(opened);
     if (problem !== null) this.#askAnother('interrupted', problem);
     else if (this.#isBetterAnew(opened!))
@@ -300,7 +300,7 @@ export class IncomingSnapshot {
     }
   }
 
-  #problemOf(opened: SentState | null): string | null {
+  #problemOf(opened: SnapshotHandshake | null): string | null {
     const offer = this.#offer;
     const state = opened?.state;
     const least = opened?.parts === true ? this.unit.commit + 1 : offer?.index;
@@ -316,7 +316,7 @@ export class IncomingSnapshot {
    * Whether to discard the replica's existing rows and copy everything, because it has fewer than
    * half. Indexing a row takes several times as long as copying it with its index.
    */
-  #isBetterAnew({ state, parts }: SentState): boolean {
+  #isBetterAnew({ state, parts }: SnapshotHandshake): boolean {
     const { transferCount, lacksRuns } = this.#has!;
     const isOwn = this.#plan.from === 'own' && this.#start === null && lacksRuns !== true;
     const isFew = transferCount > 0 && 2 * transferCount < state.transferCount;
@@ -338,13 +338,13 @@ export class IncomingSnapshot {
   #add(): void {
     const part = this.#part;
     const nowMs = this.#options.nowMs();
-    const message = this.#pace.allows(nowMs) ? part.startAdding() : undefined;
+    const message = this.#limiter.allows(nowMs) ? part.startAdding() : undefined;
     if (message === undefined) {
       if (part.isComplete) this.#finish();
       return;
     }
     const { table, body } = message;
-    this.#pace.spend(body.byteLength, this.#plan.bytesPerSecond(), nowMs);
+    this.#limiter.spend(body.byteLength, this.#plan.bytesPerSecond(), nowMs);
     this.#receivedBytes += body.byteLength;
     const rows = new Uint32Array(body.buffer, body.byteOffset, body.byteLength / 4);
     this.#build.add({ table, rows: rows.slice() }, (error) => {
@@ -371,7 +371,7 @@ export class IncomingSnapshot {
     this.#phase = isPart ? 'keeping' : 'finishing';
     if (isPart) {
       this.#build.keep(state, (error, has) => {
-        if (has !== null) this.#planNextCut(has, state);
+        if (has !== null) this.#planNextPart(has, state);
         this.#kept(error, has);
       });
       return;
@@ -391,15 +391,15 @@ export class IncomingSnapshot {
    * Decides after a part whether to request all remaining rows at once. That is needed if rows are
    * booked as fast as parts arrive, and allowed if at most PARTS_AT_ONCE_MAX parts remain.
    */
-  #planNextCut(has: BooksState, state: BooksState): void {
-    const lacking = rowsOf(state) - rowsOf(has);
+  #planNextPart(has: BooksState, state: BooksState): void {
+    const missing = rowsOf(state) - rowsOf(has);
     const part = rowsOf(has) - rowsOf(this.#has!);
-    const isBehind = lacking > 0 && lacking >= this.#lacking;
-    this.#takesAll = isBehind && lacking <= PARTS_AT_ONCE_MAX * part;
-    this.#lacking = lacking;
-    this.#givers.add(this.#from);
+    const isBehind = missing > 0 && missing >= this.#missingRows;
+    this.#takesAll = isBehind && missing <= PARTS_AT_ONCE_MAX * part;
+    this.#missingRows = missing;
+    this.#suppliers.add(this.#from);
     const fields = { from: this.#from, rows: has.transferCount, of: state.transferCount };
-    const isRuns = lacking === 0 && has.lacksRuns !== true;
+    const isRuns = missing === 0 && has.lacksRuns !== true;
     const what = isRuns ? 'the sorted runs' : 'a part';
     this.#options.log('info', `unit ${this.unit.unit}: received ${what} of the snapshot`, fields);
   }
@@ -428,7 +428,7 @@ export class IncomingSnapshot {
    */
   #failed(error: Error): void {
     // A row missing from any part shows only in the final checksums, so all sources are suspect.
-    for (const source of this.hasKeptPart ? this.#givers : [this.#from])
+    for (const source of this.hasKeptPart ? this.#suppliers : [this.#from])
       this.#plan.sources.failed(source);
     this.end('anew', error.message);
   }
@@ -436,13 +436,13 @@ export class IncomingSnapshot {
   /** Reports to the source how many chunks have been added, which advances its send window. */
   #acknowledge(): void {
     this.#send(SnapshotKind.next, this.#part.added);
-    this.#askedMs = this.#options.nowMs();
+    this.#requestMs = this.#options.nowMs();
   }
 
-  #repeatQuestion(): void {
+  #repeatRequest(): void {
     const part = this.#part;
-    this.#askedMs = this.#options.nowMs();
-    if (this.#phase === 'opening') this.#options.send(this.#from, part.asked!);
+    this.#requestMs = this.#options.nowMs();
+    if (this.#phase === 'opening') this.#options.send(this.#from, part.request!);
     else if (this.#phase !== 'copying' || part.isAllSent) return;
     else if (!part.hasWaiting) this.#send(SnapshotKind.again, part.expected);
     // Keepalive: the source would otherwise time out while a slow disk stores the chunks.

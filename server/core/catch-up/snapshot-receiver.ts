@@ -7,15 +7,15 @@ import {
 } from '../limits.ts';
 import type { SnapshotMessage } from '../peers/messages.ts';
 import {
-  type IncomingOptions,
   IncomingSnapshot,
+  type IncomingSnapshotOptions,
   type SnapshotEnd,
   type SnapshotProgress,
 } from './incoming-snapshot.ts';
 import type { ReceivingUnit } from './receiving-unit.ts';
-import { Sources } from './sources.ts';
+import { SnapshotSources } from './sources.ts';
 
-export interface ReceiverOptions extends IncomingOptions {
+export interface SnapshotReceiverOptions extends IncomingSnapshotOptions {
   /**
    * Whether the disk is full. No snapshot is received then, because the log needs the remaining
    * space.
@@ -28,8 +28,8 @@ export interface ReceiverOptions extends IncomingOptions {
 }
 
 /** Per-replica state that the receiver keeps between attempts to fetch a snapshot. */
-interface Receiving {
-  readonly sources: Sources;
+interface ReceiveState {
+  readonly sources: SnapshotSources;
   /** Whether the next attempt must start empty, instead of from the replica's existing rows. */
   isFromNothing: boolean;
   /**
@@ -52,12 +52,12 @@ interface Receiving {
  * from its last part, even from another source or after a restart.
  */
 export class SnapshotReceiver {
-  readonly #options: ReceiverOptions;
-  readonly #units = new Map<ReceivingUnit, Receiving>();
+  readonly #options: SnapshotReceiverOptions;
+  readonly #units = new Map<ReceivingUnit, ReceiveState>();
   /** The transfers in progress, by unit. */
-  readonly #copies = new Map<number, IncomingSnapshot>();
+  readonly #incoming = new Map<number, IncomingSnapshot>();
 
-  constructor(options: ReceiverOptions) {
+  constructor(options: SnapshotReceiverOptions) {
     this.#options = options;
   }
 
@@ -72,21 +72,24 @@ export class SnapshotReceiver {
    * deleted with the replica's books.
    */
   forget(unit: ReceivingUnit): void {
-    this.#copies.get(unit.unit)?.end('interrupted', 'the unit was moved off this server');
+    this.#incoming.get(unit.unit)?.end('interrupted', 'the unit was moved off this server');
     this.#units.delete(unit);
   }
 
   /** Returns the progress of the unit's incoming snapshot, or null if there is none. */
   progressOf(unit: number): SnapshotProgress | null {
-    return this.#copies.get(unit)?.progress ?? null;
+    return this.#incoming.get(unit)?.progress ?? null;
   }
 
   get mustFollow(): boolean {
-    return this.#copies.size > 0 && [...this.#copies.values()].some((copy) => copy.mustFollow);
+    return (
+      this.#incoming.size > 0 &&
+      [...this.#incoming.values()].some((snapshot) => snapshot.mustFollow)
+    );
   }
 
-  isCopying(unit: number): boolean {
-    return this.#copies.has(unit);
+  isReceiving(unit: number): boolean {
+    return this.#incoming.has(unit);
   }
 
   /**
@@ -101,25 +104,25 @@ export class SnapshotReceiver {
       unit.step(offer);
       return;
     }
-    this.#copies.get(unit.unit)?.offered(offer);
+    this.#incoming.get(unit.unit)?.offered(offer);
     if (!unit.isInstalling) this.#begin(unit, offer);
   }
 
   receive(from: ServerId, message: SnapshotMessage): void {
-    this.#copies.get(message.unit)?.receive(from, message);
+    this.#incoming.get(message.unit)?.receive(from, message);
   }
 
   tick(): void {
     const isDiskFull = this.#options.isDiskFull();
-    for (const copy of this.#copies.values()) {
+    for (const snapshot of this.#incoming.values()) {
       // Continuing would fill the disk completely, and the next log write would end the process. A
       // complete snapshot may go on, because it replaces the current books and so frees space.
-      if (isDiskFull && !copy.isWhole) copy.end('given up', 'the disk is full');
-      else copy.tick();
+      if (isDiskFull && !snapshot.isWhole) snapshot.end('given up', 'the disk is full');
+      else snapshot.tick();
     }
-    for (const [unit, receiving] of this.#units) {
-      if (receiving.interrupted !== null && (isDiskFull || isUnneeded(unit, receiving)))
-        this.#drop(unit, receiving);
+    for (const [unit, state] of this.#units) {
+      if (state.interrupted !== null && (isDiskFull || isUnneeded(unit, state)))
+        this.#drop(unit, state);
       const needsRepair = unit.books.corruption !== null && !unit.isInstalling;
       if (needsRepair && (unit.others.voters.length > 1 || unit.others.leader !== 0))
         this.#begin(unit, null);
@@ -128,13 +131,13 @@ export class SnapshotReceiver {
 
   /** Pauses all transfers, keeping their saved parts. Call it on an orderly shutdown. */
   stop(): void {
-    for (const copy of this.#copies.values()) copy.stop();
-    this.#copies.clear();
+    for (const snapshot of this.#incoming.values()) snapshot.stop();
+    this.#incoming.clear();
   }
 
-  #fresh(): Receiving {
+  #fresh(): ReceiveState {
     return {
-      sources: new Sources(this.#options),
+      sources: new SnapshotSources(this.#options),
       isFromNothing: false,
       interrupted: null,
       refusedUntilMs: new Map(),
@@ -144,23 +147,22 @@ export class SnapshotReceiver {
   }
 
   #begin(unit: ReceivingUnit, offer: Snapshot | null): void {
-    const receiving = this.#units.get(unit)!;
+    const state = this.#units.get(unit)!;
     const { nowMs, isDiskFull, bytesPerSecond } = this.#options;
-    const copies = this.#copies;
-    if (copies.has(unit.unit) || copies.size >= SNAPSHOTS_AT_ONCE_MAX || isDiskFull()) return;
-    const dueMs =
-      offer === null ? receiving.repairDueMs : (receiving.refusedUntilMs.get(offer.from) ?? 0);
+    const incoming = this.#incoming;
+    if (incoming.has(unit.unit) || incoming.size >= SNAPSHOTS_AT_ONCE_MAX || isDiskFull()) return;
+    const dueMs = offer === null ? state.repairDueMs : (state.refusedUntilMs.get(offer.from) ?? 0);
     if (nowMs() < dueMs || !this.#fits(unit, offer)) return;
-    receiving.interrupted = null;
+    state.interrupted = null;
     const plan = {
       unit,
       offer,
-      from: receiving.isFromNothing || unit.books.corruption !== null ? 'nothing' : 'own',
-      sources: receiving.sources,
-      bytesPerSecond: () => bytesPerSecond / copies.size,
+      from: state.isFromNothing || unit.books.corruption !== null ? 'nothing' : 'own',
+      sources: state.sources,
+      bytesPerSecond: () => bytesPerSecond / incoming.size,
       ended: (how: SnapshotEnd, source: ServerId) => this.#ended(unit, how, source),
     } as const;
-    copies.set(unit.unit, new IncomingSnapshot(plan, this.#options));
+    incoming.set(unit.unit, new IncomingSnapshot(plan, this.#options));
   }
 
   /**
@@ -168,40 +170,40 @@ export class SnapshotReceiver {
    * running, a lagging replica or a resumed repair may try in any case.
    */
   #fits(unit: ReceivingUnit, offer: Snapshot | null): boolean {
-    if (this.#copies.size === 0 && (offer !== null || unit.books.hasBuild)) return true;
-    const others = [...this.#copies.values()].map((copy) => copy.unit);
+    if (this.#incoming.size === 0 && (offer !== null || unit.books.hasBuild)) return true;
+    const others = [...this.#incoming.values()].map((snapshot) => snapshot.unit);
     const bytes = [unit, ...others].reduce((sum, { books }) => sum + books.bytes, 0);
     return bytes <= this.#options.spareBytes();
   }
 
   #ended(unit: ReceivingUnit, how: SnapshotEnd, source: ServerId): void {
-    const receiving = this.#units.get(unit)!;
+    const state = this.#units.get(unit)!;
     const nowMs = this.#options.nowMs();
-    const { hasKeptPart } = this.#copies.get(unit.unit)!;
+    const { hasKeptPart } = this.#incoming.get(unit.unit)!;
     const isKept = how === 'interrupted' || how === 'refused';
-    this.#copies.delete(unit.unit);
+    this.#incoming.delete(unit.unit);
     if (how === 'installed') this.#units.set(unit, this.#fresh());
-    if (how === 'anew') receiving.isFromNothing = true;
-    if (how === 'refused') receiving.refusedUntilMs.set(source, nowMs + SNAPSHOT_REFUSED_MS);
-    if (isKept) receiving.interrupted = positionOf(unit);
+    if (how === 'anew') state.isFromNothing = true;
+    if (how === 'refused') state.refusedUntilMs.set(source, nowMs + SNAPSHOT_REFUSED_MS);
+    if (isKept) state.interrupted = positionOf(unit);
     if (unit.books.corruption === null) return;
     // Jitter: two servers that each wait for the other to lead must not retry together.
-    const pauseMs = receiving.repairPauseMs;
-    receiving.repairDueMs = nowMs + pauseMs * (1 + this.#options.random() / 2 ** 32);
+    const pauseMs = state.repairPauseMs;
+    state.repairDueMs = nowMs + pauseMs * (1 + this.#options.random() / 2 ** 32);
     if (isKept && hasKeptPart) return;
-    receiving.repairPauseMs = Math.min(2 * pauseMs, REPAIR_AGAIN_MS_MAX);
+    state.repairPauseMs = Math.min(2 * pauseMs, REPAIR_AGAIN_MS_MAX);
     // A stuck repair must not keep transfer notes that were erased meanwhile.
-    if (isKept && pauseMs >= REPAIR_STUCK_MS) this.#drop(unit, receiving);
+    if (isKept && pauseMs >= REPAIR_STUCK_MS) this.#drop(unit, state);
   }
 
   /** Deletes the partial books of an interrupted snapshot. */
-  #drop(unit: ReceivingUnit, receiving: Receiving): void {
-    receiving.interrupted = null;
+  #drop(unit: ReceivingUnit, state: ReceiveState): void {
+    state.interrupted = null;
     unit.books.build('own').abandon();
   }
 }
 
-function positionOf({ lastLogIndex, books }: ReceivingUnit): Receiving['interrupted'] {
+function positionOf({ lastLogIndex, books }: ReceivingUnit): ReceiveState['interrupted'] {
   return { last: lastLogIndex, erased: books.erasedIndex };
 }
 
@@ -210,7 +212,10 @@ function positionOf({ lastLogIndex, books }: ReceivingUnit): Receiving['interrup
  * books are intact, so it only wastes space; or it may contain a transfer note that has since been
  * erased.
  */
-function isUnneeded({ lastLogIndex, books }: ReceivingUnit, { interrupted }: Receiving): boolean {
+function isUnneeded(
+  { lastLogIndex, books }: ReceivingUnit,
+  { interrupted }: ReceiveState,
+): boolean {
   const { last, erased } = interrupted!;
   return (lastLogIndex > last && books.corruption === null) || books.erasedIndex > erased;
 }

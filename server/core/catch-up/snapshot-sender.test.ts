@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { Books } from '../books/books.ts';
-import type { BooksReading, BooksState } from '../books/snapshot.ts';
+import type { BooksState, SnapshotCursor } from '../books/snapshot.ts';
 import { SNAPSHOT_PIN_MS } from '../limits.ts';
 import { SnapshotKind, type SnapshotMessage } from '../peers/messages.ts';
 import { SnapshotSender } from './snapshot-sender.ts';
@@ -26,7 +26,7 @@ const STATE: BooksState = {
 };
 
 it("keeps the log from the snapshot's index on, until the receiver has had time to continue from there", () => {
-  const reading: BooksReading = {
+  const reading: SnapshotCursor = {
     open: (done) => done(null, { state: STATE, isPart: false }),
     next: (done) => done(null, null),
     close: () => {},
@@ -36,7 +36,7 @@ it("keeps the log from the snapshot's index on, until the receiver has had time 
     unit: () => ({
       leads: true,
       isInstalling: false,
-      books: { copy: () => reading, index: () => 10 } as unknown as Books,
+      books: { readSnapshot: () => reading, index: () => 10 } as unknown as Books,
     }),
     send: () => {},
     nowMs: () => nowMs,

@@ -3,8 +3,8 @@ import type { ServerId } from '../../../consensus/types.ts';
 import type { Books } from '../books/books.ts';
 import {
   type BooksChunk,
-  type BooksOffer,
-  type BooksReading,
+  type SnapshotCursor,
+  type SnapshotOffer,
   takesRuns,
 } from '../books/snapshot.ts';
 import {
@@ -16,8 +16,8 @@ import {
 } from '../limits.ts';
 import type { LogLine } from '../log-line.ts';
 import { SnapshotKind, type SnapshotMessage } from '../peers/messages.ts';
-import { Pace } from './pace.ts';
-import { asciiBytes, decodeState, encodeState, type SentState } from './state-text.ts';
+import { SnapshotThrottle } from './snapshot-throttle.ts';
+import { asciiBytes, decodeState, encodeState, type SnapshotHandshake } from './state-text.ts';
 
 export interface SendingUnit {
   readonly books: Books;
@@ -29,7 +29,7 @@ export interface SendingUnit {
   readonly isInstalling: boolean;
 }
 
-export interface SenderOptions {
+export interface SnapshotSenderOptions {
   /**
    * Returns the local replica of the unit, or undefined if there is none that may be a snapshot's
    * source.
@@ -51,8 +51,8 @@ interface OutgoingSnapshot {
   readonly to: ServerId;
   readonly id: number;
   readonly books: Books;
-  readonly reading: BooksReading;
-  readonly pace: Pace;
+  readonly reader: SnapshotCursor;
+  readonly throttle: SnapshotThrottle;
   /** Deadline at which the transfer is aborted, whatever its progress. Usually infinite. */
   endMs: number;
   holdsRuns: boolean;
@@ -86,16 +86,16 @@ const NO_LEADER = 'this server does not lead the unit';
  * blocked.
  */
 export class SnapshotSender {
-  readonly #options: SenderOptions;
+  readonly #options: SnapshotSenderOptions;
   /** The transfers in progress, by unit. */
-  readonly #copies = new Map<number, OutgoingSnapshot>();
+  readonly #outgoing = new Map<number, OutgoingSnapshot>();
   /**
    * For units whose snapshot was just sent: the log keeps the entries after `index` until
    * `untilMs`, because the receiver continues from there.
    */
   readonly #pins = new Map<number, { readonly index: number; readonly untilMs: number }>();
 
-  constructor(options: SenderOptions) {
+  constructor(options: SnapshotSenderOptions) {
     this.#options = options;
   }
 
@@ -103,7 +103,7 @@ export class SnapshotSender {
    * Returns the index after which the log must keep all entries for a snapshot's receiver, or null.
    */
   pinnedAt(unit: number): number | null {
-    const copied = this.#copies.get(unit)?.pinned ?? null;
+    const copied = this.#outgoing.get(unit)?.pinned ?? null;
     const pin = this.#pins.get(unit);
     const kept = pin !== undefined && pin.untilMs > this.#options.nowMs() ? pin.index : null;
     if (copied === null) return kept;
@@ -112,7 +112,7 @@ export class SnapshotSender {
 
   receive(from: ServerId, message: SnapshotMessage): void {
     const { kind, unit, session: id, sequence } = message;
-    const copy = this.#copies.get(unit);
+    const copy = this.#outgoing.get(unit);
     if (copy?.to !== from || copy.id !== id) {
       if (kind === SnapshotKind.open) this.#open(from, message);
       else if (kind !== SnapshotKind.close)
@@ -136,7 +136,7 @@ export class SnapshotSender {
    */
   tick(): void {
     const nowMs = this.#options.nowMs();
-    for (const copy of this.#copies.values()) {
+    for (const copy of this.#outgoing.values()) {
       const source = this.#options.unit(copy.unit);
       if (nowMs - copy.heardMs > SNAPSHOT_SILENCE_MS_MAX || nowMs > copy.endMs) this.#close(copy);
       else if (source === undefined) this.forget(copy.unit);
@@ -149,27 +149,27 @@ export class SnapshotSender {
    * Aborts the unit's outgoing snapshot. Call it before the unit's books are closed or replaced.
    */
   forget(unit: number): void {
-    const copy = this.#copies.get(unit);
+    const copy = this.#outgoing.get(unit);
     if (copy !== undefined) this.#end(copy, NO_BOOKS);
   }
 
   /** Closes all snapshot readers. Call it on shutdown. */
   stop(): void {
-    for (const { reading } of this.#copies.values()) reading.close();
-    this.#copies.clear();
+    for (const { reader } of this.#outgoing.values()) reader.close();
+    this.#outgoing.clear();
   }
 
   #open(from: ServerId, message: SnapshotMessage): void {
     const { unit, body } = message;
     const source = this.#options.unit(unit);
-    const former = this.#copies.get(unit);
-    if (former?.to === from) this.#close(former);
+    const old = this.#outgoing.get(unit);
+    if (old?.to === from) this.#close(old);
     const have = decodeState(body);
     const refuse = (reason: string) => this.#refuse(from, message, reason);
     if (source === undefined) refuse(NO_BOOKS);
     else if (body.byteLength > 0 && have === null)
       refuse('the state to start the snapshot from is invalid');
-    else if (this.#copies.has(unit) || this.#copies.size >= SNAPSHOTS_AT_ONCE_MAX)
+    else if (this.#outgoing.has(unit) || this.#outgoing.size >= SNAPSHOTS_AT_ONCE_MAX)
       refuse('another snapshot transfer is under way');
     else if (source.books.index() >= (have?.state.index ?? 0))
       this.#begin(source.books, from, message, have);
@@ -177,18 +177,23 @@ export class SnapshotSender {
     else if (!source.leads) refuse(NO_LEADER);
   }
 
-  #begin(books: Books, to: ServerId, asked: SnapshotMessage, have: SentState | null): void {
+  #begin(
+    books: Books,
+    to: ServerId,
+    request: SnapshotMessage,
+    have: SnapshotHandshake | null,
+  ): void {
     const { state = null, parts = false, form: wanted = 'rows' } = have ?? {};
     // Corrupt books don't send their indexes. A receiver detects any corrupt row, but would notice
     // a well-formed wrong index only after it has voted.
     const form = wanted === 'runs' && books.corruption !== null ? 'blocks' : wanted;
     const copy: OutgoingSnapshot = {
-      unit: asked.unit,
+      unit: request.unit,
       to,
-      id: asked.session,
+      id: request.session,
       books,
-      reading: books.copy(state, parts ? this.#options.partRows : null, form),
-      pace: new Pace(),
+      reader: books.readSnapshot(state, parts ? this.#options.partRows : null, form),
+      throttle: new SnapshotThrottle(),
       endMs: Number.POSITIVE_INFINITY,
       holdsRuns: takesRuns(state, form),
       heardMs: this.#options.nowMs(),
@@ -200,10 +205,10 @@ export class SnapshotSender {
       crc: 0,
       ended: false,
     };
-    this.#copies.set(copy.unit, copy);
+    this.#outgoing.set(copy.unit, copy);
     const open = (): void => {
       if (!this.#isOpen(copy)) return;
-      copy.reading.open((error, offer) => {
+      copy.reader.open((error, offer) => {
         if (error === null) this.#opened(copy, offer!, parts);
         else this.#fail(copy, error);
         this.#options.wake();
@@ -214,7 +219,7 @@ export class SnapshotSender {
     else open();
   }
 
-  #opened(copy: OutgoingSnapshot, offer: BooksOffer, takesParts: boolean): void {
+  #opened(copy: OutgoingSnapshot, offer: SnapshotOffer, takesParts: boolean): void {
     const { state, isPart, runsBelow = 0 } = offer;
     const { unit, to, books } = copy;
     if (copy.holdsRuns) books.holdRuns(runsBelow);
@@ -231,7 +236,7 @@ export class SnapshotSender {
   }
 
   #isOpen(copy: OutgoingSnapshot): boolean {
-    return this.#copies.get(copy.unit) === copy;
+    return this.#outgoing.get(copy.unit) === copy;
   }
 
   /** Removes the chunks below `sequence` from the send window. */
@@ -243,11 +248,11 @@ export class SnapshotSender {
   }
 
   #read(copy: OutgoingSnapshot): void {
-    const full = copy.sent.length >= Math.ceil(SNAPSHOT_WINDOW_CHUNKS / this.#copies.size);
+    const full = copy.sent.length >= Math.ceil(SNAPSHOT_WINDOW_CHUNKS / this.#outgoing.size);
     if (copy.busy || copy.ended || full || copy.opened === null) return;
-    if (!copy.pace.allows(this.#options.nowMs())) return;
+    if (!copy.throttle.allows(this.#options.nowMs())) return;
     copy.busy = true;
-    copy.reading.next((error, chunk) => {
+    copy.reader.next((error, chunk) => {
       copy.busy = false;
       if (error !== null) this.#fail(copy, error);
       else {
@@ -268,7 +273,7 @@ export class SnapshotSender {
       const { table, rows } = chunk;
       const body = new Uint8Array(rows.buffer, rows.byteOffset, rows.byteLength);
       const { bytesPerSecond, nowMs } = this.#options;
-      copy.pace.spend(body.byteLength, bytesPerSecond / this.#copies.size, nowMs());
+      copy.throttle.spend(body.byteLength, bytesPerSecond / this.#outgoing.size, nowMs());
       copy.crc = crc32(body, copy.crc);
       message = messageOf(copy, {
         kind: SnapshotKind.chunk,
@@ -296,9 +301,9 @@ export class SnapshotSender {
   }
 
   #close(copy: OutgoingSnapshot): void {
-    copy.reading.close();
+    copy.reader.close();
     if (copy.holdsRuns) copy.books.holdRuns(0);
-    this.#copies.delete(copy.unit);
+    this.#outgoing.delete(copy.unit);
     if (copy.pinned === null) return;
     const untilMs = this.#options.nowMs() + SNAPSHOT_PIN_MS;
     this.#pins.set(copy.unit, { index: copy.pinned, untilMs });
@@ -309,14 +314,14 @@ export class SnapshotSender {
   }
 }
 
-type Named = Pick<OutgoingSnapshot, 'unit' | 'id'>;
+type SnapshotKey = Pick<OutgoingSnapshot, 'unit' | 'id'>;
 
-function messageOf({ unit, id }: Named, parts: Partial<SnapshotMessage>): SnapshotMessage {
+function messageOf({ unit, id }: SnapshotKey, parts: Partial<SnapshotMessage>): SnapshotMessage {
   const nothing = { kind: 0, sequence: 0, table: 0, crc: 0, body: NO_BODY };
   return { type: 'copy', unit, session: id, ...nothing, ...parts };
 }
 
-function refusalOf(copy: Named, reason: string): SnapshotMessage {
+function refusalOf(copy: SnapshotKey, reason: string): SnapshotMessage {
   return messageOf(copy, { kind: SnapshotKind.refused, body: asciiBytes(reason) });
 }
 

@@ -4,16 +4,16 @@
  */
 
 import type { ServerId, Snapshot } from '../../../consensus/types.ts';
-import { DIFFERS } from '../books/corruption.ts';
+import { REPLICA_DIFFERS } from '../books/corruption.ts';
 import type { SnapshotMessage } from '../peers/messages.ts';
 import type { SnapshotProgress } from './incoming-snapshot.ts';
 import type { ReceivingUnit } from './receiving-unit.ts';
-import { type ReceiverOptions, SnapshotReceiver } from './snapshot-receiver.ts';
+import { SnapshotReceiver, type SnapshotReceiverOptions } from './snapshot-receiver.ts';
 import {
   isForSender,
-  type SenderOptions,
   type SendingUnit,
   SnapshotSender,
+  type SnapshotSenderOptions,
 } from './snapshot-sender.ts';
 
 /**
@@ -25,16 +25,17 @@ export class SnapshotTransfers {
   readonly #sender: SnapshotSender;
   readonly #receiver: SnapshotReceiver;
 
-  constructor(options: SenderOptions & ReceiverOptions) {
+  constructor(options: SnapshotSenderOptions & SnapshotReceiverOptions) {
     this.#receiver = new SnapshotReceiver(options);
     this.#sender = new SnapshotSender({
       ...options,
       unit: (unit) => {
         const replica = options.unit(unit);
-        const isSound = replica?.books.corruption === null && !this.#receiver.isCopying(unit);
+        const isIntact = replica?.books.corruption === null && !this.#receiver.isReceiving(unit);
         // A leader with corrupt books may still send: only it can supply the final part, which may
         // not touch the corrupt data.
-        return (isSound || (replica?.leads && !replica.books.corruption?.startsWith(DIFFERS))) &&
+        return (isIntact ||
+          (replica?.leads && !replica.books.corruption?.startsWith(REPLICA_DIFFERS))) &&
           !replica.isInstalling
           ? replica
           : undefined;
@@ -59,7 +60,7 @@ export class SnapshotTransfers {
    */
   offered(unit: ReceivingUnit, offer: Snapshot): void {
     this.#receiver.offered(unit, offer);
-    if (this.#receiver.isCopying(unit.unit)) this.#sender.forget(unit.unit);
+    if (this.#receiver.isReceiving(unit.unit)) this.#sender.forget(unit.unit);
   }
 
   /** Whether a repair of corrupt books needs this server to give up leadership. */

@@ -1,6 +1,6 @@
 import type { ServerId } from '../../../consensus/types.ts';
 
-export interface SourceOptions {
+export interface SnapshotSourceOptions {
   /** Whether the server is in the same city as this one. */
   readonly isNear: (server: ServerId) => boolean;
   /** Whether the server is reachable. False for this server itself. */
@@ -8,11 +8,11 @@ export interface SourceOptions {
 }
 
 /** Chooses the server from which a replica fetches the next part of a snapshot. */
-export class Sources {
-  readonly #options: SourceOptions;
+export class SnapshotSources {
+  readonly #options: SnapshotSourceOptions;
   readonly #failures = new Map<ServerId, number>();
 
-  constructor(options: SourceOptions) {
+  constructor(options: SnapshotSourceOptions) {
     this.#options = options;
   }
 

@@ -78,7 +78,7 @@ export function startLogAlone(log: Log, unit: number, cause: Error): void {
  * loss shows when a leader's heartbeat commits entries that this server acknowledged but no longer
  * has.
  */
-export function logForgot(
+export function lostEntriesError(
   unit: number,
   leader: number,
   commit: number,

@@ -23,7 +23,7 @@ const COUNTS = [
  * The body of the request that opens a part of a snapshot, and of its response: the sender's
  * summary of its books, and options.
  */
-export interface SentState {
+export interface SnapshotHandshake {
   readonly state: BooksState;
   /**
    * In a request: whether the receiver accepts intermediate parts. In a response: whether this is
@@ -40,7 +40,7 @@ export interface SentState {
  * Encodes the message as ASCII JSON. It is sent only once per part of a snapshot, so readability
  * matters more than size.
  */
-export function encodeState({ state, ...more }: SentState): Uint8Array {
+export function encodeState({ state, ...more }: SnapshotHandshake): Uint8Array {
   const text = JSON.stringify({
     ...state,
     ...more,
@@ -54,7 +54,7 @@ export function encodeState({ state, ...more }: SentState): Uint8Array {
 }
 
 /** Reverses `encodeState`. Returns null if the bytes are invalid. */
-export function decodeState(bytes: Uint8Array): SentState | null {
+export function decodeState(bytes: Uint8Array): SnapshotHandshake | null {
   let parsed: unknown;
   try {
     parsed = JSON.parse(asciiText(bytes));

@@ -10,7 +10,7 @@ import {
   writeBalances,
   writeTransfer,
 } from './records.ts';
-import { Writer } from './writer.ts';
+import { ProtoWriter } from './writer.ts';
 
 const EVENT_BYTES_MAX =
   3 +
@@ -54,7 +54,9 @@ export function encodeEvents(
   let noteBytes = 0;
   for (const { note, pendingNote } of events)
     noteBytes += (note?.byteLength ?? 0) + (pendingNote?.byteLength ?? 0);
-  const writer = new Writer(events.length * EVENT_BYTES_MAX + noteBytes + 4 + CURSOR_BYTES_MAX);
+  const writer = new ProtoWriter(
+    events.length * EVENT_BYTES_MAX + noteBytes + 4 + CURSOR_BYTES_MAX,
+  );
   const timestamp = new Uint32Array(2);
   for (const event of events) {
     const start = writer.open(0x0a);
@@ -84,7 +86,7 @@ export function encodeEvents(
   return writer.finish();
 }
 
-function writeRecord(writer: Writer, tag: number, account: Uint32Array | null): void {
+function writeRecord(writer: ProtoWriter, tag: number, account: Uint32Array | null): void {
   if (account !== null) writeAccount(writer, tag, account, 0, false);
 }
 
@@ -92,6 +94,6 @@ function writeRecord(writer: Writer, tag: number, account: Uint32Array | null): 
  * Writes the balances of one side of a transfer, even if all are 0. Writes nothing for null, which
  * stands for an account in another unit.
  */
-function writeSide(writer: Writer, tag: number, balances: Uint32Array | null): void {
+function writeSide(writer: ProtoWriter, tag: number, balances: Uint32Array | null): void {
   if (balances !== null) writeBalances(writer, tag, balances, 0);
 }

@@ -8,7 +8,7 @@ import {
   ScalarType,
   toBinary,
 } from '@bufbuild/protobuf';
-import { Reader } from './reader.ts';
+import { ProtoReader } from './reader.ts';
 
 /**
  * Default limit on the field values in a request, because a value may take 2 bytes to send but
@@ -17,16 +17,16 @@ import { Reader } from './reader.ts';
 const VALUES_MAX = 8_190;
 
 /**
- * A protobuf message's field names and wire types, indexed by field number. `Reader` uses them to
+ * A protobuf message's field names and wire types, indexed by field number. `ProtoReader` uses them to
  * validate tags and to name fields in its errors.
  */
-export interface Fields {
+export interface MessageFields {
   readonly names: readonly string[];
   /** Wire type by field number: 0 for a varint, 1 for fixed64, 2 for bytes, and -1 for no field. */
   readonly wireTypes: readonly number[];
 }
 
-export function fieldsOf({ fields }: DescMessage): Fields {
+export function fieldsOf({ fields }: DescMessage): MessageFields {
   const names = [''];
   const wireTypes = [-1];
   for (const field of fields) {
@@ -48,7 +48,7 @@ export function decodeRequest<Schema extends DescMessage>(
   valuesMax: number = VALUES_MAX,
 ): MessageShape<Schema> {
   const outer = fieldsOf(schema);
-  const reader = new Reader(bytes, outer.names);
+  const reader = new ProtoReader(bytes, outer.names);
   let events = 0;
   let values = 0;
   const count = (): void => {
@@ -83,9 +83,9 @@ export function encodeMessage<Schema extends DescMessage>(
 }
 
 function checkFields(
-  reader: Reader,
+  reader: ProtoReader,
   { fields }: DescMessage,
-  { wireTypes }: Fields,
+  { wireTypes }: MessageFields,
   count: () => void,
   check: (field: DescField) => void,
 ): void {
@@ -114,7 +114,7 @@ function wireTypeOf({ scalar, message }: DescField): number {
   return isLong || message !== undefined ? 2 : 0;
 }
 
-function checkValue(reader: Reader, field: DescField, textBytesMax?: number): void {
+function checkValue(reader: ProtoReader, field: DescField, textBytesMax?: number): void {
   if (field.fieldKind === 'map') {
     checkPair(reader, textBytesMax);
     return;
@@ -146,7 +146,7 @@ function checkValue(reader: Reader, field: DescField, textBytesMax?: number): vo
  * Validates one entry of a protobuf map. All maps of the API have strings as keys (field 1) and
  * values (field 2).
  */
-function checkPair(reader: Reader, textBytesMax?: number): void {
+function checkPair(reader: ProtoReader, textBytesMax?: number): void {
   const end = reader.length();
   while (reader.pos < end) {
     const tag = reader.varint();

@@ -9,7 +9,7 @@ import { contentOf, fitsHash, NOTE_HEAD_WORDS, NoteForm, NoteWord } from '../../
 import { Random } from '../../../ledger/testing/random.ts';
 import { isNoteCharacter } from '../../../proto/note.ts';
 import { field } from '../books/notes.fixture.ts';
-import { splitBundle } from '../gateway/bundle.ts';
+import { splitByRoute } from '../gateway/coalescing.ts';
 import { joinTransfers, RequestNotes, saltNotes } from '../gateway/noted-records.ts';
 import { Slab } from '../gateway/slab.ts';
 import { decodeQueryTransfers, decodeStatements } from './read-requests.ts';
@@ -147,7 +147,7 @@ it('takes 750 of the largest notes, refuses a request beyond an entry, and split
   );
   const { records, count } = decodeCreateTransfers(bundle, new Slab(), true);
   for (let at = 0; at < count * RECORD_WORDS; at += RECORD_WORDS) records.fill(1, at + 4, at + 12);
-  const parts = splitBundle(records, count, 0, new Uint16Array(1_024).fill(1), new Slab());
+  const parts = splitByRoute(records, count, 0, new Uint16Array(1_024).fill(1), new Slab());
   expect(parts.map((part) => part.records.byteLength <= 1 << 20)).toEqual([true, true]);
   expect(parts.flatMap(({ numbers }) => numbers)).toEqual([...Array(900).keys()]);
 });

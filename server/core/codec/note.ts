@@ -22,8 +22,8 @@ import {
 } from '../../../proto/note.ts';
 import { isArchived } from '../reads/notes.ts';
 import { fieldsOf } from './messages.ts';
-import { type Reader, SET_BY_LEDGER } from './reader.ts';
-import type { Writer } from './writer.ts';
+import { type ProtoReader, SET_BY_LEDGER } from './reader.ts';
+import type { ProtoWriter } from './writer.ts';
 
 /** Maximum characters of a transfer note's texts, which are its protobuf fields 1 to 4. */
 const { reference, text, partyName, partyAccount } = NOTE_CHARACTERS_MAX;
@@ -70,14 +70,14 @@ export class NotePacker {
   /**
    * Copies the transfer records into `memory`, followed by the packed notes, and returns `memory`.
    */
-  behind(records: Uint32Array, memory: Uint32Array): Uint32Array {
+  appendTo(records: Uint32Array, memory: Uint32Array): Uint32Array {
     memory.set(records);
     memory.set(this.#words.subarray(0, this.length), records.length);
     return memory;
   }
 
   /** Whether the `text` field of the last note read contains anything but spaces. */
-  hasText({ bytes }: Reader): boolean {
+  hasText({ bytes }: ProtoReader): boolean {
     return bytes.subarray(this.#ranges[2], this.#ranges[3]).some((byte) => byte !== 0x20);
   }
 
@@ -85,7 +85,7 @@ export class NotePacker {
    * Validates and packs the note at the reader's position. Returns false for an empty note, which
    * counts as none.
    */
-  read(reader: Reader, transferNames: readonly string[]): boolean {
+  read(reader: ProtoReader, transferNames: readonly string[]): boolean {
     const ranges = this.#ranges;
     const firstPair = 2 * CHARACTERS_MAX.length;
     for (let at = 0; at < firstPair; at += 1) ranges[at] = 0;
@@ -115,14 +115,14 @@ export class NotePacker {
     return true;
   }
 
-  #readText(reader: Reader, range: number, charactersMax: number): void {
+  #readText(reader: ProtoReader, range: number, charactersMax: number): void {
     const end = reader.length();
     this.#ranges[range] = reader.pos;
     this.#ranges[range + 1] = end;
     checkText(reader, end, charactersMax);
   }
 
-  #readAccount(reader: Reader): void {
+  #readAccount(reader: ProtoReader): void {
     this.#readText(reader, ACCOUNT_RANGE, Number.POSITIVE_INFINITY);
     const start = this.#ranges[ACCOUNT_RANGE]!;
     this.#account = null;
@@ -141,7 +141,7 @@ export class NotePacker {
    * Reads a metadata pair into `#ranges` at `at`, and insertion-sorts it by key among the pairs
    * from `first` on.
    */
-  #readPair(reader: Reader, first: number, at: number): void {
+  #readPair(reader: ProtoReader, first: number, at: number): void {
     const ranges = this.#ranges.fill(0, at, at + 4);
     const outerEnd = reader.enter('note.metadata', PAIR.names);
     while (reader.pos < reader.end) {
@@ -240,7 +240,7 @@ const CODE_MIN = [0, 0x80, 0x800, 0x1_0000];
  * Validates a transfer note's text up to `end` (UTF-8, allowed characters, length) and moves the
  * reader past it, without creating a string.
  */
-export function checkText(reader: Reader, end: number, charactersMax: number): void {
+export function checkText(reader: ProtoReader, end: number, charactersMax: number): void {
   const { bytes } = reader;
   let count = 0;
   for (let pos = reader.pos; pos < end; count += 1) {
@@ -264,7 +264,7 @@ export function checkText(reader: Reader, end: number, charactersMax: number): v
 }
 
 /** Reads a YYYY-MM-DD string, and returns the number YYYYMMDD, or 0 for an empty string. */
-function readDay(reader: Reader): number {
+function readDay(reader: ProtoReader): number {
   const end = reader.length();
   const { bytes, pos } = reader;
   reader.pos = end;
@@ -284,7 +284,7 @@ function readDay(reader: Reader): number {
  * Writes a packed note as the protobuf field `note` of a transfer. The output is shorter than
  * `note.byteLength`.
  */
-export function writeNote(writer: Writer, note: Uint32Array): void {
+export function writeNote(writer: ProtoWriter, note: Uint32Array): void {
   // The tag of field 16 has two bytes.
   writer.bytes[writer.pos] = 0x82;
   writer.pos += 1;

@@ -25,7 +25,7 @@ import type {
 } from '../reads/query.ts';
 import { decodeRequest } from './messages.ts';
 import { checkText } from './note.ts';
-import { invalid, Reader } from './reader.ts';
+import { invalid, ProtoReader } from './reader.ts';
 import { u128Of, wordsOf } from './values.ts';
 
 /**
@@ -70,12 +70,12 @@ export function decodeStatements(bytes: Uint8Array): DecodedStatements {
   if (query.pageToken.length > 0)
     throw invalid('query.page_token: is set, must be given to GetAccountTransfers');
   if (query.unit !== 0) throw invalid('query.unit: is set, must be given to GetAccountTransfers');
-  const share = Math.floor(READ_ROWS_MAX / count);
-  if (query.limit > share)
-    throw invalid(`query.limit: ${query.limit}, at most ${share} for ${count} accounts`);
+  const quota = Math.floor(READ_ROWS_MAX / count);
+  if (query.limit > quota)
+    throw invalid(`query.limit: ${query.limit}, at most ${quota} for ${count} accounts`);
   const limit = Math.min(
-    query.limit || share,
-    query.notes ? Math.floor(NOTED_ROWS_MAX / count) : share,
+    query.limit || quota,
+    query.notes ? Math.floor(NOTED_ROWS_MAX / count) : quota,
   );
   const shared = accountTransfersOf({ ...query, limit });
   const queries = accountIds.map((id, i) => {
@@ -179,7 +179,7 @@ function queryOf(request: Query): AccountQuery {
     ...(ifUserData128.case && { userData128: u128Of(ifUserData128.value, 'user_data_128') }),
     ...(ifUserData64.case && { userData64: ifUserData64.value }),
     ...(ifUserData32.case && { userData32: ifUserData32.value }),
-    ...(ifCode.case && { code: met('code', ifCode.value, 0xffff) }),
+    ...(ifCode.case && { code: matchable('code', ifCode.value, 0xffff) }),
   };
 }
 
@@ -196,12 +196,12 @@ function referenceOf(text: string): Uint8Array {
     throw invalid('reference: empty matches nothing; leave the field out to match any value');
   const bytes = Buffer.from(text);
   // A reader that has read no tag uses the name of field 0 in its errors.
-  checkText(new Reader(bytes, ['reference']), bytes.length, NOTE_CHARACTERS_MAX.reference);
+  checkText(new ProtoReader(bytes, ['reference']), bytes.length, NOTE_CHARACTERS_MAX.reference);
   return bytes;
 }
 
 function ledgerOf({ ifLedger }: QueryAccountsRequest | QueryTransfersRequest) {
-  return ifLedger.case && { ledger: met('ledger', ifLedger.value) };
+  return ifLedger.case && { ledger: matchable('ledger', ifLedger.value) };
 }
 
 function checkTimestamp(name: string, timestamp: bigint): void {
@@ -212,7 +212,7 @@ function checkTimestamp(name: string, timestamp: bigint): void {
  * Returns a filter value after checking that it can match: no record has 0 in the field, or more
  * than `max`. To match any value, a client omits the field.
  */
-function met(name: string, value: number, max = 0xffff_ffff): number {
+function matchable(name: string, value: number, max = 0xffff_ffff): number {
   if (value > max) throw invalid(`${name}: ${value}, at most ${max}`);
   if (value === 0)
     throw invalid(`${name}: 0 matches nothing; leave the field out to match any value`);

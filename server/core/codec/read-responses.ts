@@ -15,7 +15,7 @@ import {
   writeBalances,
   writeTransfer,
 } from './records.ts';
-import { Writer } from './writer.ts';
+import { ProtoWriter } from './writer.ts';
 
 const LIST_TAG = 0x0a;
 const BOOKED_BYTES_MAX = 3 + TRANSFER_BYTES_MAX + 9;
@@ -30,7 +30,7 @@ export function encodeAccounts(records: Uint32Array): Buffer {
 /** Encodes packed account records and a page token as a QueryAccountsResponse. */
 export function encodeQueriedAccounts(records: Uint32Array, token: Uint8Array): Buffer {
   const count = records.length / RECORD_WORDS;
-  const writer = new Writer(count * ACCOUNT_BYTES_MAX + TOKEN_HEADER_BYTES_MAX + token.length);
+  const writer = new ProtoWriter(count * ACCOUNT_BYTES_MAX + TOKEN_HEADER_BYTES_MAX + token.length);
   for (let base = 0; base < records.length; base += RECORD_WORDS) {
     writeAccount(writer, LIST_TAG, records, base);
   }
@@ -40,7 +40,7 @@ export function encodeQueriedAccounts(records: Uint32Array, token: Uint8Array): 
 
 /** Encodes transfer rows, of TRANSFER_ROW_WORDS each, as a LookupTransfersResponse. */
 export function encodeTransfers(rows: Uint32Array, notes: RowNotes = []): Buffer {
-  const writer = new Writer(
+  const writer = new ProtoWriter(
     (rows.length / TRANSFER_ROW_WORDS) * TRANSFER_BYTES_MAX + bytesOf(notes),
   );
   for (let base = 0; base < rows.length; base += TRANSFER_ROW_WORDS) {
@@ -58,7 +58,7 @@ export function encodeQueriedTransfers(
   notes: RowNotes = [],
 ): Buffer {
   const count = rows.length / TRANSFER_ROW_WORDS;
-  const writer = new Writer(
+  const writer = new ProtoWriter(
     count * BOOKED_BYTES_MAX + bytesOf(notes) + TOKEN_HEADER_BYTES_MAX + token.length,
   );
   for (let base = 0; base < rows.length; base += TRANSFER_ROW_WORDS) {
@@ -82,7 +82,7 @@ export function encodeAccountTransfers(
 ): Buffer {
   const stride = TRANSFER_ROW_WORDS + (balances ? BALANCES_WORDS : 0);
   const count = (words.length - RECORD_WORDS) / stride;
-  const writer = new Writer(
+  const writer = new ProtoWriter(
     ACCOUNT_BYTES_MAX +
       count * (BOOKED_BYTES_MAX + BALANCES_BYTES_MAX) +
       bytesOf(notes) +
@@ -128,14 +128,14 @@ export function encodeStatements(
     const own = left.length === 0 ? left : left.splice(0, statementRows(words, balances).length);
     return encodeAccountTransfers(words, balances, token, own);
   });
-  const writer = new Writer(messages.reduce((sum, { length }) => sum + 6 + length, 0));
+  const writer = new ProtoWriter(messages.reduce((sum, { length }) => sum + 6 + length, 0));
   for (const message of messages) writer.bytesField(LIST_TAG, message);
   return writer.finish();
 }
 
 /** Encodes a balance result, laid out as in `BalanceWord`, as a GetAccountBalanceResponse. */
 export function encodeAccountBalance(words: Uint32Array): Buffer {
-  const writer = new Writer(BALANCES_BYTES_MAX + 6 + 2 + 18 + 3);
+  const writer = new ProtoWriter(BALANCES_BYTES_MAX + 6 + 2 + 18 + 3);
   writeBalances(writer, 0x0a, words, BalanceWord.balances);
   writer.uint32(0x10, words[BalanceWord.ledger]!);
   writer.uint32(0x18, words[BalanceWord.final]!);
@@ -150,7 +150,7 @@ export function encodeAccountBalance(words: Uint32Array): Buffer {
  * transfers begin with.
  */
 function writeBooked(
-  writer: Writer,
+  writer: ProtoWriter,
   words: Uint32Array,
   base: number,
   note: Uint32Array | null | undefined,

@@ -10,7 +10,7 @@ const TEXT_BYTES_MAX = 1_024;
  * Reads untrusted protobuf bytes. It checks every length and position, and never recurses. On bad
  * input it throws EvenkeelError 'invalid_request', naming the field and the event (list element).
  */
-export class Reader {
+export class ProtoReader {
   readonly bytes: Uint8Array;
   pos = 0;
   /** End offset of the message being read: the whole request, or a message nested in it. */

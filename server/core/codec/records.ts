@@ -9,7 +9,7 @@ import { limitToRest } from '../../../ledger/u128.ts';
 import { u64At } from '../words.ts';
 import { AccountTag, TransferTag } from './fields.ts';
 import { writeNote } from './note.ts';
-import type { Writer } from './writer.ts';
+import type { ProtoWriter } from './writer.ts';
 
 /**
  * Maximum size of an encoded `Account`. With tag and length, a u128 takes up to 18 bytes, a u64 9,
@@ -24,7 +24,7 @@ const AVAILABLE = new Uint32Array(4);
 
 /** Writes the packed account record at `base` as a protobuf `Account`. */
 export function writeAccount(
-  writer: Writer,
+  writer: ProtoWriter,
   tag: number,
   words: Uint32Array,
   base: number,
@@ -54,7 +54,7 @@ export function writeAccount(
  * balances at `base`.
  */
 export function writeAvailable(
-  writer: Writer,
+  writer: ProtoWriter,
   tag: number,
   words: Uint32Array,
   base: number,
@@ -68,7 +68,7 @@ export function writeAvailable(
  * TRANSFER_BYTES_MAX plus the size of the packed `note`.
  */
 export function writeTransfer(
-  writer: Writer,
+  writer: ProtoWriter,
   tag: number,
   words: Uint32Array,
   base: number,
@@ -95,7 +95,7 @@ export function writeTransfer(
   writer.close(start);
 }
 
-function writeExpiry(writer: Writer, words: Uint32Array, base: number): void {
+function writeExpiry(writer: ProtoWriter, words: Uint32Array, base: number): void {
   const timeout = words[base + TransferWord.timeout]!;
   const flags = words[base + TransferWord.codeAndFlags]! >>> 16;
   if (timeout === 0 || (flags & TransferFlag.pending) === 0) return;
@@ -110,7 +110,12 @@ function writeExpiry(writer: Writer, words: Uint32Array, base: number): void {
  * Writes the 4 packed u128 balances at `base` (debits and credits, each pending and posted) as a
  * nested message.
  */
-export function writeBalances(writer: Writer, tag: number, words: Uint32Array, base: number): void {
+export function writeBalances(
+  writer: ProtoWriter,
+  tag: number,
+  words: Uint32Array,
+  base: number,
+): void {
   const start = writer.open(tag);
   writer.u128(0x0a, words, base);
   writer.u128(0x12, words, base + 4);

@@ -19,9 +19,9 @@ import { TRACEPARENT_CHARS } from '../../../proto/trailers.ts';
 import { Slab } from '../gateway/slab.ts';
 import { NOTED_REQUEST_BYTES_MAX, NOTED_ROWS_MAX } from '../limits.ts';
 import { AccountTag, TransferTag } from './fields.ts';
-import { type Fields, fieldsOf } from './messages.ts';
+import { fieldsOf, type MessageFields } from './messages.ts';
 import { NotePacker } from './note.ts';
-import { FIRST_HINT, invalid, Reader, SET_BY_LEDGER } from './reader.ts';
+import { FIRST_HINT, invalid, ProtoReader, SET_BY_LEDGER } from './reader.ts';
 
 /**
  * Hand-written decoders for create and look-up requests. They read protobuf straight into packed
@@ -97,7 +97,7 @@ export function decodeCreateTransfers(
   slab = new Slab(),
   isStream = false,
 ): DecodedTransfers {
-  const reader = new Reader(bytes, CREATE_TRANSFERS.names);
+  const reader = new ProtoReader(bytes, CREATE_TRANSFERS.names);
   const count = countEvents(reader, 'transfers', TRANSFERS_FLAGS, CREATE_TRANSFERS.wireTypes);
   const records = slab.take(count * RECORD_WORDS);
   let balances = false;
@@ -131,19 +131,19 @@ export function decodeCreateTransfers(
       `transfers: ${count} take ${words * WORD_BYTES} bytes with their notes, at most ${NOTED_REQUEST_BYTES_MAX}; send fewer in each request: 750 always fit`,
     );
   }
-  return { ...decoded, records: packer.behind(records, slab.take(words)) };
+  return { ...decoded, records: packer.appendTo(records, slab.take(words)) };
 }
 
 /**
  * Drops the wire types of the hint fields (numbered from FIRST_HINT), so that a hint of the wrong
  * wire type is skipped instead of refused.
  */
-function withoutHints({ names, wireTypes }: Fields): Fields {
+function withoutHints({ names, wireTypes }: MessageFields): MessageFields {
   const own = wireTypes.slice(0, FIRST_HINT);
   return { names, wireTypes: own.slice(0, own.findLastIndex((type) => type !== undefined) + 1) };
 }
 
-function readTraceparent(reader: Reader): string {
+function readTraceparent(reader: ProtoReader): string {
   const end = reader.length();
   const text = reader.bytes.subarray(reader.pos, end);
   reader.pos = end;
@@ -153,7 +153,7 @@ function readTraceparent(reader: Reader): string {
 }
 
 export function decodeCreateAccounts(bytes: Uint8Array): DecodedAccounts {
-  const reader = new Reader(bytes, CREATE_ACCOUNTS.names);
+  const reader = new ProtoReader(bytes, CREATE_ACCOUNTS.names);
   const count = countEvents(reader, 'accounts', [], CREATE_ACCOUNTS.wireTypes);
   const records = new Uint32Array(count * RECORD_WORDS);
   for (let index = 0; index < count; index += 1) {
@@ -172,7 +172,7 @@ export function decodeTransferLookup(bytes: Uint8Array): DecodedIds {
 
 export function decodeLookup(bytes: Uint8Array, of: keyof typeof LOOKUPS = 'accounts'): DecodedIds {
   const { names, wireTypes } = LOOKUPS[of];
-  const reader = new Reader(bytes, names);
+  const reader = new ProtoReader(bytes, names);
   const flags = of === 'transfers' ? [CONSISTENT_TAG, NOTES_TAG] : [CONSISTENT_TAG];
   const count = countEvents(reader, 'ids', flags, wireTypes);
   const ids = new Uint32Array(count * 4);
@@ -202,7 +202,7 @@ export function decodeLookup(bytes: Uint8Array, of: keyof typeof LOOKUPS = 'acco
  * varint fields allowed between the elements.
  */
 function countEvents(
-  reader: Reader,
+  reader: ProtoReader,
   list: string,
   flags: readonly number[],
   wireTypes: readonly number[],
@@ -234,7 +234,7 @@ function countEvents(
 const POST_WITHOUT_AMOUNT =
   'not given; a post must say how much: 2^128-1 for all that is reserved, or less; for nothing send 0 as one zero byte, or void the transfer';
 
-function readTransfer(reader: Reader, records: Uint32Array, base: number): void {
+function readTransfer(reader: ProtoReader, records: Uint32Array, base: number): void {
   let code = 0;
   let flags = 0;
   let hasAmount = false;
@@ -302,7 +302,7 @@ function readTransfer(reader: Reader, records: Uint32Array, base: number): void 
   records[base + TransferWord.codeAndFlags] = code | (flags << 16);
 }
 
-function readAccount(reader: Reader, records: Uint32Array, base: number): void {
+function readAccount(reader: ProtoReader, records: Uint32Array, base: number): void {
   let code = 0;
   let flags = 0;
   while (reader.pos < reader.end) {

@@ -7,7 +7,7 @@ import {
 } from '../../../ledger/layout.ts';
 import { AccountStatus } from '../../../ledger/status.ts';
 import { BALANCES_BYTES_MAX, writeBalances } from './records.ts';
-import { Writer } from './writer.ts';
+import { ProtoWriter } from './writer.ts';
 
 const LIST_TAG = 0x0a;
 /**
@@ -54,7 +54,9 @@ export function encodeTransferResults(
 
 function encodeResults(results: Uint32Array, messages: readonly number[] = []): Buffer {
   const count = results.length / RESULT_WORDS;
-  const writer = new Writer(count * RESULT_BYTES_MAX + (messages.length + 1) * MESSAGE_BYTES_MAX);
+  const writer = new ProtoWriter(
+    count * RESULT_BYTES_MAX + (messages.length + 1) * MESSAGE_BYTES_MAX,
+  );
   for (let base = 0; base < results.length; base += RESULT_WORDS) {
     const start = writer.open(LIST_TAG);
     writeOutcome(writer, results, base);
@@ -66,7 +68,7 @@ function encodeResults(results: Uint32Array, messages: readonly number[] = []): 
 
 function encodeResultsWithBalances(results: Uint32Array, messages: readonly number[]): Buffer {
   const count = results.length / RESULT_WITH_BALANCES_WORDS;
-  const writer = new Writer(
+  const writer = new ProtoWriter(
     count * RESULT_WITH_BALANCES_BYTES_MAX + (messages.length + 1) * MESSAGE_BYTES_MAX,
   );
   for (let base = 0; base < results.length; base += RESULT_WITH_BALANCES_WORDS) {
@@ -86,7 +88,7 @@ function encodeResultsWithBalances(results: Uint32Array, messages: readonly numb
   return writer.finish();
 }
 
-function writeMessages(writer: Writer, messages: readonly number[]): void {
+function writeMessages(writer: ProtoWriter, messages: readonly number[]): void {
   if (messages.length <= 1) {
     writer.uint32(MESSAGE_TAG, (messages[0] ?? 0) >>> 0);
     return;
@@ -97,7 +99,7 @@ function writeMessages(writer: Writer, messages: readonly number[]): void {
   for (const message of messages) writer.varint(message >>> 0);
 }
 
-function writeOutcome(writer: Writer, results: Uint32Array, base: number): void {
+function writeOutcome(writer: ProtoWriter, results: Uint32Array, base: number): void {
   const status = results[base + ResultWord.status]!;
   // An InternalStatus is for use between servers, and means nothing to clients.
   if (status === 0 || (status >= 0x8000_0000 && status !== AccountStatus.created)) {

@@ -17,8 +17,8 @@ export function wordsOf(bytes: Uint8Array, name: string): Uint32Array {
   if (bytes.length > 16) throw invalid(`${name}: ${bytes.length} bytes, at most 16`);
   const words = new Uint32Array(4);
   bytes.forEach((byte, at) => {
-    const place = bytes.length - 1 - at;
-    words[place >> 2]! |= byte << ((place & 3) << 3);
+    const index = bytes.length - 1 - at;
+    words[index >> 2]! |= byte << ((index & 3) << 3);
   });
   return words;
 }

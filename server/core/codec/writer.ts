@@ -2,7 +2,7 @@
  * Writes protobuf into a buffer of fixed size, which the caller must make large enough. `finish`
  * throws if it was not.
  */
-export class Writer {
+export class ProtoWriter {
   readonly bytes: Buffer;
   pos = 0;
 

@@ -10,7 +10,7 @@ import {
 } from '../../../ledger/note.ts';
 import { sequenceOfNote } from '../books/notes.ts';
 import { FEED_EVENTS_MAX } from '../limits.ts';
-import type { Source } from '../reads/source.ts';
+import type { ReadSource } from '../reads/source.ts';
 import { safeIntegerAt, u64At } from '../words.ts';
 import type { FeedPosition } from './cursor.ts';
 
@@ -31,7 +31,7 @@ export interface Erasure {
  * reported, oldest first.
  */
 export class Erasures {
-  readonly #source: Source;
+  readonly #source: ReadSource;
   /** The time at which the feed began. Erasures up to this time are skipped. */
   readonly #after: bigint;
   readonly #waiting: Erasure[] = [];
@@ -40,7 +40,7 @@ export class Erasures {
   /** The Raft log index up to which all erasures have been read, or -1 at first. */
   #index = -1;
 
-  constructor(source: Source, { account, row, erasure = 0 }: FeedPosition) {
+  constructor(source: ReadSource, { account, row, erasure = 0 }: FeedPosition) {
     this.#source = source;
     this.#after = account > row ? account : row;
     this.#sequence = erasure;
@@ -83,7 +83,7 @@ export class Erasures {
     for (const notes of machine.dirtyNotes()) {
       for (let at = 0; at < notes.length; at = noteEnd(notes, at)) {
         if (notes[at + NoteWord.form] !== NoteForm.erasure) continue;
-        if (notes[at + ERASURE_REASON_WORD] !== ErasureReason.asked) continue;
+        if (notes[at + ERASURE_REASON_WORD] !== ErasureReason.requested) continue;
         this.#add(sequenceOfNote(notes, at), notes.slice(at, at + NOTE_HEAD_WORDS));
       }
     }

@@ -16,7 +16,7 @@ const LIMITS = { events: 256, rows: 1_024 };
 
 function takeAll(feed: Feed): FeedEvent[] {
   const events: FeedEvent[] = [];
-  while (feed.hasNews) events.push(...feed.next());
+  while (feed.hasMore) events.push(...feed.next());
   return events;
 }
 
@@ -97,7 +97,7 @@ describe('a feed', () => {
       fc.property(models(50), steps(30), fc.nat({ max: 60 }), (unit, later, at) => {
         const feed = new Feed(UNIT, unit, START, LIMITS);
         const events = takeAll(feed);
-        expect(feed.hasNews).toBe(false);
+        expect(feed.hasMore).toBe(false);
         unit.run(later);
         events.push(...takeAll(feed));
         expect(events.map(plain).slice(4)).toEqual(

@@ -53,24 +53,26 @@ export function dropHiddenErasures(
   scope: Scope,
   done: Done,
 ): RequestHandle | null {
-  const doubtful = events.filter(({ erasure }) => {
+  const unchecked = events.filter(({ erasure }) => {
     const ledger = erasure?.[NoteWord.ledger];
     // Only a grant for all codes includes code 0.
     return ledger !== undefined && !(scope.has(ledger, 0) && scope.has(ledger, CODE_MAX));
   });
-  if (doubtful.length === 0) {
+  if (unchecked.length === 0) {
     done(null, events);
     return null;
   }
-  const ids = concat(doubtful.map(({ erasure }) => erasure!.subarray(0, 4)));
-  return gateway.lookupTransfers(ids, doubtful.length, (error, rows) => {
+  const ids = concat(unchecked.map(({ erasure }) => erasure!.subarray(0, 4)));
+  return gateway.lookupTransfers(ids, unchecked.length, (error, rows) => {
     const shown = new Set<string>();
     for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS) shown.add(idKey(rows, at));
     // An archived transfer's accounts are unknown, and the reader may still have its note, so keep
     // the event.
     const archived = error instanceof ArchivedError ? error.positions : null;
     const hidden = new Set(
-      doubtful.filter(({ erasure }, i) => !shown.has(idKey(erasure!, 0)) && !archived?.includes(i)),
+      unchecked.filter(
+        ({ erasure }, i) => !shown.has(idKey(erasure!, 0)) && !archived?.includes(i),
+      ),
     );
     done(
       archived === null ? error : null,

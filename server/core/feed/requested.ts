@@ -1,7 +1,12 @@
 import { RowKind, TransferFlag, TransferRowWord, TransferWord } from '../../../ledger/layout.ts';
-import { hadHold, isChained, resolvesPending, startedHere } from '../../../ledger/row-kind.ts';
+import {
+  hadReservation,
+  isChained,
+  resolvesPending,
+  startedHere,
+} from '../../../ledger/row-kind.ts';
 import { flagsOf, rowKindOf, rowTimestampOf } from '../reads/row.ts';
-import type { Source } from '../reads/source.ts';
+import type { ReadSource } from '../reads/source.ts';
 import { concat, u64At } from '../words.ts';
 
 /** The flags of transfers whose booked amount may differ from the requested one. */
@@ -16,13 +21,13 @@ const ADJUSTED =
  * a cross-unit transfer outside a chain, only the originating unit knows the requested amount.
  */
 export function requestedAmounts(
-  { machine, books }: Source,
+  { machine, books }: ReadSource,
   rows: readonly Uint32Array[],
 ): ReadonlyMap<bigint, Uint32Array> {
   const amounts = new Map<bigint, Uint32Array>();
   const others: Uint32Array[] = [];
   for (const row of rows) {
-    if (!isAskedHere(row) || (flagsOf(row) & ADJUSTED) === 0) continue;
+    if (!isRequestedHere(row) || (flagsOf(row) & ADJUSTED) === 0) continue;
     const amount = machine.dirtyRequested(u64At(row, keyWordOf(row)));
     if (amount === null) others.push(row);
     else amounts.set(rowTimestampOf(row), amount);
@@ -38,7 +43,7 @@ export function requestedAmounts(
   return amounts;
 }
 
-function isAskedHere(row: Uint32Array): boolean {
+function isRequestedHere(row: Uint32Array): boolean {
   if (rowKindOf(row) === RowKind.both || startedHere(row)) return true;
   return resolvesPending(row) ? rowKindOf(row) === RowKind.debitSide : isChained(row);
 }
@@ -49,5 +54,5 @@ function isAskedHere(row: Uint32Array): boolean {
  * reservation's, which is also the transfer's own timestamp.
  */
 function keyWordOf(row: Uint32Array): number {
-  return hadHold(row) ? TransferWord.timestamp : TransferRowWord.rowTimestamp;
+  return hadReservation(row) ? TransferWord.timestamp : TransferRowWord.rowTimestamp;
 }

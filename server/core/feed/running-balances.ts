@@ -3,8 +3,8 @@ import { clearsCredit, clearsDebit } from '../../../ledger/row-kind.ts';
 import { FEED_ACCOUNTS_MAX } from '../limits.ts';
 import { AccountHistory } from '../reads/account-history.ts';
 import { applyEffect } from '../reads/effects.ts';
-import { rowTimestampOf, type Side } from '../reads/row.ts';
-import type { Source } from '../reads/source.ts';
+import { rowTimestampOf, type TransferSide } from '../reads/row.ts';
+import type { ReadSource } from '../reads/source.ts';
 
 /** The fixed cost of looking up an account's past balances, counted in rows read. */
 const LOOK_UP_ROWS = 4;
@@ -13,7 +13,7 @@ const LOOK_UP_ROWS = 4;
  * Returns the sides of a transfer row whose accounts are in this unit. For a cross-unit transfer
  * that is only one.
  */
-export function sidesOf(row: Uint32Array): readonly Side[] {
+export function sidesOf(row: Uint32Array): readonly TransferSide[] {
   if (clearsDebit(row)) return ['credit'];
   return clearsCredit(row) ? ['debit'] : ['debit', 'credit'];
 }
@@ -24,8 +24,8 @@ export function sidesOf(row: Uint32Array): readonly Side[] {
  * exact but reads up to 64 rows.
  */
 export class RunningBalances {
-  readonly #source: Source;
-  readonly #places: number;
+  readonly #source: ReadSource;
+  readonly #slots: number;
   /** For each cache slot, the handle + 1 of its account, or 0 if the slot is free. */
   readonly #holders: Uint32Array;
   readonly #balances: Uint32Array;
@@ -34,11 +34,11 @@ export class RunningBalances {
    */
   rowsRead = 0;
 
-  constructor(source: Source, places = FEED_ACCOUNTS_MAX) {
+  constructor(source: ReadSource, slots = FEED_ACCOUNTS_MAX) {
     this.#source = source;
-    this.#places = places;
-    this.#holders = new Uint32Array(places);
-    this.#balances = new Uint32Array(places * BALANCES_WORDS);
+    this.#slots = slots;
+    this.#holders = new Uint32Array(slots);
+    this.#balances = new Uint32Array(slots * BALANCES_WORDS);
   }
 
   /**
@@ -46,32 +46,32 @@ export class RunningBalances {
    * this unit lacks the account. Rows must be passed in order. `resolved` is the pending transfer
    * that the row posts or voids.
    */
-  pass(row: Uint32Array, side: Side, resolved: Uint32Array | null): Uint32Array | null {
+  pass(row: Uint32Array, side: TransferSide, resolved: Uint32Array | null): Uint32Array | null {
     const handle = this.#handleOf(row, side);
     if (handle < 0) return null;
-    const at = (handle % this.#places) * BALANCES_WORDS;
-    const known = this.#balances.subarray(at, at + BALANCES_WORDS);
-    if (this.#holders[handle % this.#places] === handle + 1) {
-      applyEffect(known, row, 0, side, resolved);
+    const at = (handle % this.#slots) * BALANCES_WORDS;
+    const cached = this.#balances.subarray(at, at + BALANCES_WORDS);
+    if (this.#holders[handle % this.#slots] === handle + 1) {
+      applyEffect(cached, row, 0, side, resolved);
     } else {
-      known.set(this.#lookUp(row, side, handle));
-      this.#holders[handle % this.#places] = handle + 1;
+      cached.set(this.#lookUp(row, side, handle));
+      this.#holders[handle % this.#slots] = handle + 1;
     }
-    return known.slice();
+    return cached.slice();
   }
 
   /**
    * Advances past a row that produces no event, updating the balances of its `side` only if they
    * are cached.
    */
-  roll(row: Uint32Array, side: Side, resolved: Uint32Array | null): void {
+  roll(row: Uint32Array, side: TransferSide, resolved: Uint32Array | null): void {
     const handle = this.#handleOf(row, side);
-    if (handle < 0 || this.#holders[handle % this.#places] !== handle + 1) return;
-    const at = (handle % this.#places) * BALANCES_WORDS;
+    if (handle < 0 || this.#holders[handle % this.#slots] !== handle + 1) return;
+    const at = (handle % this.#slots) * BALANCES_WORDS;
     applyEffect(this.#balances.subarray(at, at + BALANCES_WORDS), row, 0, side, resolved);
   }
 
-  #lookUp(row: Uint32Array, side: Side, handle: number): Uint32Array {
+  #lookUp(row: Uint32Array, side: TransferSide, handle: number): Uint32Array {
     const at = wordOf(side);
     const history = new AccountHistory(this.#source, row.slice(at, at + 4), handle);
     const balances = history.balancesAt(rowTimestampOf(row));
@@ -79,11 +79,11 @@ export class RunningBalances {
     return balances;
   }
 
-  #handleOf(row: Uint32Array, side: Side): number {
+  #handleOf(row: Uint32Array, side: TransferSide): number {
     return this.#source.machine.findAccount(row, wordOf(side));
   }
 }
 
-function wordOf(side: Side): number {
+function wordOf(side: TransferSide): number {
   return side === 'debit' ? TransferWord.debitAccountId : TransferWord.creditAccountId;
 }

@@ -25,7 +25,7 @@ export class AccountCodes implements RequestHandle {
     this.#context = context;
     this.#done = done;
     for (const [unit, own] of Map.groupBy(accounts, (account) => account.unit)) {
-      this.#ask(unit, [...new Set(own.map(({ accountId }) => accountId))]);
+      this.#lookUp(unit, [...new Set(own.map(({ accountId }) => accountId))]);
     }
     this.#endIfAnswered();
   }
@@ -34,14 +34,14 @@ export class AccountCodes implements RequestHandle {
     for (const sent of this.#sent.values()) sent.cancel();
   }
 
-  #ask(unit: number, left: bigint[]): void {
+  #lookUp(unit: number, left: bigint[]): void {
     const ids = Uint32Array.from(left.splice(0, READ_ROWS_MAX).flatMap(u128Words));
     const answered = (_outcome: number, records: Uint32Array) => {
       for (let at = 0; at < records.length; at += RECORD_WORDS) {
         const code = records[at + AccountWord.codeAndFlags]! & 0xffff;
         this.#codes.set(u128At(records, at + AccountWord.id), code);
       }
-      if (left.length > 0) this.#ask(unit, left);
+      if (left.length > 0) this.#lookUp(unit, left);
       else this.#sent.delete(unit);
       this.#endIfAnswered();
     };

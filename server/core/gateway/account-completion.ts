@@ -9,7 +9,7 @@ import { twinInChain } from './routing.ts';
 import { unitsOfParts } from './spread-parts.ts';
 
 /** The operations of a create-accounts request that its last step, `AccountCompletion`, needs. */
-export interface CompletedRequest {
+export interface AccountsWrite {
   waitFor(sent: readonly RequestHandle[], next: () => void): void;
   propose(
     unit: number,
@@ -33,14 +33,14 @@ export class AccountCompletion {
   readonly #results: Uint32Array;
   /** Indexes in the request of the accounts that cross-unit chains create. */
   readonly #overUnits: ReadonlySet<number>;
-  readonly #request: CompletedRequest;
+  readonly #request: AccountsWrite;
 
   constructor(
     context: GatewayContext,
     records: Uint32Array,
     results: Uint32Array,
     overUnits: ReadonlySet<number>,
-    request: CompletedRequest,
+    request: AccountsWrite,
   ) {
     this.#context = context;
     this.#records = records;
@@ -50,7 +50,7 @@ export class AccountCompletion {
   }
 
   start(): void {
-    this.#askTimes(this.#accountsThere((event) => this.#overUnits.has(event)));
+    this.#readTimes(this.#existing((event) => this.#overUnits.has(event)));
   }
 
   /**
@@ -58,11 +58,11 @@ export class AccountCompletion {
    * found. While another chain creates such an account, a unit may have its part before the owning
    * unit does.
    */
-  #askTimes(events: readonly number[]): void {
+  #readTimes(events: readonly number[]): void {
     const next = () => {
       const early = events.filter((event) => this.#isEarly(event));
       if (early.length === 0) this.#createParts();
-      else this.#retryLater(() => this.#askTimes(early));
+      else this.#retryLater(() => this.#readTimes(early));
     };
     this.#request.waitFor(
       askAccountTimes(this.#context, this.#records, this.#results, events, next),
@@ -86,7 +86,7 @@ export class AccountCompletion {
    */
   #createParts(): void {
     if (this.#request.hasEnded()) return;
-    const spread = this.#accountsThere(
+    const spread = this.#existing(
       (event) => isSpreadId(this.#records, event * RECORD_WORDS) && !this.#isOfChain(event),
     );
     const units = spread.length === 0 ? [] : unitsOfParts(this.#context);
@@ -143,13 +143,13 @@ export class AccountCompletion {
   /**
    * Returns the indexes of the accounts that were created or already existed, and pass the filter.
    */
-  #accountsThere(isAsked: (event: number) => boolean): number[] {
+  #existing(isWanted: (event: number) => boolean): number[] {
     const found: number[] = [];
     for (let event = 0; event < this.#results.length / RESULT_WORDS; event += 1) {
       const at = event * RESULT_WORDS;
       const status = this.#results[at + ResultWord.status]!;
-      const isThere = status === AccountStatus.created || status === AccountStatus.exists;
-      if (isThere && isAsked(event)) found.push(event);
+      const exists = status === AccountStatus.created || status === AccountStatus.exists;
+      if (exists && isWanted(event)) found.push(event);
     }
     return found;
   }

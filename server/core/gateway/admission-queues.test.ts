@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import {
-  CALLER_PRESENT_MS,
+  CALLER_ACTIVE_MS,
   PARTS_BESIDE_SMALL_BYTES,
   READS_SMALL,
   READS_UNDER_WAY,
@@ -14,7 +14,7 @@ const MIB = 1 << 20;
 /** 2 MiB of writes may be under way, and 64 MiB may wait. Each request has its own connection. */
 function setUp() {
   let nowMs = 0;
-  const gateway = { hasRoom: true, onRoom: () => {}, limitParts: vi.fn() };
+  const gateway = { hasCapacity: true, onCapacity: () => {}, limitParts: vi.fn() };
   const written: number[] = [];
   const queues = new AdmissionQueues(
     gateway,
@@ -65,7 +65,7 @@ describe("a caller's quota", () => {
     const again = ask('other', 1, 8 * KIB);
     expect(again.underWay).toHaveLength(1);
     again.end();
-    pass(CALLER_PRESENT_MS);
+    pass(CALLER_ACTIVE_MS);
     pass(1);
     greedy.end();
     expect(greedy.underWay).toHaveLength(16);
@@ -100,7 +100,7 @@ describe('small callers', () => {
   it('begin at once though another has used all capacity, until they are no longer small', () => {
     const { gateway, ask } = setUp();
     ask('greedy', 70, MIB);
-    gateway.hasRoom = false;
+    gateway.hasCapacity = false;
     const small = ask('small', 3, KIB);
     expect([small.underWay.length, small.refused.length]).toEqual([2, 1]);
   });
@@ -124,7 +124,7 @@ it('sends large requests unit by unit only while a small caller is active', () =
   ask('small', 1, 128).end();
   pass(100);
   expect(gateway.limitParts).toHaveBeenLastCalledWith(PARTS_BESIDE_SMALL_BYTES);
-  pass(CALLER_PRESENT_MS);
+  pass(CALLER_ACTIVE_MS);
   pass(100);
   expect(gateway.limitParts).toHaveBeenLastCalledWith(Number.POSITIVE_INFINITY);
 });
@@ -133,7 +133,7 @@ it('is idle only while no caller is active', () => {
   const { queues, ask, pass } = setUp();
   expect(queues.isIdle).toBe(true);
   const asked = ask('reader', 1, 1, queues.reads);
-  pass(2 * CALLER_PRESENT_MS);
+  pass(2 * CALLER_ACTIVE_MS);
   expect(queues.isIdle).toBe(false);
   asked.end();
   pass(1);

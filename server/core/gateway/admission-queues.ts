@@ -17,12 +17,12 @@ import {
   Admission,
   type AdmissionOptions,
   type AdmissionTicket,
-  type Asker,
   overloaded,
+  type Requester,
 } from './admission.ts';
 import type { Gateway } from './api.ts';
 
-export type GatewayRoom = Pick<Gateway, 'hasRoom' | 'onRoom' | 'limitParts'>;
+export type GatewayCapacity = Pick<Gateway, 'hasCapacity' | 'onCapacity' | 'limitParts'>;
 
 /**
  * The admission queue for either reads or writes. It combines admission control with the gateway's
@@ -30,14 +30,14 @@ export type GatewayRoom = Pick<Gateway, 'hasRoom' | 'onRoom' | 'limitParts'>;
  * `onCapacity` (backpressure).
  */
 export class AdmissionQueue {
-  readonly #gateway: Pick<Gateway, 'hasRoom' | 'onRoom'>;
+  readonly #gateway: Pick<Gateway, 'hasCapacity' | 'onCapacity'>;
   readonly #admission: Admission;
   readonly #costOf: (bytes: number) => number;
-  readonly #waitingForRoom = new Set<() => void>();
-  #askedForRoom = false;
+  readonly #waiters = new Set<() => void>();
+  #isSubscribed = false;
 
   constructor(
-    gateway: Pick<Gateway, 'hasRoom' | 'onRoom'>,
+    gateway: Pick<Gateway, 'hasCapacity' | 'onCapacity'>,
     admission: Admission,
     costOf: (bytes: number) => number,
   ) {
@@ -51,20 +51,20 @@ export class AdmissionQueue {
    * calls `refuse` at once and returns null.
    */
   enter(
-    asker: Asker,
+    requester: Requester,
     bytes: number,
-    begin: (place: AdmissionTicket) => void,
+    begin: (ticket: AdmissionTicket) => void,
     refuse: ((error: EvenkeelError) => void) | null,
     leftMs?: number,
   ): AdmissionTicket | null {
-    if (refuse === null || this.hasRoomFor(asker, bytes))
-      return this.#admission.enter(asker, this.#costOf(bytes), begin, refuse, leftMs);
+    if (refuse === null || this.hasCapacityFor(requester, bytes))
+      return this.#admission.enter(requester, this.#costOf(bytes), begin, refuse, leftMs);
     refuse(overloaded());
     return null;
   }
 
-  waitingOf(asker: Asker): number {
-    return this.#admission.waitingOf(asker);
+  waitingOf(requester: Requester): number {
+    return this.#admission.waitingOf(requester);
   }
 
   /**
@@ -72,14 +72,14 @@ export class AdmissionQueue {
    * caller has used its quota of the queue, except for a caller with little load, whom others never
    * shut out.
    */
-  hasRoomFor({ caller }: Asker, bytes = 0): boolean {
-    if (this.#admission.mayWait(caller) && this.#gateway.hasRoom) return true;
+  hasCapacityFor({ caller }: Requester, bytes = 0): boolean {
+    if (this.#admission.mayWait(caller) && this.#gateway.hasCapacity) return true;
     return this.#admission.isSmallBesideOthers(caller, this.#costOf(bytes));
   }
 
   /**
    * Refuses overdue requests, and calls the streams that wait for capacity. Call it every
-   * LATE_LOOK_MS.
+   * ADMISSION_POLL_MS.
    */
   step(): void {
     this.#admission.step();
@@ -87,8 +87,8 @@ export class AdmissionQueue {
   }
 
   #callWaiting(): void {
-    const callbacks = [...this.#waitingForRoom];
-    this.#waitingForRoom.clear();
+    const callbacks = [...this.#waiters];
+    this.#waiters.clear();
     for (const waiter of callbacks) waiter();
   }
 
@@ -96,20 +96,20 @@ export class AdmissionQueue {
    * Calls `callback` once, when there may be capacity again. All waiting streams share one callback
    * of the gateway.
    */
-  onRoom(callback: () => void): void {
-    this.#waitingForRoom.add(callback);
+  onCapacity(callback: () => void): void {
+    this.#waiters.add(callback);
     // If the gateway has capacity and only the queue is full, `step` calls the waiters.
-    if (this.#askedForRoom || this.#gateway.hasRoom) return;
-    this.#askedForRoom = true;
-    this.#gateway.onRoom(() => {
-      this.#askedForRoom = false;
+    if (this.#isSubscribed || this.#gateway.hasCapacity) return;
+    this.#isSubscribed = true;
+    this.#gateway.onCapacity(() => {
+      this.#isSubscribed = false;
       this.#callWaiting();
     });
   }
 
   /** Withdraws a callback that was passed to `onCapacity`. */
   forget(callback: () => void): void {
-    this.#waitingForRoom.delete(callback);
+    this.#waiters.delete(callback);
   }
 }
 
@@ -121,14 +121,14 @@ export class AdmissionQueues {
   readonly writes: AdmissionQueue;
   readonly reads: AdmissionQueue;
   readonly #admissions: Readonly<Record<'writes' | 'reads', Admission>>;
-  readonly #gateway: GatewayRoom;
+  readonly #gateway: GatewayCapacity;
 
   /**
    * `onWritten` receives the latency of each answered write. `onCaller` is called when a caller
    * becomes active.
    */
   constructor(
-    gateway: GatewayRoom,
+    gateway: GatewayCapacity,
     nowMs: () => number,
     onWritten?: AdmissionOptions['onAnswered'],
     onCaller?: () => void,
@@ -166,10 +166,10 @@ export class AdmissionQueues {
 
   /**
    * Refuses requests that have waited too long, and updates the limits that protect callers with
-   * little load. Call it every LATE_LOOK_MS.
+   * little load. Call it every ADMISSION_POLL_MS.
    */
   step(): void {
-    this.#spareSmallCallers();
+    this.#protectSmallCallers();
     this.writes.step();
     this.reads.step();
   }
@@ -179,7 +179,7 @@ export class AdmissionQueues {
    * After admission everything is first in, first out, so even that caller's reads would wait
    * behind large writes.
    */
-  #spareSmallCallers(): void {
+  #protectSmallCallers(): void {
     const { writes, reads } = this.#admissions;
     const caller = [...writes.callers, ...reads.callers].find((one) => !writes.isLarge(one));
     writes.spared =

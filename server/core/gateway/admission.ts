@@ -1,7 +1,7 @@
 import { invariant } from '../../../consensus/invariant.ts';
-import { Pace, type PaceOptions } from '../../../proto/flow/pace.ts';
+import { AdaptiveLimit, type LimitOptions } from '../../../proto/flow/adaptive-limit.ts';
 import { EvenkeelError } from '../error.ts';
-import { ADMISSION_HELD_MS_MAX, ADMISSION_WAIT_MS_MAX, CALLER_PRESENT_MS } from '../limits.ts';
+import { ADMISSION_HELD_MS_MAX, ADMISSION_WAIT_MS_MAX, CALLER_ACTIVE_MS } from '../limits.ts';
 import { renewed } from '../renewed.ts';
 import { DeficitRoundRobin, type RoundRobinFlow } from './deficit-round-robin.ts';
 
@@ -13,7 +13,7 @@ export interface AdmissionOptions {
    * Minimum, initial value and maximum of the adaptive limit on the total cost of requests in
    * flight.
    */
-  readonly underWay: Pick<PaceOptions, 'min' | 'start' | 'max'>;
+  readonly underWay: Pick<LimitOptions, 'min' | 'start' | 'max'>;
   /** Maximum total cost of the requests that wait for admission. */
   readonly waitingMax: number;
   /**
@@ -38,7 +38,7 @@ export interface AdmissionOptions {
  * The origin of a request, for fair scheduling: capacity is divided among callers, and each
  * caller's quota among its connections.
  */
-export interface Asker {
+export interface Requester {
   readonly caller: string;
   readonly connection: string;
 }
@@ -58,9 +58,9 @@ export interface AdmissionTicket {
 }
 
 interface Entry extends AdmissionTicket {
-  readonly share: Share;
+  readonly share: CallerLoad;
   cost: number;
-  readonly begin: (place: AdmissionTicket) => void;
+  readonly begin: (ticket: AdmissionTicket) => void;
   readonly refuse: ((error: EvenkeelError) => void) | null;
   readonly enteredMs: number;
   /**
@@ -84,7 +84,7 @@ interface Queue extends RoundRobinFlow {
 }
 
 /** The requests and the load of one caller. */
-interface Share extends RoundRobinFlow {
+interface CallerLoad extends RoundRobinFlow {
   readonly caller: string;
   readonly queues: Map<string, Queue>;
   readonly rotation: DeficitRoundRobin<Queue>;
@@ -111,19 +111,19 @@ interface Share extends RoundRobinFlow {
 export class Admission {
   readonly #options: AdmissionOptions;
   /**
-   * The active callers by name. A caller is active while it has requests, and for CALLER_PRESENT_MS
+   * The active callers by name. A caller is active while it has requests, and for CALLER_ACTIVE_MS
    * after its last one arrived.
    */
-  readonly #shares = new Map<string, Share>();
-  readonly #turns: DeficitRoundRobin<Share>;
+  readonly #shares = new Map<string, CallerLoad>();
+  readonly #rotation: DeficitRoundRobin<CallerLoad>;
   #costUnderWay = 0;
   #costInReserve = 0;
   /** The requests that count against the limit or the reserve, in the order in which they began. */
   #begun = new Set<Entry>();
   #waiting = 0;
   #waitingCost = 0;
-  #isLettingIn = false;
-  readonly #pace: Pace;
+  #isAdmitting = false;
+  readonly #pace: AdaptiveLimit;
   /**
    * A protected caller, or null. Every other caller begins nothing while it has a cost of
    * `underWayMax` in flight.
@@ -132,8 +132,8 @@ export class Admission {
 
   constructor(options: AdmissionOptions) {
     this.#options = options;
-    this.#turns = new DeficitRoundRobin(options.quantum);
-    this.#pace = new Pace({ ...options.underWay, answerMsMax: options.answerMsMax });
+    this.#rotation = new DeficitRoundRobin(options.quantum);
+    this.#pace = new AdaptiveLimit({ ...options.underWay, answerMsMax: options.answerMsMax });
   }
 
   /**
@@ -143,9 +143,9 @@ export class Admission {
    * that.
    */
   enter(
-    { caller, connection }: Asker,
+    { caller, connection }: Requester,
     cost: number,
-    begin: (place: AdmissionTicket) => void,
+    begin: (ticket: AdmissionTicket) => void,
     refuse: ((error: EvenkeelError) => void) | null,
     leftMs = Number.POSITIVE_INFINITY,
   ): AdmissionTicket {
@@ -167,7 +167,7 @@ export class Admission {
       leave: (answered, messages = 1) => this.#leave(entry, answered, messages),
       shrink: (part, messages) => this.#shrink(entry, part, messages),
     };
-    if (this.#needsNoTurn(entry)) this.#begin(entry, 'underWay', nowMs);
+    if (this.#maySkipQueue(entry)) this.#begin(entry, 'underWay', nowMs);
     else if (this.#fitsReserve(entry)) this.#begin(entry, 'inReserve', nowMs);
     else this.#queue(entry, connection);
     return entry;
@@ -183,7 +183,7 @@ export class Admission {
   }
 
   /** Returns the number of the connection's requests that wait for admission. */
-  waitingOf({ caller, connection }: Asker): number {
+  waitingOf({ caller, connection }: Requester): number {
     return this.#shares.get(caller)?.queues.get(connection)?.waiting ?? 0;
   }
 
@@ -205,13 +205,13 @@ export class Admission {
   }
 
   /**
-   * Whether the caller exceeds the cost limit for small callers, or did within CALLER_PRESENT_MS.
+   * Whether the caller exceeds the cost limit for small callers, or did within CALLER_ACTIVE_MS.
    */
   isLarge(caller: string): boolean {
     const share = this.#shares.get(caller);
     if (share === undefined) return false;
     if (share.cost > this.#options.small.each) return true;
-    return this.#options.nowMs() - share.largeMs < CALLER_PRESENT_MS;
+    return this.#options.nowMs() - share.largeMs < CALLER_ACTIVE_MS;
   }
 
   /**
@@ -240,7 +240,7 @@ export class Admission {
       if (share.waiting > 0) continue;
       // Called for its side effect: it drops connections with no waiting request from the rotation.
       share.rotation.current();
-      const hasGone = share.cost === 0 && nowMs - share.activeMs >= CALLER_PRESENT_MS;
+      const hasGone = share.cost === 0 && nowMs - share.activeMs >= CALLER_ACTIVE_MS;
       if (!hasGone) continue;
       invariant(share.costUnderWay === 0 && share.waitingCost === 0, 'a caller goes with requests');
       this.#shares.delete(share.caller);
@@ -261,10 +261,10 @@ export class Admission {
     for (const entry of late) entry.refuse!(overloaded());
   }
 
-  #shareOf(caller: string): Share {
-    const known = this.#shares.get(caller);
-    if (known !== undefined) return known;
-    const share: Share = {
+  #shareOf(caller: string): CallerLoad {
+    const existing = this.#shares.get(caller);
+    if (existing !== undefined) return existing;
+    const share: CallerLoad = {
       caller,
       queues: new Map(),
       rotation: new DeficitRoundRobin(this.#options.quantum),
@@ -294,7 +294,7 @@ export class Admission {
    * Whether the caller may begin another request. That request's cost is ignored, because a large
    * one might otherwise never begin.
    */
-  #mayBegin({ caller, costUnderWay }: Share): boolean {
+  #mayBegin({ caller, costUnderWay }: CallerLoad): boolean {
     const { spared } = this;
     if (spared !== null && costUnderWay >= spared.underWayMax && caller !== spared.caller)
       return false;
@@ -305,7 +305,7 @@ export class Admission {
    * Whether a new request may begin without queueing. It overtakes other callers' waiting requests
    * only if its whole cost fits its caller's quota.
    */
-  #needsNoTurn({ share, cost }: Entry): boolean {
+  #maySkipQueue({ share, cost }: Entry): boolean {
     if (share.waiting > 0 || !this.#mayBegin(share)) return false;
     return this.#waiting === 0 || share.costUnderWay + cost <= this.#free - cost;
   }
@@ -326,7 +326,7 @@ export class Admission {
     queue.entries.push(entry);
     this.#countWaiting(entry, 1);
     share.rotation.join(queue);
-    this.#turns.join(share);
+    this.#rotation.join(share);
   }
 
   #countWaiting({ share, queue, cost }: Entry, change: 1 | -1): void {
@@ -358,7 +358,7 @@ export class Admission {
     }
   }
 
-  #noteAnswer({ state, enteredMs, begunMs }: Entry, cost: number, messages: number): void {
+  #recordLatency({ state, enteredMs, begunMs }: Entry, cost: number, messages: number): void {
     const nowMs = this.#options.nowMs();
     this.#options.onAnswered?.(nowMs - enteredMs, messages);
     if (state === 'waiting' || state === 'inReserve') return;
@@ -368,7 +368,7 @@ export class Admission {
   #shrink(entry: Entry, cost: number, messages: number): void {
     if (entry.state === 'left') return;
     invariant(entry.state !== 'waiting' && cost <= entry.cost, 'a part ends that has not begun');
-    if (messages > 0) this.#noteAnswer(entry, cost, messages);
+    if (messages > 0) this.#recordLatency(entry, cost, messages);
     entry.cost -= cost;
     entry.share.cost -= cost;
     if (this.#begun.has(entry)) this.#countBegun(entry, -cost);
@@ -379,7 +379,7 @@ export class Admission {
     const { state, queue, cost } = entry;
     if (state === 'left') return;
     entry.share.cost -= cost;
-    if (answered) this.#noteAnswer(entry, cost, messages);
+    if (answered) this.#recordLatency(entry, cost, messages);
     if (state === 'waiting') {
       queue!.entries = queue!.entries.filter((other) => other !== entry);
       this.#countWaiting(entry, -1);
@@ -394,12 +394,12 @@ export class Admission {
    * as a malformed one does, and that calls this method again.
    */
   #next(): void {
-    if (this.#isLettingIn) return;
-    this.#isLettingIn = true;
+    if (this.#isAdmitting) return;
+    this.#isAdmitting = true;
     try {
-      this.#letIn();
+      this.#admit();
     } finally {
-      this.#isLettingIn = false;
+      this.#isAdmitting = false;
     }
   }
 
@@ -407,9 +407,9 @@ export class Admission {
    * Admits requests in deficit round robin order while there is capacity. It stops at a caller
    * whose quota is full: skipping that caller would favour whoever sends the largest requests.
    */
-  #letIn(): void {
+  #admit(): void {
     while (this.#free > 0) {
-      const share = this.#turns.current();
+      const share = this.#rotation.current();
       if (share === undefined || !this.#mayBegin(share)) return;
       const queue = share.rotation.current();
       invariant(queue !== undefined, 'a caller has its turn, and none of its connections waits');

@@ -18,7 +18,7 @@ export interface Gateway {
    * result has RESULT_WORDS for each transfer, or RESULT_WITH_BALANCES_WORDS if `balances`.
    *
    * `progress` marks a coalesced request: transfers of independent callers that have the same route
-   * (bundle.ts). None of them waits for another's result. One that would have to wait gets status
+   * (coalescing.ts). None of them waits for another's result. One that would have to wait gets status
    * 0, and must be sent again alone. If each came in its own client message, `messages` is their
    * number, which counts towards the gateway's load.
    */
@@ -27,7 +27,7 @@ export interface Gateway {
     count: number,
     balances: boolean,
     done: GatewayDone,
-    bundle?: BundleProgress,
+    progress?: EarlyResults,
     messages?: number,
   ): RequestHandle;
   /**
@@ -116,9 +116,9 @@ export interface Gateway {
    * The backpressure signal: false while the gateway holds its maximum of unanswered requests or
    * bytes. Read no further requests until `onCapacity` calls back.
    */
-  readonly hasRoom: boolean;
+  readonly hasCapacity: boolean;
   /** Calls back once, when a request has ended and the gateway has capacity again. */
-  onRoom(callback: () => void): void;
+  onCapacity(callback: () => void): void;
   /**
    * Sets the pacing limit for writes: a request sends no further sub-batch to a unit while it has
    * `bytesMax` bytes in flight. Infinity turns pacing off.
@@ -136,8 +136,8 @@ export type LedgerGateway = Omit<
   | 'eraseNotes'
   | 'openCrossings'
   | 'trialBalance'
-  | 'hasRoom'
-  | 'onRoom'
+  | 'hasCapacity'
+  | 'onCapacity'
   | 'limitParts'
 >;
 
@@ -212,7 +212,7 @@ export type GatewayDone = Done<Uint32Array>;
  * `results` is laid out for the whole request. The request's final outcome, even an error, does not
  * apply to them.
  */
-export type BundleProgress = (ended: readonly number[], results: Uint32Array) => void;
+export type EarlyResults = (ended: readonly number[], results: Uint32Array) => void;
 export type StatementsDone = Done<readonly StatementPage[]>;
 /**
  * The completion callback of a paged read. `nextPageToken` requests the next page, and is empty

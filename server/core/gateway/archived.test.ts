@@ -16,7 +16,7 @@ import { accountIn, UNITS } from '../../../ledger/testing/slots.ts';
 import { unlimitedGrant } from '../access/grant.ts';
 import { rightsOf } from '../access/rights.ts';
 import { ArchivedError } from '../reads/archived.ts';
-import { ConsistentReads, ConsistentStep, HeadWord, headOf } from '../reads/consistent-reads.ts';
+import { ConsistentReads, ConsistentStep, headerOf, StepWord } from '../reads/consistent-reads.ts';
 import { isArchived } from '../reads/notes.ts';
 import { OLD_NOTES_PAGE } from '../reads/old-notes.ts';
 import type { AccountTransfersRequest } from '../reads/query.ts';
@@ -162,9 +162,9 @@ it('restarts a consistent read that the archive horizon has overtaken', () => {
   const { cluster, archive, send } = newCluster(3);
   send({ id: 1n, debit: A, credit: B });
   const read = () => {
-    const head = headOf(ConsistentStep.read, 0, { lastRowTimestamp: 1n, accountCount: 0 });
+    const head = headerOf(ConsistentStep.read, 0, { lastRowTimestamp: 1n, accountCount: 0 });
     const source = { ...cluster.sourceOf(1), machine: cluster.of(1).plain };
-    return new ConsistentReads().answer(source, head, 0)[HeadWord.what];
+    return new ConsistentReads().answer(source, head, 0)[StepWord.what];
   };
   const before = read();
   archive();

@@ -2,17 +2,17 @@
 // may create the bank's accounts there, or book the bank's transfers. Other callers are *barred*.
 
 import { isBlocking } from '../../../ledger/block.ts';
-import { isUnnamed } from '../../../ledger/doubt.ts';
 import { AccountWord, RECORD_WORDS, TransferFlag, TransferWord } from '../../../ledger/layout.ts';
+import { omitsAccount } from '../../../ledger/provisional-refusal.ts';
 import { copy, isZero, toBigInt } from '../../../ledger/u128.ts';
 import { readU64 } from '../../../ledger/words.ts';
 import { OverdraftCode } from '../../../proto/bank/codes.ts';
 import {
   bankCodeOf,
+  hasBankTag,
   hasDerivedForm,
   hasIdEnd,
   isDepositId,
-  isMarked,
   isReservedId,
   isReservedWord,
 } from '../../../proto/bank/ids.ts';
@@ -49,13 +49,13 @@ export function isBarredTransfer(rights: Rights, records: Uint32Array, at: numbe
   const isOfLimit =
     records[at + TransferWord.debitAccountId] === LIMIT_WORD ||
     records[at + TransferWord.creditAccountId] === LIMIT_WORD;
-  const isInDoubt =
+  const isSuspect =
     isOfLimit ||
     isReservedWord(records[at + TransferWord.debitAccountId]!) ||
     isReservedWord(records[at + TransferWord.creditAccountId]!) ||
     (flags & (closingDebit | closingCredit)) !== 0 ||
-    (isMarked(records[at + TransferWord.debitAccountId]!) && hasOpenForm(codeAndFlags & 0xffff));
-  if (!isInDoubt || isBlocking(records, at)) return false;
+    (hasBankTag(records[at + TransferWord.debitAccountId]!) && hasOpenForm(codeAndFlags & 0xffff));
+  if (!isSuspect || isBlocking(records, at)) return false;
   const transfer = transferFieldsAt(records, at);
   const closesDeposit =
     ((flags & closingDebit) !== 0 && isDepositId(transfer.debitAccountId)) ||
@@ -113,7 +113,7 @@ export function eventsToLookUp(records: Uint32Array, count: number): number[] {
       records[at + TransferWord.ledger] === 0 &&
       (isReservedWord(records[at + TransferWord.debitAccountId]!) ||
         isReservedWord(records[at + TransferWord.creditAccountId]!));
-    if (lacksLedger || isUnnamed(records, at)) events.push(event);
+    if (lacksLedger || omitsAccount(records, at)) events.push(event);
   }
   return events;
 }

@@ -1,5 +1,5 @@
 import type { CrossingReport } from '../reads/crossing-report.ts';
-import { Runs } from '../reads/runs.ts';
+import { SequenceRuns } from '../reads/sequence-runs.ts';
 
 /** One unit's position in a consistent cut across all units. */
 export interface UnitCut {
@@ -9,14 +9,14 @@ export interface UnitCut {
    * The unit's cross-unit transfers (crossings) that are still open at `index`, but were decided
    * within the cut.
    */
-  readonly decided: Runs;
+  readonly decided: SequenceRuns;
 }
 
 /**
  * The position of an entry in a unit's log. Index 0 is before every cut, and Infinity is after
  * every cut.
  */
-interface Moment {
+interface LogPosition {
   readonly unit: number;
   readonly index: number;
 }
@@ -33,7 +33,7 @@ interface Moment {
  */
 export function consistentCut(reports: readonly CrossingReport[]): UnitCut[] {
   const ends = reports.map(({ index }) => index);
-  const has = ({ unit, index }: Moment) => index <= ends[unit - 1]!;
+  const has = ({ unit, index }: LogPosition) => index <= ends[unit - 1]!;
   const links = causesAndEffects(reports).sort((a, b) => b.effect.index - a.effect.index);
   for (let hasMoved = true; hasMoved; ) {
     hasMoved = false;
@@ -45,7 +45,7 @@ export function consistentCut(reports: readonly CrossingReport[]): UnitCut[] {
   }
   return reports.map(({ completed, open }, i) => {
     const index = ends[i]!;
-    const decided = new Runs();
+    const decided = new SequenceRuns();
     for (const run of [...completed.all().filter(({ value }) => value > index), ...open.all()]) {
       findDecisions(reports, i + 1, run.unit, run.first, run.count, (decision, skipped, count) => {
         if (has(decision)) decided.add(run.unit, run.first + skipped, count);
@@ -57,8 +57,8 @@ export function consistentCut(reports: readonly CrossingReport[]): UnitCut[] {
 
 function causesAndEffects(
   reports: readonly CrossingReport[],
-): { readonly cause: Moment; readonly effect: Moment }[] {
-  const links: { cause: Moment; effect: Moment }[] = [];
+): { readonly cause: LogPosition; readonly effect: LogPosition }[] {
+  const links: { cause: LogPosition; effect: LogPosition }[] = [];
   for (const [i, { taken, completed }] of reports.entries()) {
     const here = i + 1;
     for (const { unit, first, count, value } of taken.all()) {
@@ -87,7 +87,7 @@ function findDecisions(
   unit: number,
   first: number,
   total: number,
-  found: (decision: Moment, skipped: number, count: number) => void,
+  found: (decision: LogPosition, skipped: number, count: number) => void,
 ): void {
   const { passedOn, taken, answered } = reports[unit - 1]!;
   const decidedHere = (from: number, length: number) =>

@@ -28,11 +28,11 @@ import { ReplyOutcome, RequestKind } from '../peers/messages.ts';
 import {
   ANY_POSITION,
   ConsistentStep,
-  HEAD_WORDS,
-  HeadWord,
-  headOf,
+  headerOf,
   positionIn,
+  STEP_HEADER_WORDS,
   StepOutcome,
+  StepWord,
 } from '../reads/consistent-reads.ts';
 import { unpackReport } from '../reads/crossing-report.ts';
 import { concat, safeIntegerAt } from '../words.ts';
@@ -45,13 +45,13 @@ import { WaitingRead } from './waiting-read.ts';
  * Starts the ordinary read that a consistent read wraps, through the given context. It is called
  * again for each attempt.
  */
-export type PlainRead = (context: ReadContext, done: GatewayDone) => RequestHandle;
+export type OrdinaryRead = (context: ReadContext, done: GatewayDone) => RequestHandle;
 
 /**
  * The prefix of a request that makes a unit answer as of a snapshot: a header with the log
  * position, and the packed runs of cross-unit transfers that count as decided.
  */
-interface Place {
+interface ReadPosition {
   readonly head: Uint32Array;
   readonly runs: Uint32Array;
 }
@@ -62,7 +62,7 @@ interface Place {
  */
 export class ConsistentRead implements RequestHandle {
   readonly #context: ReadContext;
-  readonly #read: PlainRead;
+  readonly #read: OrdinaryRead;
   readonly #done: GatewayDone;
   readonly #waiting: WaitingRead;
   /**
@@ -79,7 +79,7 @@ export class ConsistentRead implements RequestHandle {
   constructor(
     context: ReadContext,
     accountIds: Uint32Array | null,
-    read: PlainRead,
+    read: OrdinaryRead,
     done: GatewayDone,
   ) {
     this.#context = context;
@@ -101,16 +101,16 @@ export class ConsistentRead implements RequestHandle {
     const check = (first: readonly Uint32Array[] | null, then: (all: Uint32Array[]) => void) => {
       const requestOf = (i: number) => {
         const since = first === null ? ANY_POSITION : positionIn(first[i]!);
-        return concat([headOf(ConsistentStep.check, 0, since), ids.get(units[i]!)!]);
+        return concat([headerOf(ConsistentStep.check, 0, since), ids.get(units[i]!)!]);
       };
       this.#askAll(units, requestOf, then, () => this.#takeCut());
     };
     check(null, (first) => {
-      const places = first.map((answer) => ({
-        head: headOf(ConsistentStep.read, 0, positionIn(answer)),
+      const positions = first.map((answer) => ({
+        head: headerOf(ConsistentStep.read, 0, positionIn(answer)),
         runs: NO_WORDS,
       }));
-      const read = () => this.#readAt((unit) => places[units.indexOf(unit)]!);
+      const read = () => this.#readAt((unit) => positions[units.indexOf(unit)]!);
       if (units.length === 1) read();
       else check(first, read);
     });
@@ -119,19 +119,19 @@ export class ConsistentRead implements RequestHandle {
   #takeCut(): void {
     const units = this.#context.units();
     const again = () => this.#beginAgain();
-    const mark = headOf(ConsistentStep.mark);
-    mark[HeadWord.keepMs] = this.#keepMs;
+    const mark = headerOf(ConsistentStep.mark);
+    mark[StepWord.keepMs] = this.#keepMs;
     const reported = (answers: readonly Uint32Array[]) => {
-      const reports = answers.map((answer) => unpackReport(answer.subarray(HEAD_WORDS)));
-      const places = consistentCut(reports).map(({ index, decided }) => ({
-        head: headOf(ConsistentStep.read, index),
+      const reports = answers.map((answer) => unpackReport(answer.subarray(STEP_HEADER_WORDS)));
+      const positions = consistentCut(reports).map(({ index, decided }) => ({
+        head: headerOf(ConsistentStep.read, index),
         runs: decided.pack(),
       }));
-      this.#readAt((unit) => places[unit - 1]!);
+      this.#readAt((unit) => positions[unit - 1]!);
     };
     const marked = (marks: readonly Uint32Array[]) => {
       const report = (i: number) =>
-        headOf(ConsistentStep.report, safeIntegerAt(marks[i]!, HeadWord.index));
+        headerOf(ConsistentStep.report, safeIntegerAt(marks[i]!, StepWord.index));
       this.#askAll(units, report, reported, again);
     };
     this.#askAll(units, () => mark, marked, again);
@@ -146,15 +146,15 @@ export class ConsistentRead implements RequestHandle {
     this.#waiting.afterPause(() => this.#takeCut());
   }
 
-  #readAt(placeOf: (unit: number) => Place): void {
+  #readAt(positionOf: (unit: number) => ReadPosition): void {
     this.#awaited = [];
     const request: ReadContext['router']['request'] = (unit, kind, query, done) => {
-      const { head, runs } = placeOf(unit);
+      const { head, runs } = positionOf(unit);
       const words = concat([head, runs, query]);
-      words[HeadWord.kind] = kind;
-      words[HeadWord.runsWords] = runs.length;
+      words[StepWord.kind] = kind;
+      words[StepWord.runsWords] = runs.length;
       const answered = (answer: Uint32Array) =>
-        done(ReplyOutcome.done, answer.subarray(HEAD_WORDS));
+        done(ReplyOutcome.done, answer.subarray(STEP_HEADER_WORDS));
       this.#ask(unit, words, answered, () => this.#beginAgain());
       return this;
     };
@@ -198,10 +198,10 @@ export class ConsistentRead implements RequestHandle {
     otherwise: () => void,
   ): void {
     const answered = (_outcome: number, answer: Uint32Array) => {
-      if (answer[HeadWord.what] === StepOutcome.done) {
+      if (answer[StepWord.what] === StepOutcome.done) {
         this.#awaited.splice(this.#awaited.indexOf(unit), 1);
         then(answer);
-      } else if (answer[HeadWord.what] === StepOutcome.notYet) {
+      } else if (answer[StepWord.what] === StepOutcome.notYet) {
         this.#waiting.afterPause(send);
       } else {
         this.#waiting.endAttempt();

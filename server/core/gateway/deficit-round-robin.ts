@@ -22,11 +22,11 @@ export class DeficitRoundRobin<T extends RoundRobinFlow> {
     this.#quantum = quantum;
   }
 
-  join(taker: T): void {
-    if (taker.isActive) return;
-    taker.isActive = true;
-    taker.credit = this.#quantum;
-    this.#fresh.push(taker);
+  join(flow: T): void {
+    if (flow.isActive) return;
+    flow.isActive = true;
+    flow.credit = this.#quantum;
+    this.#fresh.push(flow);
   }
 
   /**
@@ -36,14 +36,14 @@ export class DeficitRoundRobin<T extends RoundRobinFlow> {
   current(): T | undefined {
     for (;;) {
       const from = this.#fresh.length > 0 ? this.#fresh : this.#served;
-      const taker = from[0];
-      if (taker === undefined || (taker.waiting > 0 && taker.credit > 0)) return taker;
+      const flow = from[0];
+      if (flow === undefined || (flow.waiting > 0 && flow.credit > 0)) return flow;
       from.shift();
-      if (taker.waiting > 0) taker.credit += this.#quantum;
+      if (flow.waiting > 0) flow.credit += this.#quantum;
       // A new flow stays for one more round even if it is empty, or it could rejoin as new and
       // always be first.
-      if (taker.waiting > 0 || from === this.#fresh) this.#served.push(taker);
-      else taker.isActive = false;
+      if (flow.waiting > 0 || from === this.#fresh) this.#served.push(flow);
+      else flow.isActive = false;
     }
   }
 }

@@ -10,23 +10,23 @@ import {
   TransferWord,
   WORD_BYTES,
 } from '../../../ledger/layout.ts';
-import { isRepeated, LINKED_EVENT_CHAIN_OPEN, TransferStatus } from '../../../ledger/status.ts';
+import { LINKED_EVENT_CHAIN_OPEN, needsRetry, TransferStatus } from '../../../ledger/status.ts';
 import { copyWords } from '../../../ledger/words.ts';
 import { EvenkeelError } from '../error.ts';
 import { UNDECIDED_MS_MAX } from '../limits.ts';
 import { ReplyOutcome } from '../peers/messages.ts';
 import { AccountCompletion } from './account-completion.ts';
 import { type GatewayDone, NO_WORDS, type RequestHandle } from './api.ts';
-import { Attempts } from './attempts.ts';
 import type { GatewayContext } from './context.ts';
 import { findHomes } from './find-homes.ts';
 import { nameAccounts } from './name-accounts.ts';
-import { Parts } from './parts.ts';
 import { compareRepeatedNotes } from './repeated-notes.ts';
 import { RequestOrder } from './request-order.ts';
 import { askMissingBalances } from './result-lookups.ts';
+import { RetryState } from './retry-state.ts';
 import { RoundSchedule } from './round-schedule.ts';
 import { chainEnd, type EventKind, isLinked, NO_UNIT, Routing } from './routing.ts';
+import { SendPacer } from './send-pacer.ts';
 import { SubBatchPacker } from './sub-batch-packer.ts';
 
 const IMPORTED = { accounts: AccountFlag.imported, transfers: TransferFlag.imported } as const;
@@ -74,10 +74,10 @@ export class EventRequest implements RequestHandle {
   /** The results in request order. Status 0 means that the event has no result yet. */
   readonly #results: Uint32Array;
   readonly #routing: Routing;
-  readonly #retries: Attempts;
+  readonly #retries: RetryState;
   readonly #schedule: RoundSchedule;
   readonly #packer: SubBatchPacker;
-  readonly #pacer: Parts;
+  readonly #pacer: SendPacer;
   /** Requests to units that a cancellation must reach. Answered ones of a round are removed. */
   readonly #sent = new Set<RequestHandle>();
   /** Indexes of the accounts that cross-unit chains create. */
@@ -117,12 +117,12 @@ export class EventRequest implements RequestHandle {
     this.#results = context.slab.take(count * this.#stride);
     this.#resultsMissing = count;
     this.#routing = new Routing(context, kind, records);
-    this.#retries = new Attempts(records, count);
+    this.#retries = new RetryState(records, count);
     this.#schedule = new RoundSchedule(this.#retries, this.#unfinished.length, context.nowMs());
     this.#packer = new SubBatchPacker(context.slab, kind, records, count);
     // An import is not paced: a cross-unit transfer must not reach a unit before that unit's own,
     // older transfers.
-    this.#pacer = new Parts(context, !isImport);
+    this.#pacer = new SendPacer(context, !isImport);
   }
 
   /**
@@ -304,7 +304,7 @@ export class EventRequest implements RequestHandle {
       const count = this.#endOf(first) - first;
       invariant(events[i + count - 1] === first + count - 1, 'a chain was sent in part');
       let isFinal = true;
-      for (let k = i; k < i + count; k += 1) isFinal &&= !isRepeated(results[k * stride]!);
+      for (let k = i; k < i + count; k += 1) isFinal &&= !needsRetry(results[k * stride]!);
       if (isFinal || !this.#retries.record(first, count, results.subarray(i * stride), stride)) {
         this.#storeResults(first, count, results, i * stride);
       }
@@ -320,7 +320,7 @@ export class EventRequest implements RequestHandle {
     for (let at = first * stride; at < (first + count) * stride; at += stride) {
       // A retry status is final only if the unit's rules are too old for this cross-unit transfer.
       // That may last for hours, and waiting would block everything behind it on a stream.
-      if (isRepeated(this.#results[at + ResultWord.status]!)) {
+      if (needsRetry(this.#results[at + ResultWord.status]!)) {
         this.#results[at + ResultWord.status] = TransferStatus.crossing_chain_unsupported;
       }
     }

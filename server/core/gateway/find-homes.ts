@@ -5,12 +5,12 @@ import { LOCATED_ARCHIVED, LOCATED_FAILED } from '../reads/look-ups.ts';
 import { concat } from '../words.ts';
 import type { RequestHandle } from './api.ts';
 import type { GatewayContext } from './context.ts';
-import { findSides, homesOf, type Side } from './lookups.ts';
+import { findSides, homesOf, type UnitRow } from './lookups.ts';
 
 const UNIT = 0xffff;
 
 /** Where to send a post or void that omits its accounts, and what the units know of its ids. */
-export interface Home {
+export interface ResolutionTarget {
   readonly unit: number;
   /** The units that have the event's own id as a failed id (a tombstone). */
   readonly failedIdsIn: readonly number[];
@@ -20,7 +20,7 @@ export interface Home {
    * The pending transfers that the event may refer to, if different transfers share its pending id.
    * Otherwise empty.
    */
-  readonly holds: readonly Side[];
+  readonly holds: readonly UnitRow[];
 }
 
 /**
@@ -32,23 +32,23 @@ export function findHomes(
   context: GatewayContext,
   records: Uint32Array,
   events: readonly number[],
-  done: (homes: readonly Home[]) => void,
+  done: (homes: readonly ResolutionTarget[]) => void,
 ): RequestHandle[] {
-  const own = new Located(events.length);
-  const pending = new Located(events.length);
+  const own = new IdLocations(events.length);
+  const pending = new IdLocations(events.length);
   const units = context.units();
   let waiting = 2 * units.length;
   let lookUp: RequestHandle | undefined;
   const idsAt = (word: number): Uint32Array =>
     concat(events.map((event) => records.subarray(event * RECORD_WORDS + word).subarray(0, 4)));
-  const homeOf = (i: number, sides: readonly Side[] = []): Home => {
+  const homeOf = (i: number, sides: readonly UnitRow[] = []): ResolutionTarget => {
     const holds = holdsAmong(homesOf(sides), records, events[i]! * RECORD_WORDS, own.unitOf(i));
     // If no unit knows either id, any unit gives the same result. But older rules record the failed
     // id only in the unit that is asked, so it must always be the same unit.
     const unit = own.unitOf(i) || holds[0]?.unit || pending.unitOf(i) || units[0]!;
     return { unit, failedIdsIn: own.failedIdsIn(i), isPendingKnown: pending.isKnown(i), holds };
   };
-  const ask = (unit: number, word: number, located: Located): RequestHandle =>
+  const ask = (unit: number, word: number, located: IdLocations): RequestHandle =>
     context.router.request(unit, RequestKind.locateTransfers, idsAt(word), (_outcome, answer) => {
       located.add(answer);
       waiting -= 1;
@@ -58,11 +58,11 @@ export function findHomes(
         done(all.map((sides, i) => homeOf(i, sides))),
       );
     });
-  const asked = units.flatMap((unit) => [
+  const sent = units.flatMap((unit) => [
     ask(unit, TransferWord.id, own),
     ask(unit, TransferWord.pendingId, pending),
   ]);
-  return [...asked, { cancel: () => lookUp?.cancel() }];
+  return [...sent, { cancel: () => lookUp?.cancel() }];
 }
 
 /**
@@ -72,11 +72,11 @@ export function findHomes(
  * transfer there.
  */
 function holdsAmong(
-  homes: readonly Side[],
+  homes: readonly UnitRow[],
   records: Uint32Array,
   at: number,
   ownUnit: number,
-): Side[] {
+): UnitRow[] {
   const fits = (row: Uint32Array, word: number): boolean =>
     isZero(records, at + word) || equal(records, at + word, row, word);
   const holds = homes.filter(
@@ -90,9 +90,9 @@ function holdsAmong(
 }
 
 /** Merges the units' responses about where some transfer ids are stored. */
-class Located {
+class IdLocations {
   readonly #words: Uint32Array;
-  readonly #burntIn = new Map<number, number[]>();
+  readonly #failedIn = new Map<number, number[]>();
   /**
    * Whether units have reported different originating units for an id: the id is reused, or its
    * transfer is in progress.
@@ -111,7 +111,7 @@ class Located {
     for (const [i, word] of answer.entries()) {
       const known = this.#words[i]!;
       if ((word & LOCATED_FAILED) !== 0)
-        this.#burntIn.set(i, [...this.failedIdsIn(i), word & UNIT]);
+        this.#failedIn.set(i, [...this.failedIdsIn(i), word & UNIT]);
       this.isDisputed ||= this.isKnown(i) && word !== 0 && word < LOCATED_FAILED && word !== known;
       const isBetter = word < LOCATED_FAILED || (known & LOCATED_FAILED && word & LOCATED_ARCHIVED);
       if (known === 0 || (word !== 0 && isBetter)) this.#words[i] = word;
@@ -129,6 +129,6 @@ class Located {
   }
 
   failedIdsIn(i: number): readonly number[] {
-    return this.#burntIn.get(i) ?? [];
+    return this.#failedIn.get(i) ?? [];
   }
 }

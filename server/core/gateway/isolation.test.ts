@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { doubtOf, doubtStatus } from '../../../ledger/doubt.ts';
 import { EVENTS_PER_REQUEST_MAX, SubBatchFlag } from '../../../ledger/layout.ts';
 import {
   AccountBit,
@@ -11,11 +10,12 @@ import {
   transferOf,
   U128_MAX,
 } from '../../../ledger/model/fields.ts';
+import { provisionalOf, provisionalStatus } from '../../../ledger/provisional-refusal.ts';
 import { AccountStatus, InternalStatus, TransferStatus } from '../../../ledger/status.ts';
 import type { Result } from '../../../ledger/testing/commands.ts';
 import { packTransfers } from '../../../ledger/testing/records.ts';
 import { accountIn } from '../../../ledger/testing/slots.ts';
-import { TURNS_STALLED_MS, UNDECIDED_MS_MAX } from '../limits.ts';
+import { PRIORITY_STALLED_MS, UNDECIDED_MS_MAX } from '../limits.ts';
 import { SubBatchPacker } from './sub-batch-packer.ts';
 import { BareCluster, type Call } from './testing/bare-cluster.ts';
 
@@ -472,7 +472,7 @@ describe('a busy account', () => {
     const { cluster, book, stall } = setUp();
     book(pay(bank, a, 1_000_000n));
     stall(pay(c, b, 1n));
-    cluster.run(TURNS_STALLED_MS + 100);
+    cluster.run(PRIORITY_STALLED_MS + 100);
     let call: Call | null = null;
     const startMs = cluster.nowMs;
     keepBusy(cluster, payment, () => {
@@ -490,7 +490,7 @@ describe('a busy account', () => {
     const paying = cluster.send([pay(a, e, 1n)]);
     cluster.run(100);
     const sweeping = cluster.send([sweep(c, bank)]);
-    cluster.run(TURNS_STALLED_MS + 100);
+    cluster.run(PRIORITY_STALLED_MS + 100);
     cluster.down.delete(3);
     cluster.runUntil(() => paying.results !== null);
     let call: Call | null = null;
@@ -512,7 +512,7 @@ describe('a busy account', () => {
       stall(pay(account, b, 1n));
       cluster.run(100);
       cluster.send([block(account)]);
-      cluster.run(TURNS_STALLED_MS + 100);
+      cluster.run(PRIORITY_STALLED_MS + 100);
     }
     const startMs = cluster.nowMs;
     expect(book(pay(a, e, 1n), pay(c, e, 1n))).toEqual(['created', 'created']);
@@ -523,7 +523,7 @@ describe('a busy account', () => {
     const { cluster, book, stall } = setUp();
     stall(pay(a, b, 1n));
     cluster.send([sweep(a, c)]);
-    cluster.run(TURNS_STALLED_MS + 100);
+    cluster.run(PRIORITY_STALLED_MS + 100);
     const startMs = cluster.nowMs;
     expect(book(pay(a, e, 1n))).toEqual(['created']);
     expect(cluster.nowMs - startMs).toBeLessThan(100);
@@ -593,7 +593,7 @@ describe('a chain over units', () => {
     const { cluster } = setUp();
     const records = packTransfers([pay(a, c, 1n)]);
     const packer = new SubBatchPacker(cluster.context.slab, 'transfers', records, 1);
-    const doubt = doubtOf(doubtStatus(unit, status), member);
+    const doubt = provisionalOf(provisionalStatus(unit, status), member);
     const { words } = cluster.of(1).commit(packer.pack([0], SubBatchFlag.overUnits, doubt));
     expect([words[0], cluster.of(1).plain.openCrossingCount]).toEqual([
       InternalStatus.gives_way,

@@ -1,4 +1,3 @@
-import { isUnnamed } from '../../../ledger/doubt.ts';
 import {
   AccountWord,
   PendingState,
@@ -8,6 +7,7 @@ import {
   TransferRowWord,
   TransferWord,
 } from '../../../ledger/layout.ts';
+import { omitsAccount } from '../../../ledger/provisional-refusal.ts';
 import { otherUnitOf, resolves, rowKindOf } from '../../../ledger/row-kind.ts';
 import { creditHome, debitHome, isSpreadId } from '../../../ledger/spread.ts';
 import { sameId } from '../books/row.ts';
@@ -24,18 +24,18 @@ import { WaitingRead } from './waiting-read.ts';
 /**
  * The row for each id of a lookup, by the id's index in the request. Undefined if it was not found.
  */
-type Found = (Uint32Array | undefined)[];
+type RowsById = (Uint32Array | undefined)[];
 
 /**
  * The row that one unit stores for a transfer id. A cross-unit transfer has a row in each of its
  * two units.
  */
-export interface Side {
+export interface UnitRow {
   readonly unit: number;
   readonly row: Uint32Array;
 }
 
-type SidesById = readonly (readonly Side[])[];
+type SidesById = readonly (readonly UnitRow[])[];
 
 const PENDING_ID = TransferWord.pendingId;
 
@@ -49,15 +49,15 @@ export class AccountLookup implements RequestHandle {
   constructor(context: ReadContext, ids: Uint32Array, count: number, done: GatewayDone) {
     const all = Array.from({ length: count }, (_, i) => i);
     const byUnit = Map.groupBy(all, (i) => context.unitOf(ids, i * 4));
-    const found: Found = new Array(count).fill(undefined);
-    const parts: Found[] = [];
+    const found: RowsById = new Array(count).fill(undefined);
+    const parts: RowsById[] = [];
     let waiting = 0;
-    const ask = (unit: number, positions: readonly number[], into: Found) => {
-      const asked = pickIds(ids, positions);
+    const ask = (unit: number, positions: readonly number[], into: RowsById) => {
+      const picked = pickIds(ids, positions);
       waiting += 1;
       this.#sent.push(
-        context.router.request(unit, RequestKind.lookupAccounts, asked, (_outcome, accounts) => {
-          place(into, positions, ids, accounts, RECORD_WORDS);
+        context.router.request(unit, RequestKind.lookupAccounts, picked, (_outcome, accounts) => {
+          storeRows(into, positions, ids, accounts, RECORD_WORDS);
           waiting -= 1;
           if (waiting > 0) return;
           for (const part of parts) addParts(found, part);
@@ -69,7 +69,7 @@ export class AccountLookup implements RequestHandle {
     const spread = [...byUnit.values()].flat().filter((i) => isSpreadId(ids, i * 4));
     if (spread.length === 0) return;
     for (const unit of unitsOfParts(context)) {
-      const part: Found = [];
+      const part: RowsById = [];
       parts.push(part);
       ask(unit, spread, part);
     }
@@ -90,7 +90,7 @@ export class TransferLookup implements RequestHandle {
 
   constructor(context: ReadContext, ids: Uint32Array, count: number, done: GatewayDone) {
     this.#sent = findSides(context, ids, count, (sides, archived) => {
-      const found = sides.map((own, i) => homeOf(own) ?? outlivingOf(own, archived[i]!));
+      const found = sides.map((own, i) => homeOf(own) ?? unarchivedOf(own, archived[i]!));
       done(errorOf(found, archived), join(found, TRANSFER_ROW_WORDS));
     });
   }
@@ -112,8 +112,8 @@ export class TransferLookup implements RequestHandle {
 export class AgreedTransferLookup implements RequestHandle {
   readonly #context: ReadContext;
   readonly #ids: Uint32Array;
-  readonly #found: Found;
-  readonly #archived: (readonly Side[])[] = [];
+  readonly #found: RowsById;
+  readonly #archived: (readonly UnitRow[])[] = [];
   readonly #done: GatewayDone;
   #sent: RequestHandle;
   /** Indexes of the ids that the credit unit has booked and the debit unit has not. */
@@ -159,7 +159,7 @@ export class AgreedTransferLookup implements RequestHandle {
         const post = sides.find(({ row }) => isFar(row) && resolves(row))?.row;
         this.#found[position] = home === undefined ? ahead : withFarState(home, sides);
         this.#archived[position] = archived[i]!;
-        if (ahead !== undefined && ahead !== outlivingOf(sides, archived[i]!))
+        if (ahead !== undefined && ahead !== unarchivedOf(sides, archived[i]!))
           unsettled.push(position);
         else if (post !== undefined && home === undefined)
           open.push({ position, pendingId: post.subarray(PENDING_ID, PENDING_ID + 4) });
@@ -211,7 +211,7 @@ export class AgreedTransferLookup implements RequestHandle {
 function unitsOfTransfers(context: ReadContext, records: Uint32Array): readonly number[] {
   const units = new Set<number>();
   for (let at = 0; at < records.length; at += RECORD_WORDS) {
-    if (isUnnamed(records, at)) return context.units();
+    if (omitsAccount(records, at)) return context.units();
     units.add(context.unitOf(records, debitHome(records, at)));
     units.add(context.unitOf(records, creditHome(records, at)));
   }
@@ -257,8 +257,8 @@ function sidesIn(
   answers: readonly Uint32Array[],
   ids: Uint32Array,
   count: number,
-): Side[][] {
-  const sides = Array.from({ length: count }, (): Side[] => []);
+): UnitRow[][] {
+  const sides = Array.from({ length: count }, (): UnitRow[] => []);
   answers.forEach((rows, i) => {
     for (let position = 0, at = 0; position < count && at < rows.length; position += 1) {
       if (!sameId(rows, at, ids, position * 4)) continue;
@@ -272,7 +272,7 @@ function sidesIn(
 /**
  * Returns the rows that contain a debit side, which is one for each distinct transfer with the id.
  */
-export function homesOf(sides: readonly Side[]): Side[] {
+export function homesOf(sides: readonly UnitRow[]): UnitRow[] {
   return sides.filter(({ row }) => rowKindOf(row) <= RowKind.debitSide);
 }
 
@@ -281,7 +281,7 @@ export function homesOf(sides: readonly Side[]): Side[] {
  * can each book a transfer with the same id, and the choice must not depend on which unit answers
  * first.
  */
-function homeOf(sides: readonly Side[]): Uint32Array | undefined {
+function homeOf(sides: readonly UnitRow[]): Uint32Array | undefined {
   let first: Uint32Array | undefined;
   for (const { row } of sides) {
     if (isFar(row)) continue;
@@ -294,11 +294,14 @@ function homeOf(sides: readonly Side[]): Uint32Array | undefined {
  * Returns the credit row of a cross-unit transfer whose debit row is archived, or undefined. The
  * archive horizon can fall between the two rows.
  */
-function outlivingOf(sides: readonly Side[], archived: readonly Side[]): Uint32Array | undefined {
+function unarchivedOf(
+  sides: readonly UnitRow[],
+  archived: readonly UnitRow[],
+): Uint32Array | undefined {
   return sides.find(({ row }) => isFar(row) && !resolves(row) && otherSideOf(row, archived))?.row;
 }
 
-function errorOf(found: Readonly<Found>, archived: SidesById): ArchivedError | null {
+function errorOf(found: Readonly<RowsById>, archived: SidesById): ArchivedError | null {
   const positions = [...found.keys()].filter((i) => !found[i] && archived[i]!.length > 0);
   if (positions.length === 0) return null;
   return new ArchivedError(rowTimestampOf(archived[positions[0]!]![0]!.row), positions);
@@ -308,7 +311,7 @@ function errorOf(found: Readonly<Found>, archived: SidesById): ArchivedError | n
  * Whether this is the credit row of a cross-unit transfer, other than a post or void, whose debit
  * unit has not booked it yet.
  */
-function isAheadOfHome({ row }: Side, sides: readonly Side[]): boolean {
+function isAheadOfHome({ row }: UnitRow, sides: readonly UnitRow[]): boolean {
   return isFar(row) && !resolves(row) && otherSideOf(row, sides) === undefined;
 }
 
@@ -316,7 +319,7 @@ function isAheadOfHome({ row }: Side, sides: readonly Side[]): boolean {
  * Returns a pending transfer's debit row with the credit unit's state, if that unit has already
  * booked the post or void.
  */
-function withFarState(home: Uint32Array, sides: readonly Side[]): Uint32Array {
+function withFarState(home: Uint32Array, sides: readonly UnitRow[]): Uint32Array {
   const { pendingState } = TransferRowWord;
   if (home[pendingState] !== PendingState.pending) return home;
   const far = otherSideOf(home, sides);
@@ -325,7 +328,7 @@ function withFarState(home: Uint32Array, sides: readonly Side[]): Uint32Array {
     : home;
 }
 
-function otherSideOf(row: Uint32Array, sides: readonly Side[]): Uint32Array | undefined {
+function otherSideOf(row: Uint32Array, sides: readonly UnitRow[]): Uint32Array | undefined {
   return sides.find(({ unit }) => unit === otherUnitOf(row))?.row;
 }
 
@@ -366,7 +369,7 @@ export function addSpreadParts(
  * Adds one unit's parts of spread (sharded) accounts to the sums in `found`. An account that its
  * owning unit does not have stays not found.
  */
-function addParts(found: Found, parts: Found): void {
+function addParts(found: RowsById, parts: RowsById): void {
   const { debitsPending } = AccountWord;
   parts.forEach((part, position) => {
     const sum = found[position]?.slice();
@@ -388,8 +391,8 @@ function pickIds(ids: Uint32Array, positions: readonly number[]): Uint32Array {
  * Stores a unit's rows in `found`, at the indexes of their ids. Each row begins with its id, and
  * the rows are in the order of `positions`, without the ids that were not found.
  */
-function place(
-  found: Found,
+function storeRows(
+  found: RowsById,
   positions: readonly number[],
   ids: Uint32Array,
   rows: Uint32Array,
@@ -404,7 +407,7 @@ function place(
   }
 }
 
-function join(found: Readonly<Found>, rowWords: number): Uint32Array {
+function join(found: Readonly<RowsById>, rowWords: number): Uint32Array {
   const rows = found.filter((row) => row !== undefined);
   const words = new Uint32Array(rows.length * rowWords);
   rows.forEach((row, i) => {

@@ -1,5 +1,5 @@
-import { isUnnamed } from '../../../ledger/doubt.ts';
 import { RECORD_WORDS, TRANSFER_ROW_WORDS, TransferWord } from '../../../ledger/layout.ts';
+import { omitsAccount } from '../../../ledger/provisional-refusal.ts';
 import { creditHome, debitHome } from '../../../ledger/spread.ts';
 import { copy, isZero } from '../../../ledger/u128.ts';
 import { sameId } from '../books/row.ts';
@@ -17,7 +17,7 @@ const { debitAccountId, creditAccountId, id, pendingId } = TransferWord;
  * creates or a unit has.
  *
  * - If no unit has the pending transfer, the event stays as it is, and the units then search for it
- *   together (ledger/doubt.ts).
+ *   together (ledger/provisional-refusal.ts).
  * - Older rules recorded a failed id only in the chain's first unit. So an event also stays as it
  *   is if its id has failed only in units that it would no longer reach, unless it is in
  *   `searched`.
@@ -33,16 +33,16 @@ export function nameAccounts(
   records: Uint32Array,
   events: readonly number[],
   searched: ReadonlySet<number> | null,
-  keep: (asked: RequestHandle) => void,
+  keep: (sent: RequestHandle) => void,
   done: (early: readonly number[], ambiguous: readonly number[]) => void,
 ): void {
   nameByChains(records, events);
-  const unnamed = events.filter((event) => isUnnamed(records, event * RECORD_WORDS));
+  const unnamed = events.filter((event) => omitsAccount(records, event * RECORD_WORDS));
   if (unnamed.length === 0) {
     done([], []);
     return;
   }
-  const asked = findHomes(context, records, unnamed, (homes) => {
+  const sent = findHomes(context, records, unnamed, (homes) => {
     const ids = new Uint32Array(unnamed.length * 4);
     unnamed.forEach((event, i) => {
       copy(records, event * RECORD_WORDS + pendingId, ids, i * 4);
@@ -52,16 +52,16 @@ export function nameAccounts(
       let from = 0;
       for (const [i, event] of unnamed.entries()) {
         const { failedIdsIn, isPendingKnown, holds } = homes[i]!;
-        const burnt = searched?.has(event) === true ? [] : failedIdsIn;
+        const failedIn = searched?.has(event) === true ? [] : failedIdsIn;
         if (from === rows.length || !sameId(rows, from, ids, i * 4)) {
-          if (burnt.length === 0 && isPendingKnown) early.push(event);
+          if (failedIn.length === 0 && isPendingKnown) early.push(event);
           continue;
         }
         const hold = holds[0]?.row ?? rows.subarray(from);
         const units = [debitHome(hold, 0), creditHome(hold, 0)].map((at) =>
           context.unitOf(hold, at),
         );
-        const isKnown = burnt.length === 0 || burnt.some((unit) => units.includes(unit));
+        const isKnown = failedIn.length === 0 || failedIn.some((unit) => units.includes(unit));
         if (isKnown && holds.length < 2) name(records, event, hold, 0);
         from += TRANSFER_ROW_WORDS;
       }
@@ -80,7 +80,7 @@ export function nameAccounts(
       lookUp(found);
     });
   });
-  for (const one of asked) keep(one);
+  for (const one of sent) keep(one);
 }
 
 /**
@@ -92,7 +92,7 @@ function nameByChains(records: Uint32Array, events: readonly number[]): void {
   const made = new Map<string, number>();
   for (const event of events) {
     const at = event * RECORD_WORDS;
-    const pending = isUnnamed(records, event * RECORD_WORDS)
+    const pending = omitsAccount(records, event * RECORD_WORDS)
       ? made.get(idAt(at + pendingId))
       : undefined;
     if (pending !== undefined) name(records, event, records, pending);

@@ -29,7 +29,7 @@ export interface StoredNote {
   readonly note: Uint32Array;
 }
 
-type Found = (error: EvenkeelError | null, notes: readonly StoredNote[]) => void;
+type NotesFound = (error: EvenkeelError | null, notes: readonly StoredNote[]) => void;
 
 /**
  * Whether a transfer row can have a note to show: its own or, for a post or void, that of its
@@ -46,7 +46,7 @@ export function mayShowNote(row: Uint32Array): boolean {
 export function findNotes(
   context: ReadContext,
   records: readonly Uint32Array[],
-  done: Found,
+  done: NotesFound,
 ): RequestHandle {
   const waiting = waitForNotes(context, done);
   search(context, waiting, records, done);
@@ -65,7 +65,7 @@ export function readNotes(
   const waiting = waitForNotes(context, done);
   withHolds(context, waiting, rows, (owners) => {
     const noted = owners.filter((owner) => isNoted(owner, 0));
-    const answer: Found = (error, found) => {
+    const answer: NotesFound = (error, found) => {
       let next = 0;
       const noteOf = (owner: Uint32Array) => {
         if (isNoted(owner, 0)) return found[next++]!.note;
@@ -90,7 +90,7 @@ export function findOldNotes(
   context: ReadContext,
   ids: Uint32Array,
   through: bigint,
-  done: Found,
+  done: NotesFound,
 ): RequestHandle {
   const found: StoredNote[] = [];
   const waiting = new Map<number, WaitingRead>();
@@ -169,7 +169,7 @@ function search(
   context: ReadContext,
   waiting: WaitingRead,
   records: readonly Uint32Array[],
-  done: Found,
+  done: NotesFound,
 ): void {
   const found: StoredNote[] = [];
   const likely = records.map((record) => {

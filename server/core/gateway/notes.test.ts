@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { doubtOf } from '../../../ledger/doubt.ts';
 import {
   RuleVersion,
   SubBatchFlag,
@@ -8,6 +7,7 @@ import {
   TransferWord,
 } from '../../../ledger/layout.ts';
 import { contentOf, isErased } from '../../../ledger/note.ts';
+import { provisionalOf } from '../../../ledger/provisional-refusal.ts';
 import { isTransfer } from '../../../ledger/row-kind.ts';
 import { CREATED, InternalStatus, TransferStatus as S } from '../../../ledger/status.ts';
 import { packNote, unpackNotes } from '../../../ledger/testing/notes.ts';
@@ -325,7 +325,7 @@ describe('in entries of older rules', () => {
       transferOf({ id: 2n, debit: A, credit: B, flags: noted }),
     ];
     // The gateway sends the chain again by way of unit 2, and it goes round to be refused.
-    const doubt = doubtOf(units.begin(1, events)[1]!.status, 1);
+    const doubt = provisionalOf(units.begin(1, events)[1]!.status, 1);
     const flags = SubBatchFlag.overUnits | SubBatchFlag.hints;
     const body = concat([packTransfers(events), Uint32Array.of(0, doubt, 0, 0)]);
     const header = Uint32Array.of((flags << 16) | SubBatchKind.createTransfers, 2, body.length, 0);

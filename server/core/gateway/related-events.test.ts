@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { RECORD_WORDS, TransferFlag, TransferWord } from '../../../ledger/layout.ts';
-import { markRelated, Shared } from './related-events.ts';
+import { markRelated, SharedId } from './related-events.ts';
 
 type Transfer = readonly [id: number, debit: number, credit: number, flags?: number];
 
@@ -32,9 +32,9 @@ describe('related events', () => {
           const others = round.filter((_, k) => k !== i);
           const accounts = others.flatMap(([, ...both]) => both);
           const shared =
-            (others.some(([otherId]) => otherId === id) ? Shared.id : 0) |
-            (accounts.includes(debit) ? Shared.debit : 0) |
-            (accounts.includes(credit) ? Shared.credit : 0);
+            (others.some(([otherId]) => otherId === id) ? SharedId.id : 0) |
+            (accounts.includes(debit) ? SharedId.debit : 0) |
+            (accounts.includes(credit) ? SharedId.credit : 0);
           expect(marks[i]! & shared).toBe(shared);
         }
       }),
@@ -55,7 +55,7 @@ describe('related events', () => {
           [2, 0, 0, flags],
           [3, 15, 16],
         ]),
-      ).toEqual([Shared.all, Shared.all, Shared.all]);
+      ).toEqual([SharedId.all, SharedId.all, SharedId.all]);
     }
   });
 });

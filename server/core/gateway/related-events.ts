@@ -21,11 +21,11 @@ const COUNTERS_PER_WORD = 16;
  * Bits that say which of a transfer's ids (debit account, credit account, its own id) another
  * transfer of the request may also use.
  */
-export const Shared = { debit: 1, credit: 2, id: 4, all: 7 } as const;
+export const SharedId = { debit: 1, credit: 2, id: 4, all: 7 } as const;
 
 /**
  * Finds the transfers of a request that may share their id or an account with another one, and
- * returns their number. It writes `Shared` bits into `marks`, one word for each transfer from
+ * returns their number. It writes `SharedId` bits into `marks`, one word for each transfer from
  * `first` on. Such transfers are usually few, and a counting Bloom filter finds them much faster
  * than hash tables of all ids. A post or void may omit its accounts, so it causes all transfers to
  * be marked. `ints` allocates zeroed memory.
@@ -40,7 +40,7 @@ export function markRelated(
   const shift = Math.clz32(span * COUNTERS_PER_TRANSFER - 1);
   const counters = ints((1 << (32 - shift)) / COUNTERS_PER_WORD);
   for (let i = 0, at = first * RECORD_WORDS; i < span; i += 1, at += RECORD_WORDS) {
-    if (resolves(records, at)) return marks.fill(Shared.all).length;
+    if (resolves(records, at)) return marks.fill(SharedId.all).length;
     hit(counters, hash(records, at + W.id) >>> shift);
     hit(counters, hash(records, at + W.debitAccountId) >>> shift);
     hit(counters, hash(records, at + W.creditAccountId) >>> shift);
@@ -48,9 +48,9 @@ export function markRelated(
   let marked = 0;
   for (let i = 0, at = first * RECORD_WORDS; i < span; i += 1, at += RECORD_WORDS) {
     const mark =
-      (twice(counters, hash(records, at + W.id) >>> shift) * Shared.id) |
-      (twice(counters, hash(records, at + W.debitAccountId) >>> shift) * Shared.debit) |
-      (twice(counters, hash(records, at + W.creditAccountId) >>> shift) * Shared.credit);
+      (twice(counters, hash(records, at + W.id) >>> shift) * SharedId.id) |
+      (twice(counters, hash(records, at + W.debitAccountId) >>> shift) * SharedId.debit) |
+      (twice(counters, hash(records, at + W.creditAccountId) >>> shift) * SharedId.credit);
     marks[i] = mark;
     marked += Math.min(1, mark);
   }
@@ -58,7 +58,7 @@ export function markRelated(
 }
 
 /**
- * Clears the `Shared` marks of accounts whose transfers all reach the account's unit in one
+ * Clears the `SharedId` marks of accounts whose transfers all reach the account's unit in one
  * sub-batch, which keeps their order anyway. Returns the number of transfers still marked. Valid
  * only on a request's first attempt. An account stays marked if a cross-unit transfer credits it,
  * or if one of its transfers may have to wait because of a shared id. If any marked transfer is not
@@ -79,7 +79,7 @@ export function unmarkLocal(
     if (!isOrdinary) return marks.length;
     const debit = at + W.debitAccountId;
     const credit = at + W.creditAccountId;
-    const mayWait = (marks[i]! & Shared.id) !== 0;
+    const mayWait = (marks[i]! & SharedId.id) !== 0;
     if (mayWait) hit(counters, hash(records, debit) >>> shift);
     if (mayWait || unitOf(records, debit) !== unitOf(records, credit))
       hit(counters, hash(records, credit) >>> shift);
@@ -88,9 +88,9 @@ export function unmarkLocal(
   for (let i = 0, at = 0; i < marks.length; i += 1, at += RECORD_WORDS) {
     if (marks[i] === 0) continue;
     marks[i]! &=
-      Shared.id |
-      (once(counters, hash(records, at + W.debitAccountId) >>> shift) * Shared.debit) |
-      (once(counters, hash(records, at + W.creditAccountId) >>> shift) * Shared.credit);
+      SharedId.id |
+      (once(counters, hash(records, at + W.debitAccountId) >>> shift) * SharedId.debit) |
+      (once(counters, hash(records, at + W.creditAccountId) >>> shift) * SharedId.credit);
     marked += Math.min(1, marks[i]!);
   }
   return marked;

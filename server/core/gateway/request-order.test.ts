@@ -43,7 +43,7 @@ it('orders a fresh request exactly as any other', () => {
       const routing = new Routing(context, 'transfers', records);
       return Array.from({ length: count }, (_, i) => {
         const goes = order.add(i, i + 1, routing.unitOf(i, i + 1, undefined), false);
-        return `${goes} ${order.earlierOf(i)}`;
+        return `${goes} ${order.hintsOf(i)}`;
       }).join();
     });
     expect(fresh).toBe(other);

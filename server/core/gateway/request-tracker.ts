@@ -2,7 +2,7 @@ import { invariant } from '../../../consensus/invariant.ts';
 import type { EvenkeelError } from '../error.ts';
 import { GATEWAY_BYTES_MAX, GATEWAY_REQUESTS_MAX } from '../limits.ts';
 import type { Done, RequestHandle } from './api.ts';
-import { countEnded, hasResult } from './bundle.ts';
+import { countEnded, hasResult } from './coalescing.ts';
 import type { OpenRequests } from './open-requests.ts';
 
 type Outcome = keyof RequestTracker['ends'];

@@ -3,21 +3,21 @@ import {
   IN_FLIGHT_MS_MAX,
   IN_FLIGHT_MS_MIN,
   IN_FLIGHT_WAITED_SHARE,
+  PRIORITY_PAUSE_MS_MAX,
+  PRIORITY_STALLED_MS,
   PROMPT_ROUNDS_MAX,
   ROUND_SENDS_PER_RESULT,
   ROUND_SIZE_MIN,
-  TURN_PAUSE_MS_MAX,
-  TURNS_STALLED_MS,
   UNDECIDED_MS_MAX,
 } from '../limits.ts';
-import type { Attempts } from './attempts.ts';
+import type { RetryState } from './retry-state.ts';
 
 /**
  * The retry policy of one write request: how many items (single events or whole chains) each round
  * sends, and whether the next round begins at once, after an exponential backoff, or never.
  */
 export class RoundSchedule {
-  readonly #retries: Attempts;
+  readonly #retries: RetryState;
   /**
    * Remaining budget of sends, in items. At 0, rounds shrink to ROUND_SIZE_MIN. Items that each
    * depend on the one before need a round each, and resending all the rest would be quadratic.
@@ -30,7 +30,7 @@ export class RoundSchedule {
   /** Whether the current round sends only the first unfinished item. */
   #isSolo = false;
 
-  constructor(retries: Attempts, items: number, nowMs: number) {
+  constructor(retries: RetryState, items: number, nowMs: number) {
     this.#retries = retries;
     this.#sendBudget = items * ROUND_SENDS_PER_RESULT;
     this.#lastProgressMs = nowMs;
@@ -72,9 +72,9 @@ export class RoundSchedule {
     const doubled = Math.min(IN_FLIGHT_MS_MAX, IN_FLIGHT_MS_MIN * 2 ** (this.#idleRounds - 1));
     // A request that may hold an account's priority pauses briefly, because others wait for it. One
     // that has yielded costs 3 log entries and an audit record per attempt, so it pauses longer.
-    const mayHavePriority = this.#retries.waitsInFirstUnit && waitedMs < TURNS_STALLED_MS;
+    const mayHavePriority = this.#retries.waitsInFirstUnit && waitedMs < PRIORITY_STALLED_MS;
     const pauseMs = mayHavePriority
-      ? Math.min(doubled, TURN_PAUSE_MS_MAX)
+      ? Math.min(doubled, PRIORITY_PAUSE_MS_MAX)
       : Math.max(doubled, waitedMs * IN_FLIGHT_WAITED_SHARE);
     // Up to 50 % of jitter keeps two requests that yield to each other from colliding for ever.
     return pauseMs * (1 + random / 2 ** 33);

@@ -1,6 +1,6 @@
-import { doomedUnitAfter } from '../../../ledger/crossings/chain-route.ts';
-import { isUnnamed } from '../../../ledger/doubt.ts';
+import { confirmingUnitAfter } from '../../../ledger/crossings/chain-route.ts';
 import { AccountWord, RECORD_WORDS, TransferFlag, TransferWord } from '../../../ledger/layout.ts';
+import { omitsAccount } from '../../../ledger/provisional-refusal.ts';
 import { creditHome, debitHome, isSpreadId } from '../../../ledger/spread.ts';
 import { isHighHalfMax, isZero } from '../../../ledger/u128.ts';
 import { sameId } from '../books/row.ts';
@@ -23,7 +23,7 @@ export type EventKind = 'accounts' | 'transfers';
 export const NO_UNIT = 0;
 
 /** What earlier attempts have revealed about the route of a transfer or chain. */
-export interface Found {
+export interface RouteFindings {
   /**
    * Whether the accounts that its posts and voids omit have been looked up, and filled in where
    * possible.
@@ -32,7 +32,7 @@ export interface Found {
   /** Whether a unit has reported that the chain spans units, which its records did not show. */
   crosses: boolean;
   /**
-   * The packed provisional refusal (ledger/doubt.ts) that the next attempt must confirm in all
+   * The packed provisional refusal (ledger/provisional-refusal.ts) that the next attempt must confirm in all
    * units concerned, or 0.
    */
   provisional: number;
@@ -63,12 +63,12 @@ export class Routing {
    * Returns the unit for the single event or chain from index `start` up to `end`, and sets
    * `isOverUnits`. Returns NO_UNIT if accounts that a post or void omits must be looked up first.
    */
-  unitOf(start: number, end: number, found: Readonly<Found> | undefined): number {
+  unitOf(start: number, end: number, found: Readonly<RouteFindings> | undefined): number {
     const provisional = found?.provisional ?? 0;
     this.isOverUnits = provisional !== 0;
     if (provisional !== 0) {
       const records = { words: this.#records, at: start * RECORD_WORDS, stride: RECORD_WORDS };
-      return doomedUnitAfter(NO_UNIT, records, provisional, {
+      return confirmingUnitAfter(NO_UNIT, records, provisional, {
         ownerOf: (words, at) => this.#context.unitOf(words, at),
         slots: this.#context.units(),
       });
@@ -76,7 +76,7 @@ export class Routing {
     return isLinked(this.#records, start) ? this.#ofChain(start, end, found) : this.#homeOf(start);
   }
 
-  #ofChain(start: number, end: number, found: Readonly<Found> | undefined): number {
+  #ofChain(start: number, end: number, found: Readonly<RouteFindings> | undefined): number {
     let unit = NO_UNIT;
     let crosses = found?.crosses === true;
     for (let event = start; event < end; event += 1) {
@@ -152,7 +152,7 @@ export class Routing {
 
   #hasUnnamed(start: number, end: number): boolean {
     for (let event = start; event < end; event += 1) {
-      if (isUnnamed(this.#records, event * RECORD_WORDS)) return true;
+      if (omitsAccount(this.#records, event * RECORD_WORDS)) return true;
     }
     return false;
   }

@@ -1,7 +1,7 @@
 import { AccountWord, RECORD_WORDS } from '../../../ledger/layout.ts';
 import { isZero } from '../../../ledger/u128.ts';
 import { NO_RIGHTS } from '../access/rights.ts';
-import type { IsInside } from '../access/scope.ts';
+import type { IsInScope } from '../access/scope.ts';
 import type { EvenkeelError } from '../error.ts';
 import { READ_ROWS_MAX } from '../limits.ts';
 import { concat } from '../words.ts';
@@ -14,14 +14,14 @@ import type { LedgerGateway, RequestHandle } from './api.ts';
  */
 export class ScopeSearch implements RequestHandle {
   readonly #gateway: Pick<LedgerGateway, 'lookupAccounts'>;
-  readonly #isInsideHere: IsInside;
+  readonly #isInsideHere: IsInScope;
   readonly #fail: (error: EvenkeelError) => void;
   readonly #found = new Map<string, Uint32Array>();
   readonly #handles: RequestHandle[] = [];
 
   constructor(
     gateway: Pick<LedgerGateway, 'lookupAccounts'>,
-    isInsideHere: IsInside,
+    isInsideHere: IsInScope,
     fail: (error: EvenkeelError) => void,
   ) {
     this.#gateway = gateway;
@@ -33,7 +33,7 @@ export class ScopeSearch implements RequestHandle {
    * Whether the account is within the scope. After `find` has covered the id, null means that the
    * account does not exist.
    */
-  readonly isInside: IsInside = (scope, ids, at) => {
+  readonly isInside: IsInScope = (scope, ids, at) => {
     const here = this.#isInsideHere(scope, ids, at) ?? null;
     const found = here === null ? this.#found.get(keyOf(ids, at)) : undefined;
     return found === undefined ? here : scope.hasAccount(found, 0);
@@ -43,8 +43,8 @@ export class ScopeSearch implements RequestHandle {
    * Looks up the accounts whose ids are at these word offsets, unless this server knows them. Then
    * calls `then`, possibly at once.
    */
-  find(words: Uint32Array, places: readonly number[], then: () => void): void {
-    const unknown = places.filter(
+  find(words: Uint32Array, offsets: readonly number[], then: () => void): void {
+    const unknown = offsets.filter(
       (at) =>
         !isZero(words, at) && typeof this.#isInsideHere(NO_RIGHTS.reads, words, at) !== 'boolean',
     );

@@ -7,7 +7,7 @@ import {
 } from '../../../ledger/layout.ts';
 import { isZero } from '../../../ledger/u128.ts';
 import { mayBeBarred, type Rights } from '../access/rights.ts';
-import type { IsInside, Scope } from '../access/scope.ts';
+import type { IsInScope, Scope } from '../access/scope.ts';
 import { sameId } from '../books/row.ts';
 import { EvenkeelError } from '../error.ts';
 import { SCOPED_PAGES_MAX } from '../limits.ts';
@@ -20,7 +20,7 @@ import type {
 } from '../reads/query.ts';
 import { concat } from '../words.ts';
 import {
-  type BundleProgress,
+  type EarlyResults,
   type GatewayDone,
   type LedgerGateway,
   NO_TOKEN,
@@ -63,11 +63,11 @@ const SIDES = [TransferWord.debitAccountId, TransferWord.creditAccountId] as con
  */
 export class ScopedGateway implements LedgerGateway {
   readonly #gateway: LedgerGateway;
-  readonly #isInside: IsInside;
+  readonly #isInside: IsInScope;
   readonly #name: string;
   readonly #rights: Rights;
 
-  constructor(gateway: LedgerGateway, isInside: IsInside, name: string, rights: Rights) {
+  constructor(gateway: LedgerGateway, isInside: IsInScope, name: string, rights: Rights) {
     this.#gateway = gateway;
     this.#isInside = isInside;
     this.#name = name;
@@ -118,7 +118,7 @@ export class ScopedGateway implements LedgerGateway {
     count: number,
     balances: boolean,
     done: GatewayDone,
-    bundle?: BundleProgress,
+    progress?: EarlyResults,
     messages = 1,
   ): RequestHandle {
     if (balances && !this.#rights.roles.has('reader')) {
@@ -128,7 +128,7 @@ export class ScopedGateway implements LedgerGateway {
     if (lacking !== null)
       return refused(done, this.#denied(`transfers[${lacking.event}].flags`, lacking.what));
     const book = () =>
-      this.#gateway.createTransfers(records, count, balances, done, bundle, messages);
+      this.#gateway.createTransfers(records, count, balances, done, progress, messages);
     const create = mayBeBarred(this.#rights)
       ? () => this.#unlessBarred(records, count, done, book)
       : book;
@@ -165,15 +165,15 @@ export class ScopedGateway implements LedgerGateway {
     const events = eventsToLookUp(records, count);
     if (events.length === 0) return book();
     const search = this.#search(done);
-    const placeOf = (event: number) => event * RECORD_WORDS + TransferWord.pendingId;
-    const ids = concat(events.map((event) => records.subarray(placeOf(event), placeOf(event) + 4)));
+    const idAt = (event: number) => event * RECORD_WORDS + TransferWord.pendingId;
+    const ids = concat(events.map((event) => records.subarray(idAt(event), idAt(event) + 4)));
     const found: GatewayDone = (error, rows) => {
       // The bank's pending transfers are never archived.
       if (error !== null && !(error instanceof ArchivedError)) return done(error, NO_WORDS);
       let at = 0;
       // The rows are in the order of the events, without the ids that were not found.
       for (const event of events) {
-        if (at === rows.length || !sameId(rows, at, records, placeOf(event))) continue;
+        if (at === rows.length || !sameId(rows, at, records, idAt(event))) continue;
         if (isBarredHold(this.#rights, rows, at)) return void refuse(event);
         pinToRow(records, event * RECORD_WORDS, rows, at);
         if (isBarredTransfer(this.#rights, records, event * RECORD_WORDS))
@@ -267,8 +267,8 @@ export class ScopedGateway implements LedgerGateway {
       return;
     }
     const ids = concat(queries.map(({ accountId }) => accountId.subarray(0, 4)));
-    const places = queries.map((_, i) => i * 4);
-    search.find(ids, places, () => {
+    const offsets = queries.map((_, i) => i * 4);
+    search.find(ids, offsets, () => {
       const inside = queries.filter((_, i) => search.isInside(reads, ids, i * 4));
       then(inside.length === queries.length ? queries : inside);
     });
@@ -292,16 +292,16 @@ export class ScopedGateway implements LedgerGateway {
     // A unit returns a transfer unchecked if it has only its note, or if its server doesn't know
     // the other account yet. The page is then refilled after filtering, because a short page would
     // reveal that transfer.
-    const ask = (asked: TransferQuery, kept: readonly Uint32Array[]): void => {
+    const ask = (page: TransferQuery, kept: readonly Uint32Array[]): void => {
       const found: PageDone = (error, rows, pageToken) =>
         this.#shown(search, rows, (shown) => {
           const all = [...kept, shown];
           const isShort = shown.length < rows.length && pageToken.length > 0;
-          const limit = asked.limit - shown.length / TRANSFER_ROW_WORDS;
-          if (isShort && all.length < SCOPED_PAGES_MAX) ask({ ...asked, limit, pageToken }, all);
+          const limit = page.limit - shown.length / TRANSFER_ROW_WORDS;
+          if (isShort && all.length < SCOPED_PAGES_MAX) ask({ ...page, limit, pageToken }, all);
           else done(error, kept.length === 0 ? shown : concat(all), pageToken);
         });
-      search.add(this.#gateway.queryTransfers(asked, found));
+      search.add(this.#gateway.queryTransfers(page, found));
     };
     ask(this.#scoped(query), []);
     return search;
@@ -345,7 +345,7 @@ export class ScopedGateway implements LedgerGateway {
     records: Uint32Array,
     count: number,
     balances: boolean,
-    isInside: IsInside,
+    isInside: IsInScope,
   ): number {
     const { reads, writes, complies, roles } = this.#rights;
     const isAll = writes.isAll && (complies.isAll || !roles.has('compliance'));
@@ -365,14 +365,14 @@ export class ScopedGateway implements LedgerGateway {
    * Whether the transfer overdraws an account outside the caller's `overdrawer` scope. Only the
    * debit account has to be within it.
    */
-  #overdrawsOutside(records: Uint32Array, at: number, isInside: IsInside): boolean {
+  #overdrawsOutside(records: Uint32Array, at: number, isInside: IsInScope): boolean {
     const { overdraws } = this.#rights;
     if (overdraws.isAll || !isOverdrawing(records, at)) return false;
     if (isLendersDebit(this.#rights, records, at)) return false;
     return isInside(overdraws, records, at + TransferWord.debitAccountId) !== true;
   }
 
-  #sideDenied(records: Uint32Array, at: number, isInside: IsInside): EvenkeelError {
+  #sideDenied(records: Uint32Array, at: number, isInside: IsInScope): EvenkeelError {
     const record = at - (at % RECORD_WORDS);
     const writes = scopeOfTransfer(this.#rights, records, record);
     const side = at % RECORD_WORDS === TransferWord.debitAccountId ? 'debit' : 'credit';
@@ -401,7 +401,7 @@ function firstOutside(
   scopeOf: (at: number) => Scope,
   records: Uint32Array,
   count: number,
-  isInside: IsInside,
+  isInside: IsInScope,
 ): number {
   for (let at = 0; at < count * RECORD_WORDS; at += RECORD_WORDS) {
     const scope = scopeOf(at);

@@ -16,8 +16,8 @@ export class Slab {
       this.#buffer = new ArrayBuffer(SLAB_WORDS * 4);
       this.#usedWords = 0;
     }
-    const piece = new Uint32Array(this.#buffer, this.#usedWords * 4, words);
+    const chunk = new Uint32Array(this.#buffer, this.#usedWords * 4, words);
     this.#usedWords += words;
-    return piece;
+    return chunk;
   }
 }

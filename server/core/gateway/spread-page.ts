@@ -19,7 +19,7 @@ import {
 import { mergePages } from '../reads/merge.ts';
 import { PAGE_HEADER_WORDS, type UnitPage, unpackPage } from '../reads/page.ts';
 import { TIMESTAMP_MAX } from '../reads/source.ts';
-import { type Cursor, decodeToken } from '../reads/token.ts';
+import { decodeToken, type PageCursor } from '../reads/token.ts';
 import { concat, putU64 } from '../words.ts';
 import { NO_TOKEN, NO_WORDS, type PageDone, type RequestHandle } from './api.ts';
 import type { GatewayContext } from './context.ts';
@@ -30,7 +30,7 @@ const ROW_WORDS = TRANSFER_ROW_WORDS + BALANCES_WORDS;
 const NO_PAGE: UnitPage = { more: false, position: 0n, rows: [] };
 
 /** One unit's response about its part of a spread (sharded) account. */
-interface PartAnswer {
+interface PartResponse {
   /** The part's account record, or null if the unit has no part of the account yet. */
   readonly record: Uint32Array | null;
   /** The part's balances before the oldest row of its page. Empty if they are archived. */
@@ -40,7 +40,7 @@ interface PartAnswer {
   readonly page: UnitPage;
 }
 
-const NOTHING: PartAnswer = {
+const NOTHING: PartResponse = {
   record: null,
   before: new Uint32Array(BALANCES_WORDS),
   start: new Uint32Array(BALANCES_WORDS),
@@ -62,18 +62,18 @@ export class SpreadPage implements RequestHandle {
     const units = context.units();
     const cursors = decodeToken(token, kind, filter, units);
     const own = units.indexOf(context.unitOf(filter, FilterWord.accountId));
-    const told: PartAnswer[] = cursors.map(() => NOTHING);
+    const responses: PartResponse[] = cursors.map(() => NOTHING);
     let waiting = units.length;
     this.#sent = cursors.map((cursor, i) => {
       const isOver = isPast(filter, cursor);
       const limit = unitLimit(context, filter, i, units.length);
-      const asked = isOver ? edgeFilter(filter) : partFilter(filter, cursor, limit);
-      return context.router.request(cursor.unit, kind, asked, (_outcome, words) => {
-        if (words.length > 0) told[i] = read(words, filter, isOver);
+      const query = isOver ? edgeFilter(filter) : partFilter(filter, cursor, limit);
+      return context.router.request(cursor.unit, kind, query, (_outcome, words) => {
+        if (words.length > 0) responses[i] = read(words, filter, isOver);
         waiting -= 1;
         if (waiting > 0) return;
-        if (told[own]!.record === null) done(null, NO_WORDS, NO_TOKEN);
-        else finish(filter, cursors, told, own, done);
+        if (responses[own]!.record === null) done(null, NO_WORDS, NO_TOKEN);
+        else finish(filter, cursors, responses, own, done);
       });
     });
   }
@@ -87,12 +87,12 @@ export class SpreadPage implements RequestHandle {
  * Returns the filter for the next rows of one unit's part of the account. With balances, rows are
  * filtered only in the gateway, so a query with conditions requests at least READ_UNIT_ROWS_MIN.
  */
-function partFilter(filter: Uint32Array, cursor: Cursor, limit: number): Uint32Array {
+function partFilter(filter: Uint32Array, cursor: PageCursor, limit: number): Uint32Array {
   if (!hasBit(filter, FilterBit.balances)) return unitFilter(filter, cursor, limit);
   const wanted = hasConditions(filter) ? Math.max(limit, READ_UNIT_ROWS_MIN) : limit;
-  const asked = unitFilter(filter, cursor, wanted);
-  asked[FilterWord.bits]! |= FilterBit.part;
-  return asked;
+  const query = unitFilter(filter, cursor, wanted);
+  query[FilterWord.bits]! |= FilterBit.part;
+  return query;
 }
 
 /**
@@ -103,17 +103,17 @@ function partFilter(filter: Uint32Array, cursor: Cursor, limit: number): Uint32A
 function edgeFilter(filter: Uint32Array): Uint32Array {
   const { from, to } = boundsOf(filter);
   const before = from === 0n ? 0n : from - 1n;
-  const asked = filter.slice();
+  const query = filter.slice();
   const wantsBalances = hasBit(filter, FilterBit.balances);
   const edge = hasBit(filter, FilterBit.reversed) ? before : to;
-  putU64(asked, FilterWord.from, wantsBalances ? 0n : TIMESTAMP_MAX);
-  putU64(asked, FilterWord.to, wantsBalances ? edge : TIMESTAMP_MAX);
-  asked[FilterWord.limit] = 1;
-  if (wantsBalances) asked[FilterWord.bits]! |= FilterBit.part | FilterBit.reversed;
-  return asked;
+  putU64(query, FilterWord.from, wantsBalances ? 0n : TIMESTAMP_MAX);
+  putU64(query, FilterWord.to, wantsBalances ? edge : TIMESTAMP_MAX);
+  query[FilterWord.limit] = 1;
+  if (wantsBalances) query[FilterWord.bits]! |= FilterBit.part | FilterBit.reversed;
+  return query;
 }
 
-function read(words: Uint32Array, filter: Uint32Array, isOver: boolean): PartAnswer {
+function read(words: Uint32Array, filter: Uint32Array, isOver: boolean): PartResponse {
   const record = words.subarray(PAGE_HEADER_WORDS, PAGE_HEADER_WORDS + RECORD_WORDS);
   if (!hasBit(filter, FilterBit.balances)) {
     const page = isOver ? NO_PAGE : unpackPage(words, RECORD_WORDS, TRANSFER_ROW_WORDS);
@@ -130,29 +130,29 @@ function read(words: Uint32Array, filter: Uint32Array, isOver: boolean): PartAns
 
 function finish(
   filter: Uint32Array,
-  cursors: readonly Cursor[],
-  told: readonly PartAnswer[],
+  cursors: readonly PageCursor[],
+  responses: readonly PartResponse[],
   own: number,
   done: PageDone,
 ): void {
   const kind = RequestKind.accountTransfers;
-  const parts = cursors.map((cursor, i) => ({ cursor, page: told[i]!.page }));
+  const parts = cursors.map((cursor, i) => ({ cursor, page: responses[i]!.page }));
   const options = { ...mergeOptions(filter, kind), counts: isListed.bind(null, filter) };
   const merged = mergePages(parts, options);
-  const gone = told.find(({ before }) => before.length === 0)?.page;
+  const gone = responses.find(({ before }) => before.length === 0)?.page;
   const error = gone === undefined ? merged.error : new ArchivedError(gone.position);
   if (error !== undefined) {
     done(error, NO_WORDS, NO_TOKEN);
     return;
   }
-  const account = told[own]!.record!.slice();
+  const account = responses[own]!.record!.slice();
   const { debitsPending } = AccountWord;
-  for (const { record } of told) {
-    if (record === null || record === told[own]!.record) continue;
+  for (const { record } of responses) {
+    if (record === null || record === responses[own]!.record) continue;
     addBalances(account, debitsPending, record, debitsPending);
   }
   const wantsBalances = hasBit(filter, FilterBit.balances);
-  const rows = wantsBalances ? withSums(filter, told, merged.rows) : merged.rows;
+  const rows = wantsBalances ? withSums(filter, responses, merged.rows) : merged.rows;
   done(null, concat([account, ...rows]), tokenOf(kind, filter, merged.cursors));
 }
 
@@ -162,18 +162,18 @@ function finish(
  */
 function withSums(
   filter: Uint32Array,
-  told: readonly PartAnswer[],
+  responses: readonly PartResponse[],
   merged: readonly Uint32Array[],
 ): Uint32Array[] {
   const reversed = hasBit(filter, FilterBit.reversed);
-  const current = told.map(({ start }) => start);
-  const placeOf = new Map(
-    told.flatMap(({ page }, part) => page.rows.map((row, i) => [row, { part, i }] as const)),
+  const current = responses.map(({ start }) => start);
+  const originOf = new Map(
+    responses.flatMap(({ page }, part) => page.rows.map((row, i) => [row, { part, i }] as const)),
   );
   const listed: Uint32Array[] = [];
   for (const row of merged) {
-    const { part, i } = placeOf.get(row)!;
-    const { page, before } = told[part]!;
+    const { part, i } = originOf.get(row)!;
+    const { page, before } = responses[part]!;
     if (!reversed) current[part] = balancesAfter(row);
     const transfer = row.subarray(0, TRANSFER_ROW_WORDS);
     if (isListed(filter, row)) listed.push(concat([transfer, sumOf(current)]));

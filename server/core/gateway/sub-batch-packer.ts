@@ -9,12 +9,12 @@ import {
   SubBatchWord,
   TransferWord,
 } from '../../../ledger/layout.ts';
-import { balances } from '../../../ledger/row-kind.ts';
+import { isBalancing } from '../../../ledger/row-kind.ts';
 import { copy } from '../../../ledger/u128.ts';
 import { copyRecord } from '../../../ledger/words.ts';
-import type { Attempts } from './attempts.ts';
 import { RequestNotes } from './noted-records.ts';
 import type { RequestOrder } from './request-order.ts';
+import type { RetryState } from './retry-state.ts';
 import type { EventKind } from './routing.ts';
 import type { Slab } from './slab.ts';
 
@@ -45,7 +45,7 @@ export class SubBatchPacker {
    * `provisional` is a provisional refusal that the units are to confirm, or 0. `retries` supplies
    * the request's age and guesses, and is required for balancing transfers in cross-unit chains.
    */
-  pack(events: readonly number[], flags = 0, provisional = 0, retries?: Attempts): Uint32Array {
+  pack(events: readonly number[], flags = 0, provisional = 0, retries?: RetryState): Uint32Array {
     const count = events.length;
     invariant(count > 0, 'a sub-batch has no events');
     const { order } = this;
@@ -54,13 +54,13 @@ export class SubBatchPacker {
     const hasGuesses =
       this.#isTransfers &&
       (flags & SubBatchFlag.overUnits) !== 0 &&
-      events.some((event) => balances(records, event * RECORD_WORDS));
+      events.some((event) => isBalancing(records, event * RECORD_WORDS));
     const hasHints =
       this.#isTransfers &&
-      (hasGuesses || provisional !== 0 || ticket !== 0 || events.some((i) => order?.earlierOf(i)));
+      (hasGuesses || provisional !== 0 || ticket !== 0 || events.some((i) => order?.hintsOf(i)));
 
     const hintsAt = SUB_BATCH_HEADER_WORDS + count * RECORD_WORDS;
-    const guessesAt = hintsAt + (hasHints ? HintWord.earlier + count : 0);
+    const guessesAt = hintsAt + (hasHints ? HintWord.dependencies + count : 0);
     const notesAt = guessesAt + (hasGuesses ? count * 4 : 0);
     const words = this.#slab.take(notesAt + (this.notes?.wordsOfAll(events) ?? 0));
     let transferFlags = 0;
@@ -69,7 +69,7 @@ export class SubBatchPacker {
       copyRecord(records, event * RECORD_WORDS, words, SUB_BATCH_HEADER_WORDS + i * RECORD_WORDS);
       transferFlags |= records[event * RECORD_WORDS + TransferWord.codeAndFlags]! >>> 16;
       if (hasHints && order !== null)
-        words[hintsAt + HintWord.earlier + i] = order.earlierOf(event);
+        words[hintsAt + HintWord.dependencies + i] = order.hintsOf(event);
       if (hasGuesses) copy(retries!.guesses(), event * 4, words, guessesAt + i * 4);
     }
     if (hasHints) words.set([ticket, provisional], hintsAt + HintWord.ticket);

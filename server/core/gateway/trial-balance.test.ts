@@ -8,7 +8,7 @@ import {
 import { SEAL_ANSWER_WORDS_MAX } from '../limits.ts';
 import { RequestKind } from '../peers/messages.ts';
 import type { Router, RouterDone } from '../peers/router.ts';
-import { readSealPart } from '../reads/seal.ts';
+import { readSealChunk } from '../reads/seal.ts';
 import type { GatewayContext } from './context.ts';
 import { Slab } from './slab.ts';
 import { TrialBalanceRequest } from './trial-balance.ts';
@@ -45,7 +45,7 @@ function take(units: readonly FakeUnit[], epoch: number) {
     const of = units[unit - 1]!;
     waiting.push(() => {
       if (kind === RequestKind.propose) of.seal(words[SUB_BATCH_HEADER_WORDS]!);
-      done(0, kind === RequestKind.seal ? readSealPart(of, words) : new Uint32Array(8));
+      done(0, kind === RequestKind.seal ? readSealChunk(of, words) : new Uint32Array(8));
     });
     return { cancel: () => {} };
   };

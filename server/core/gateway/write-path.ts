@@ -11,9 +11,9 @@
  */
 
 import { invariant } from '../../../consensus/invariant.ts';
-import { type BundleProgress, NO_WORDS, type RequestHandle } from './api.ts';
-import { homeOfMixed } from './bundle.ts';
-import { BundleRequest } from './bundle-request.ts';
+import { type EarlyResults, NO_WORDS, type RequestHandle } from './api.ts';
+import { CoalescedRequest } from './coalesced-request.ts';
+import { debitUnitIfMixed } from './coalescing.ts';
 import type { GatewayContext } from './context.ts';
 import { EventRequest } from './event-request.ts';
 import { type LedgerCheck, unknownLedger } from './ledger-check.ts';
@@ -30,7 +30,7 @@ export interface ClientWrite {
   /** Whether each result is to include the balances of the transfer's accounts. */
   readonly balances: boolean;
   /** Receives early results. Set only if the request coalesces independent callers' transfers. */
-  readonly progress?: BundleProgress | undefined;
+  readonly progress?: EarlyResults | undefined;
 }
 
 /** The gateway's services that a write needs before it is sent to the units. */
@@ -65,16 +65,16 @@ function dispatch(
   { kind, records, count, balances, progress }: ClientWrite,
   tracked: TrackedRequest<Uint32Array>,
 ): RequestHandle {
-  const unit = progress && homeOfMixed(context, records, count);
+  const unit = progress && debitUnitIfMixed(context, records, count);
   if (progress === undefined || unit === undefined) {
     const request = new EventRequest(context, kind, records, count, balances, tracked.finish);
     return request.start(progress !== undefined);
   }
   invariant(kind === 'transfers', 'accounts are coalesced');
   invariant(!balances, 'a coalesced request with balances has several routes');
-  const report: BundleProgress = (ended, results) => {
+  const report: EarlyResults = (ended, results) => {
     tracked.releaseEarly(ended, results);
     progress(ended, results);
   };
-  return new BundleRequest(context, records, count, report, tracked.finish).start(unit);
+  return new CoalescedRequest(context, records, count, report, tracked.finish).start(unit);
 }

@@ -30,7 +30,7 @@ export class CampaignOrder {
       // Learners don't campaign, so they get no position in the order.
       const able = votersOf(group.raft.membership).filter((id) => !this.#down.includes(id));
       if (group.leader !== down || !able.includes(self)) continue;
-      const waitMs = waitOf(self, group.unit, topology, able);
+      const waitMs = campaignDelayMs(self, group.unit, topology, able);
       this.#waiting.push({ group, dueMs: nowMs + waitMs });
     }
   }
@@ -59,19 +59,21 @@ export class CampaignOrder {
  * Returns this server's delay before it campaigns. The unit's preferred leader goes first, then the
  * other servers of the leading city, then the remote ones.
  */
-function waitOf(
+function campaignDelayMs(
   self: ServerId,
   unit: number,
   topology: Topology,
   able: readonly ServerId[],
 ): number {
-  const line = topology.servers
+  const order = topology.servers
     .map(({ id }) => id)
     .filter((id) => able.includes(id) && isRemote(topology, id) === isRemote(topology, self));
-  const home = preferredLeader(topology, unit);
+  const preferred = preferredLeader(topology, unit);
   // The order rotates with the unit, so that one server doesn't inherit all units.
-  const turned = [...line.slice(unit % line.length), ...line.slice(0, unit % line.length)];
-  const inLine = turned.includes(home) ? [home, ...turned.filter((id) => id !== home)] : turned;
+  const rotated = [...order.slice(unit % order.length), ...order.slice(0, unit % order.length)];
+  const ranked = rotated.includes(preferred)
+    ? [preferred, ...rotated.filter((id) => id !== preferred)]
+    : rotated;
   const firstMs = isRemote(topology, self) ? CAMPAIGN_REMOTE_MS : 0;
-  return firstMs + Math.max(0, inLine.indexOf(self)) * CAMPAIGN_STEP_MS;
+  return firstMs + Math.max(0, ranked.indexOf(self)) * CAMPAIGN_STEP_MS;
 }

@@ -3,7 +3,7 @@ import { type Clock, wallMs } from '../clock.ts';
 import { BETTER_STALL_SHARE } from '../limits.ts';
 import type { EnvelopeMessage } from '../peers/messages.ts';
 import { PeerViews } from './peer-views.ts';
-import { type HealthProblem, isStall, type Symptoms, Watchdog } from './watchdog.ts';
+import { type HealthProblem, type HealthSignals, isStall, Watchdog } from './watchdog.ts';
 
 export interface HealthOptions {
   readonly stallMs: number;
@@ -88,14 +88,14 @@ export class Health {
    * noticed before anything else runs. Returns whether the peers should get a heartbeat at once,
    * because the server has stalled or its health has changed.
    */
-  tick(symptoms: Symptoms): boolean {
+  tick(symptoms: HealthSignals): boolean {
     const nowMs = this.#nowMs();
     const stalled = this.#watchdog.tick(nowMs, this.#peers.clockErrorMs(nowMs), symptoms);
     if (stalled) this.#peers.expireAll(nowMs);
     const hasProblem = this.problem !== null;
-    const isNews = stalled || this.#hadProblem !== hasProblem;
+    const hasChanged = stalled || this.#hadProblem !== hasProblem;
     this.#hadProblem = hasProblem;
-    return isNews;
+    return hasChanged;
   }
 
   flushStarted(): void {

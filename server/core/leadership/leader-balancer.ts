@@ -150,7 +150,7 @@ export class LeaderBalancer {
     const to = transfers.targetOf(unit);
     const isDone = to === 0;
     if (!isDone && nowMs < giveUpMs && isFit(to)) {
-      transfers.askWhenQuiet(unit);
+      transfers.requestWhenQuiet(unit);
       return;
     }
     transfers.cancel(unit);

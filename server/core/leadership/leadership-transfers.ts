@@ -20,7 +20,7 @@ export interface LedUnit {
   trusts?(peer: ServerId): boolean;
 }
 
-interface Transfer {
+interface LeaderTransfer {
   readonly unit: LedUnit;
   readonly to: ServerId;
   /**
@@ -28,7 +28,7 @@ interface Transfer {
    * in that term.
    */
   readonly term: number;
-  isAsked: boolean;
+  isRequested: boolean;
 }
 
 /**
@@ -38,7 +38,7 @@ interface Transfer {
 export class LeadershipTransfers {
   readonly #self: ServerId;
   /** The transfers in progress, by unit. */
-  readonly #underWay = new Map<number, Transfer>();
+  readonly #underWay = new Map<number, LeaderTransfer>();
 
   constructor(self: ServerId) {
     this.#self = self;
@@ -58,7 +58,7 @@ export class LeadershipTransfers {
     invariant(isUrgent || this.#underWay.size === 0, 'a planned transfer begins beside another');
     const { term } = unit.group.raft;
     unit.isPaused = true;
-    this.#underWay.set(unit.unit, { unit, to, term, isAsked: isUrgent });
+    this.#underWay.set(unit.unit, { unit, to, term, isRequested: isUrgent });
     if (isUrgent) unit.group.raft.transferLeadership(to);
   }
 
@@ -76,11 +76,11 @@ export class LeadershipTransfers {
    * Tells Raft to transfer leadership, once the unit has no requests in flight. Decide on
    * cancelling before this call, because the target can't be stopped from taking over afterwards.
    */
-  askWhenQuiet(unit: LedUnit): void {
+  requestWhenQuiet(unit: LedUnit): void {
     const transfer = this.#underWay.get(unit.unit);
-    if (transfer === undefined || transfer.isAsked || !unit.quiet) return;
+    if (transfer === undefined || transfer.isRequested || !unit.quiet) return;
     invariant(isLeading(transfer), 'a transfer is asked for after its term of leadership');
-    transfer.isAsked = true;
+    transfer.isRequested = true;
     unit.group.raft.transferLeadership(transfer.to);
   }
 
@@ -104,13 +104,13 @@ export class LeadershipTransfers {
     unit.group.raft.resign();
   }
 
-  #end({ unit }: Transfer): void {
+  #end({ unit }: LeaderTransfer): void {
     this.#underWay.delete(unit.unit);
     unit.isPaused = false;
   }
 }
 
-function isLeading({ unit, term }: Transfer): boolean {
+function isLeading({ unit, term }: LeaderTransfer): boolean {
   const { raft } = unit.group;
   return raft.role === 'leader' && raft.term === term;
 }

@@ -30,7 +30,7 @@ export class Leadership {
   readonly #balance: LeaderBalancer;
   readonly #stepDown: StepDown;
   readonly #campaigns = new CampaignOrder();
-  #isSick = false;
+  #isUnhealthy = false;
   /**
    * Units whose leadership is still to be transferred before shutdown. Null unless the server is
    * shutting down.
@@ -54,10 +54,10 @@ export class Leadership {
   step(nowMs: number, topology: Topology | null): void {
     const { health, units } = this.#options;
     const { problem } = health;
-    if (problem !== null && !this.#isSick) this.#becameUnhealthy(problem);
-    else if (problem === null && this.#isSick) this.#recovered();
+    if (problem !== null && !this.#isUnhealthy) this.#becameUnhealthy(problem);
+    else if (problem === null && this.#isUnhealthy) this.#recovered();
     this.#transfers.endDone();
-    if (this.#isSick) this.#stepDown.step(nowMs, health.betterPeers());
+    if (this.#isUnhealthy) this.#stepDown.step(nowMs, health.betterPeers());
     else if (topology !== null)
       this.#balance.step(nowMs, topology, this.#leaving ?? units, this.#leaving !== null);
     this.#campaign(nowMs);
@@ -69,7 +69,7 @@ export class Leadership {
    */
   get needsSteps(): boolean {
     const isLeaving = this.#leaving !== null;
-    return this.#isSick || isLeaving || this.#balance.isMoving || this.#campaigns.hasWaiting;
+    return this.#isUnhealthy || isLeaving || this.#balance.isMoving || this.#campaigns.hasWaiting;
   }
 
   /**
@@ -110,7 +110,7 @@ export class Leadership {
   }
 
   #becameUnhealthy(problem: string): void {
-    this.#isSick = true;
+    this.#isUnhealthy = true;
     this.#balance.stop();
     const { units, log, health } = this.#options;
     const leads = units.filter(({ group }) => group.raft.role === 'leader').length;
@@ -119,7 +119,7 @@ export class Leadership {
   }
 
   #recovered(): void {
-    this.#isSick = false;
+    this.#isUnhealthy = false;
     this.#stepDown.end();
     this.#options.log('info', 'well again');
   }

@@ -58,7 +58,7 @@ export class PeerViews {
    */
   heard(from: ServerId, message: EnvelopeMessage, nowMs: number, wallMs: number): boolean {
     const view = this.#view(from) ?? this.#add(from);
-    const isAnother = view.epoch !== 0 && view.epoch !== message.epoch;
+    const isRestart = view.epoch !== 0 && view.epoch !== message.epoch;
     view.epoch = message.epoch;
     view.isUnhealthy = message.isUnhealthy;
     view.stallMs = message.stoodMs;
@@ -67,10 +67,10 @@ export class PeerViews {
     view.isReserveSpent = message.isReserveSpent === true;
     // A peer with a corrupt log reports 0, but may still be writing.
     if (message.logEnd !== view.logEnd || message.logEnd === 0) this.#grownMs = nowMs;
-    view.logEnd = isAnother ? message.logEnd : Math.max(view.logEnd, message.logEnd);
+    view.logEnd = isRestart ? message.logEnd : Math.max(view.logEnd, message.logEnd);
     const sentMs = message.echoUs / 1_000;
     if (message.echoUs !== 0) view.answeredMs = nowMs;
-    if (message.echoUs === 0 || sentMs < this.#sinceMs) return isAnother;
+    if (message.echoUs === 0 || sentMs < this.#sinceMs) return isRestart;
     view.heardMs = Math.max(view.heardMs, Math.min(sentMs, nowMs));
     const rttMs = nowMs - sentMs;
     // The offset's error is up to half the round trip, so slow responses are not used.
@@ -78,7 +78,7 @@ export class PeerViews {
       view.rttMs = rttMs;
       view.clockOffsetMs = message.wallMs + rttMs / 2 - wallMs;
     }
-    return isAnother;
+    return isRestart;
   }
 
   /**

@@ -70,7 +70,7 @@ export class StepDown {
     // Keep the current target, unless it has become unhealthy too.
     if (next.includes(this.#transfers.targetOf(unit))) return;
     // There may be none yet: a leader that has just won doesn't know how far its peers' logs go.
-    const able = closeTo(unit.group, next);
+    const able = firstCaughtUp(unit.group, next);
     if (able !== undefined) this.#transfers.begin(unit, able, true);
   }
 
@@ -84,7 +84,7 @@ export class StepDown {
  * Returns the first of `servers` that is a caught-up voter. A leadership transfer must not wait for
  * a server that is far behind.
  */
-function closeTo(group: Group, servers: readonly ServerId[]): ServerId | undefined {
+function firstCaughtUp(group: Group, servers: readonly ServerId[]): ServerId | undefined {
   const { peers, lastIndex } = group.raft.status();
   return servers.find((server) => {
     const peer = peers.find(({ id }) => id === server);

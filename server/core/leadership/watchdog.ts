@@ -10,7 +10,7 @@ export type HealthProblem =
   | 'registry behind';
 
 /** Inputs to the health check from other parts of the server. */
-export interface Symptoms {
+export interface HealthSignals {
   /** How late the current tick is. */
   readonly lateMs: number;
   readonly isDiskFull: boolean;
@@ -37,8 +37,8 @@ export function isStall(problem: HealthProblem | null): boolean {
 }
 
 /** Number of buckets in the ring buffer of stall times that covers STALL_LOOK_BACK_MS. */
-const PARTS = 15;
-const PART_MS = STALL_LOOK_BACK_MS / PARTS;
+const BUCKETS = 15;
+const BUCKET_MS = STALL_LOOK_BACK_MS / BUCKETS;
 
 /**
  * Detects health problems that make this server unfit to lead. It observes ticks and log flushes: a
@@ -47,12 +47,12 @@ const PART_MS = STALL_LOOK_BACK_MS / PARTS;
 export class Watchdog {
   readonly #stallLimitMs: number;
   #flushSinceMs: number | null = null;
-  #wellFromMs = Number.NEGATIVE_INFINITY;
-  #ailment: HealthProblem = 'event loop stalled';
+  #healthyFromMs = Number.NEGATIVE_INFINITY;
+  #problem: HealthProblem = 'event loop stalled';
   /** Ring buffer with the longest stall in each time bucket. */
-  readonly #stallMs = new Float64Array(PARTS);
+  readonly #stallMs = new Float64Array(BUCKETS);
   /** The number of the time bucket that each slot of `#stallMs` currently holds. */
-  readonly #part = new Float64Array(PARTS).fill(-1);
+  readonly #bucket = new Float64Array(BUCKETS).fill(-1);
 
   /** A stall of `stallLimitMs` or longer counts as a health problem. */
   constructor(stallLimitMs: number) {
@@ -63,7 +63,7 @@ export class Watchdog {
    * Checks for health problems, and returns whether the event loop has just stalled. `clockErrorMs`
    * is this server's clock offset from its peers'.
    */
-  tick(nowMs: number, clockErrorMs: number, symptoms: Symptoms): boolean {
+  tick(nowMs: number, clockErrorMs: number, symptoms: HealthSignals): boolean {
     const { lateMs } = symptoms;
     const loopStalled = lateMs >= this.#stallLimitMs;
     // A flush may have ended while the event loop was busy, so that time doesn't count against the
@@ -72,14 +72,14 @@ export class Watchdog {
       this.#flushSinceMs = Math.min(nowMs, this.#flushSinceMs + lateMs);
     }
     const flushMs = this.#flushSinceMs === null ? 0 : nowMs - this.#flushSinceMs;
-    this.#noteStall(Math.max(lateMs, flushMs), nowMs);
-    if (loopStalled) this.#fellIll('event loop stalled', nowMs);
-    else if (flushMs >= this.#stallLimitMs) this.#fellIll('disk stalled', nowMs);
-    else if (symptoms.isDiskFull) this.#fellIll('disk full', nowMs);
-    else if (symptoms.areBooksLocked) this.#fellIll('books locked by another program', nowMs);
-    else if (symptoms.areBooksCorrupt) this.#fellIll('books corrupt', nowMs);
-    else if (symptoms.isRegistryBehind) this.#fellIll('registry behind', nowMs);
-    else if (Math.abs(clockErrorMs) > CLOCK_OFF_MS_MAX) this.#fellIll('clock off', nowMs);
+    this.#recordStall(Math.max(lateMs, flushMs), nowMs);
+    if (loopStalled) this.#setProblem('event loop stalled', nowMs);
+    else if (flushMs >= this.#stallLimitMs) this.#setProblem('disk stalled', nowMs);
+    else if (symptoms.isDiskFull) this.#setProblem('disk full', nowMs);
+    else if (symptoms.areBooksLocked) this.#setProblem('books locked by another program', nowMs);
+    else if (symptoms.areBooksCorrupt) this.#setProblem('books corrupt', nowMs);
+    else if (symptoms.isRegistryBehind) this.#setProblem('registry behind', nowMs);
+    else if (Math.abs(clockErrorMs) > CLOCK_OFF_MS_MAX) this.#setProblem('clock off', nowMs);
     return loopStalled;
   }
 
@@ -93,7 +93,7 @@ export class Watchdog {
 
   /** Returns the latest health problem within the last UNHEALTHY_STEADY_MS, or null. */
   problem(nowMs: number): HealthProblem | null {
-    return nowMs < this.#wellFromMs ? this.#ailment : null;
+    return nowMs < this.#healthyFromMs ? this.#problem : null;
   }
 
   /**
@@ -101,23 +101,23 @@ export class Watchdog {
    * including one in progress.
    */
   stallMs(nowMs: number): number {
-    const part = Math.floor(nowMs / PART_MS);
+    const bucket = Math.floor(nowMs / BUCKET_MS);
     let longest = 0;
-    for (let i = 0; i < PARTS; i += 1) {
-      if (part - this.#part[i]! < PARTS) longest = Math.max(longest, this.#stallMs[i]!);
+    for (let i = 0; i < BUCKETS; i += 1) {
+      if (bucket - this.#bucket[i]! < BUCKETS) longest = Math.max(longest, this.#stallMs[i]!);
     }
     return longest;
   }
 
-  #noteStall(ms: number, nowMs: number): void {
-    const part = Math.floor(nowMs / PART_MS);
-    const at = part % PARTS;
-    this.#stallMs[at] = this.#part[at] === part ? Math.max(this.#stallMs[at]!, ms) : ms;
-    this.#part[at] = part;
+  #recordStall(ms: number, nowMs: number): void {
+    const bucket = Math.floor(nowMs / BUCKET_MS);
+    const at = bucket % BUCKETS;
+    this.#stallMs[at] = this.#bucket[at] === bucket ? Math.max(this.#stallMs[at]!, ms) : ms;
+    this.#bucket[at] = bucket;
   }
 
-  #fellIll(problem: HealthProblem, nowMs: number): void {
-    this.#ailment = problem;
-    this.#wellFromMs = nowMs + UNHEALTHY_STEADY_MS;
+  #setProblem(problem: HealthProblem, nowMs: number): void {
+    this.#problem = problem;
+    this.#healthyFromMs = nowMs + UNHEALTHY_STEADY_MS;
   }
 }

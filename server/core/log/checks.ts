@@ -1,4 +1,4 @@
-import type { HardState, LogPosition, SnapshotMark } from '../../../consensus/types.ts';
+import type { HardState, LogPosition, SnapshotMeta } from '../../../consensus/types.ts';
 import type { UnitLog } from './unit-log.ts';
 
 /**
@@ -38,7 +38,7 @@ export function checkHardState(unit: UnitLog, hard: HardState, error: MakeError)
 }
 
 /** Throws unless the unit's log has the entry at `mark`, up to which it is to be compacted. */
-export function checkCompacted(unit: UnitLog, mark: SnapshotMark, error: MakeError): void {
+export function checkCompacted(unit: UnitLog, mark: SnapshotMeta, error: MakeError): void {
   const { index, term } = mark;
   const fail = (what: string) => error(`unit ${unit.id}: compaction to ${index} ${what}`);
   if (index < unit.firstIndex()) throw fail(`after ${unit.firstIndex() - 1}`);
@@ -63,7 +63,7 @@ export function checkInstalling(unit: UnitLog, books: LogPosition, error: MakeEr
  * Throws if resetting the log to a snapshot would go behind the commit index, and so replace a
  * newer state by an older one (openraft#531).
  */
-export function checkReset(unit: UnitLog, mark: SnapshotMark, error: MakeError): void {
+export function checkReset(unit: UnitLog, mark: SnapshotMeta, error: MakeError): void {
   const { index, term } = mark;
   const fail = (what: string) =>
     error(`unit ${unit.id}: reset to ${index} of term ${term} ${what}`);

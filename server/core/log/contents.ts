@@ -7,12 +7,12 @@ import {
   checkInstalling,
   checkReset,
 } from './checks.ts';
-import { corrupt, type LogError } from './error.ts';
+import { corruptLog, type LogError } from './error.ts';
 import { segmentName, viewOf } from './format.ts';
 import type { SegmentHeader } from './header.ts';
 import type { UnitEnd } from './mark.ts';
-import { type LogRecord, RECORD_HEADER_BYTES, type RecordHead, RecordType } from './record.ts';
-import { Segments } from './segments.ts';
+import { type LogRecord, RECORD_HEADER_BYTES, type RecordHeader, RecordType } from './record.ts';
+import { LogSegments } from './segments.ts';
 import { UnitLog } from './unit-log.ts';
 import { decodeUnitState, encodeUnitState } from './unit-state.ts';
 import type { RecordPosition } from './write-buffer.ts';
@@ -21,8 +21,8 @@ import type { RecordPosition } from './write-buffer.ts';
  * The in-memory state of the write-ahead log: each unit's entry positions, and the list of
  * segments. Recovery builds it by replaying records, and `Log` then keeps it up to date.
  */
-export class Contents {
-  readonly segments = new Segments();
+export class LogContents {
+  readonly segments = new LogSegments();
   readonly #disk: Disk;
   readonly #units = new Map<number, UnitLog>();
   /**
@@ -34,7 +34,7 @@ export class Contents {
    * Whether the segment being replayed was begun after corruption. Its unit-state records then
    * override what was read before.
    */
-  #afterRot = false;
+  #afterCorruption = false;
 
   constructor(disk: Disk) {
     this.#disk = disk;
@@ -79,7 +79,7 @@ export class Contents {
 
   begin(header: SegmentHeader): void {
     this.segments.begin(header.segment);
-    this.#afterRot = header.afterCorruption;
+    this.#afterCorruption = header.afterCorruption;
     this.holdsOnlyStates = true;
   }
 
@@ -87,11 +87,12 @@ export class Contents {
    * Applies a record that was read back from disk. Throws `log_rotten` if it contradicts the
    * earlier records, because the writer never writes such a record.
    */
-  replay(head: RecordHead, position: RecordPosition, file: Uint8Array): void {
+  replay(head: RecordHeader, position: RecordPosition, file: Uint8Array): void {
     const { type, term, index, kind, payloadBytes } = head;
     this.holdsOnlyStates = type === RecordType.state;
     const unit = this.unit(head.unit);
-    const error = (what: string) => corrupt(segmentName(position.segment), position.offset, what);
+    const error = (what: string) =>
+      corruptLog(segmentName(position.segment), position.offset, what);
     const from = position.offset + RECORD_HEADER_BYTES;
     const payload = file.subarray(from, from + payloadBytes);
     if (type === RecordType.entry) {
@@ -136,7 +137,7 @@ export class Contents {
   ): void {
     const state = decodeUnitState(lastIndex, payload);
     if (!unit.hasRecords) unit.restore(state);
-    else if (this.#afterRot) unit.cutTo(state);
+    else if (this.#afterCorruption) unit.cutTo(state);
     else if (lastIndex !== unit.lastIndex() || !sameBytes(payload, encodeUnitState(unit.state())))
       throw error(`unit ${unit.id}: its state contradicts the preceding records`);
   }
@@ -149,7 +150,7 @@ export class Contents {
     for (const unit of this.units()) {
       const index = unit.firstMissing();
       if (index !== 0)
-        return corrupt(
+        return corruptLog(
           segmentName(this.segments.oldest),
           0,
           `entry ${index} of unit ${unit.id} lay in a segment before it, which is gone`,

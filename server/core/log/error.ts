@@ -18,7 +18,12 @@ export class LogError extends EvenkeelError {
   }
 }
 
-export function corrupt(segment: string, offset: number, what: string, cause?: unknown): LogError {
+export function corruptLog(
+  segment: string,
+  offset: number,
+  what: string,
+  cause?: unknown,
+): LogError {
   const message = `${segment} at byte ${offset}: ${what}`;
   return new LogError('log_rotten', message, { cause });
 }

@@ -1,5 +1,5 @@
 import type { Disk } from '../disk.ts';
-import { corrupt, type LogError } from './error.ts';
+import { corruptLog, type LogError } from './error.ts';
 import {
   BLOCK_BYTES,
   type LogIdentity,
@@ -19,7 +19,7 @@ interface FoundSegments {
   /** Numbers of the newest segment files whose creation a crash cut short. */
   readonly unfinished: readonly number[];
   /** The error if the newest segment's header is corrupt, or null. */
-  readonly rot: LogError | null;
+  readonly corruption: LogError | null;
 }
 
 /**
@@ -48,8 +48,8 @@ export function findSegments(disk: Disk, identity: LogIdentity): FoundSegments {
   numbers.length -= unfinished.length;
   const newest = numbers.at(-1);
   const good = newest === undefined || valid.has(newest);
-  const rot = good ? null : corrupt(segmentName(newest), 0, 'bad header');
-  return { headers: chainOf(valid), numbers, unfinished, rot };
+  const corruption = good ? null : corruptLog(segmentName(newest), 0, 'bad header');
+  return { headers: chainOf(valid), numbers, unfinished, corruption };
 }
 
 /**

@@ -50,7 +50,7 @@ export const COMPRESSED_FORMAT_VERSION = 4;
  * different blocks.
  */
 export const BLOCK_BYTES = 4096;
-export const MARK_OFFSETS = [BLOCK_BYTES, 2 * BLOCK_BYTES] as const;
+export const MARKER_OFFSETS = [BLOCK_BYTES, 2 * BLOCK_BYTES] as const;
 export const RECORDS_OFFSET = 3 * BLOCK_BYTES;
 
 /**
@@ -96,8 +96,8 @@ export interface LogEnd {
   readonly chain: number;
 }
 
-export type LogPlace = Pick<LogEnd, 'segment' | 'offset'>;
-export const LOG_START: LogPlace = { segment: 0, offset: 0 };
+export type LogOffset = Pick<LogEnd, 'segment' | 'offset'>;
+export const LOG_START: LogOffset = { segment: 0, offset: 0 };
 
 /** Rounds `offset` up to a block boundary, where the next flush starts. */
 export function nextBlock(offset: number): number {

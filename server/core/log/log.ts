@@ -3,7 +3,7 @@
  * this folder explains the design.
  */
 import { encodeMembership } from '../../../consensus/membership.ts';
-import type { Entry, HardState, LogPosition, SnapshotMark } from '../../../consensus/types.ts';
+import type { Entry, HardState, LogPosition, SnapshotMeta } from '../../../consensus/types.ts';
 import type { Disk, DiskDone } from '../disk.ts';
 import {
   checkCompacted,
@@ -12,20 +12,20 @@ import {
   checkInstalling,
   checkReset,
 } from './checks.ts';
-import { Cleaning } from './cleaning.ts';
-import type { Contents } from './contents.ts';
+import type { LogContents } from './contents.ts';
 import { EntryCache } from './entry-cache.ts';
 import { check, type LogError } from './error.ts';
-import { type LogIdentity, type LogPlace, segmentName, viewOf } from './format.ts';
-import { markInDoubt, mergeVotes, noteEnd, votesOf } from './merge-votes.ts';
+import { type LogIdentity, type LogOffset, segmentName, viewOf } from './format.ts';
+import { markUnconfirmed, mergeVotes, rememberEnd, votesOf } from './merge-votes.ts';
 import { type RecordFields, RecordType, recordBytes } from './record.ts';
-import { recover } from './recovery.ts';
+import { recoverLog } from './recovery.ts';
+import { SegmentCleaner } from './segment-cleaner.ts';
 import { SegmentRemover } from './segment-remover.ts';
 import type { FoundRecord, TailRewrite } from './tail-rewrite.ts';
 import type { UnitLog } from './unit-log.ts';
-import { Votes } from './votes.ts';
+import { VotesFile } from './votes.ts';
 import { type RecordPosition, WriteBuffer } from './write-buffer.ts';
-import { type FlushSteps, NO_TAIL, Writer } from './writer.ts';
+import { type FlushSteps, LogWriter, NO_TAIL } from './writer.ts';
 
 export { LogError } from './error.ts';
 export { LOG_FORMAT_VERSION, type LogIdentity } from './format.ts';
@@ -64,12 +64,12 @@ export class Log {
    * The corruption of durable records that was found at startup, or null. The log has kept the
    * intact prefix, and units that may be missing entries are `recovering`.
    */
-  readonly rot: LogError | null;
+  readonly corruption: LogError | null;
   readonly #disk: Disk;
-  readonly #contents: Contents;
+  readonly #contents: LogContents;
   readonly #buffer: WriteBuffer;
-  readonly #writer: Writer;
-  readonly #votes: Votes;
+  readonly #writer: LogWriter;
+  readonly #votes: VotesFile;
   readonly #cache: EntryCache;
   readonly #remover: SegmentRemover;
   readonly #segmentBytes: number;
@@ -79,7 +79,7 @@ export class Log {
    * Entries that the next flush rewrites at a new position. They are served from memory until then.
    */
   #relocated: { readonly unit: UnitLog; readonly entry: Entry }[] = [];
-  #cleaning: Cleaning | null = null;
+  #cleaner: SegmentCleaner | null = null;
   #votesOpened = false;
   #votesChanged = false;
   #announcesBooks = false;
@@ -97,11 +97,11 @@ export class Log {
    * The log's durable end as of the last completed flush, or from the votes file before the first.
    * The votes file records its segment.
    */
-  #named: LogPlace;
+  #named: LogOffset;
 
   private constructor(disk: Disk, identity: LogIdentity, options: LogOptions) {
-    this.#votes = new Votes(disk, (error) => this.#writer.fail(error));
-    const recovered = recover(disk, identity, this.#votes.reached);
+    this.#votes = new VotesFile(disk, (error) => this.#writer.fail(error));
+    const recovered = recoverLog(disk, identity, this.#votes.reached);
     const { contents, tail, end, tailRewrite, torn, uncertain, highestFile, unused } = recovered;
     this.#named = this.#votes.reached;
     this.#disk = disk;
@@ -109,14 +109,14 @@ export class Log {
     this.#segmentBytes = options.segmentBytes;
     const { found } = this.#votes;
     const { lost: corrupt, newerInFile } = mergeVotes(contents, found, recovered);
-    if (options.hasPeers === true) markInDoubt(contents, torn?.ends ?? []);
+    if (options.hasPeers === true) markUnconfirmed(contents, torn?.ends ?? []);
     else for (const unit of contents.units()) if (!unit.recovering) unit.held = null;
-    this.rot = corrupt;
-    const lost = this.rot !== null;
+    this.corruption = corrupt;
+    const lost = this.corruption !== null;
     this.#isNew = !lost && (tailRewrite?.after ?? end).segment === 0;
     const after = lost ? end : (tailRewrite?.after ?? end);
     this.#buffer = new WriteBuffer(identity, options.segmentBytes, after, highestFile);
-    this.#writer = new Writer(disk, options.segmentBytes, {
+    this.#writer = new LogWriter(disk, options.segmentBytes, {
       tail: lost ? NO_TAIL : tail,
       end,
       tornEnd: options.hasPeers === true ? (torn?.end ?? null) : null,
@@ -194,7 +194,7 @@ export class Log {
    * Drops the unit's entries up to `mark.index`, which its books must hold durably. Readers see the
    * change at once, but a crash before the next flush may bring the entries back.
    */
-  compact(unitId: number, mark: SnapshotMark): void {
+  compact(unitId: number, mark: SnapshotMeta): void {
     this.#checkUsable();
     const unit = this.unit(unitId);
     checkCompacted(unit, mark, (what) => new Error(`log: ${what}`));
@@ -222,7 +222,7 @@ export class Log {
    * Drops all the unit's entries and restarts its log after `mark`, because a durable snapshot has
    * replaced its books. Readers see the change at once; it is durable with the next flush.
    */
-  reset(unitId: number, mark: SnapshotMark): void {
+  reset(unitId: number, mark: SnapshotMeta): void {
     this.#checkUsable();
     const unit = this.unit(unitId);
     checkReset(unit, mark, (what) => new Error(`log: ${what}`));
@@ -253,10 +253,10 @@ export class Log {
    * Records that this server's replica of the unit is to be deleted, and how far its log went.
    * Nothing of the replica may be deleted before the next flush completes.
    */
-  noteDeletion(unitId: number): void {
+  recordDeletion(unitId: number): void {
     this.#checkUsable();
     const unit = this.unit(unitId);
-    noteEnd(unit);
+    rememberEnd(unit);
     unit.copy = 'deleted';
     // The votes file lists only units that have records.
     if (!unit.hasRecords) this.#addHardState(unit, unit.hardState());
@@ -271,7 +271,7 @@ export class Log {
     this.#checkUsable();
     const unit = this.unit(unitId);
     check(unit.recovering, `unit ${unitId} would forget how far its log went`);
-    noteEnd(unit);
+    rememberEnd(unit);
     this.#votesChanged = true;
     this.#add({ type: RecordType.emptied, unit: unitId, kind: 0, term: 0, index: 0 }, NO_PAYLOAD);
     unit.empty();
@@ -281,7 +281,7 @@ export class Log {
    * Records that this server gets a new replica of a unit whose replica it had deleted. The old
    * entries and books must be durably gone.
    */
-  noteReturn(unitId: number): void {
+  recordReturn(unitId: number): void {
     this.#checkUsable();
     this.unit(unitId).copy = 'returning';
     this.#votesChanged = true;
@@ -298,9 +298,9 @@ export class Log {
     if (!this.isPurging && !segments.needsCleaning(SLACK_SEGMENTS * this.#segmentBytes))
       return false;
     if (segments.oldestIsDead) return true;
-    if (this.#cleaning?.goesOnIn(segments.oldest) !== true)
-      this.#cleaning = new Cleaning(segments.oldest, this.#contents.units());
-    this.#cleaning.step(maxBytes, (unit, index) => this.#copy(unit, index));
+    if (this.#cleaner?.isCleaning(segments.oldest) !== true)
+      this.#cleaner = new SegmentCleaner(segments.oldest, this.#contents.units());
+    this.#cleaner.step(maxBytes, (unit, index) => this.#copy(unit, index));
     return true;
   }
 
@@ -379,7 +379,7 @@ export class Log {
    */
   get durableEnd(): number {
     const { segment, offset } = this.#writer.end;
-    if (this.recovering.length > 0 || (this.rot !== null && segment === 0)) return 0;
+    if (this.recovering.length > 0 || (this.corruption !== null && segment === 0)) return 0;
     return numberOf({ segment, offset });
   }
 
@@ -462,7 +462,7 @@ export class Log {
     unit.setHardState({ term, vote, commit });
   }
 
-  #addMark(type: number, unit: number, mark: SnapshotMark): void {
+  #addMark(type: number, unit: number, mark: SnapshotMeta): void {
     const { index, term, membership } = mark;
     this.#add({ type, unit, kind: 0, term, index }, encodeMembership(membership));
   }
@@ -505,7 +505,7 @@ export class Log {
     const { type, unit: id, kind, term, index } = fields;
     const unit = this.unit(id);
     if (type !== RecordType.entry && type !== RecordType.copied) return;
-    if (!unit.liesAt(index, position)) return;
+    if (!unit.isStoredAt(index, position)) return;
     const entry = { term, index, kind, payload };
     unit.move(index, kind, to, payload.length, entry);
     this.#relocated.push({ unit, entry });
@@ -541,7 +541,7 @@ export class Log {
     const { end } = this.#buffer;
     if (end.segment === this.#votes.reached.segment && !this.#announcesBooks) return null;
     this.#announcesBooks = false;
-    return (next) => this.#votes.noteReached(end, next);
+    return (next) => this.#votes.recordReached(end, next);
   }
 
   #checkUsable(): void {
@@ -549,6 +549,6 @@ export class Log {
   }
 }
 
-function numberOf({ segment, offset }: LogPlace): number {
+function numberOf({ segment, offset }: LogOffset): number {
   return 1 + segment * 2 ** 32 + offset;
 }

@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib';
 import type { LogPosition } from '../../../consensus/types.ts';
-import { BLOCK_BYTES, getU53, MARK_OFFSETS, setU53, viewOf } from './format.ts';
+import { BLOCK_BYTES, getU53, MARKER_OFFSETS, setU53, viewOf } from './format.ts';
 
 /**
  * Records how far a log segment is durable, so that recovery can tell corruption (before that
@@ -15,7 +15,7 @@ import { BLOCK_BYTES, getU53, MARK_OFFSETS, setU53, viewOf } from './format.ts';
  * before that reaches the disk leaves the last flush unconfirmed, and corruption in it then looks
  * like a torn tail (`markUnconfirmed`).
  */
-export interface Mark {
+export interface DurabilityMarker {
   /** Increases with each marker of a segment. */
   readonly sequence: number;
   readonly synced: ChainedOffset;
@@ -40,15 +40,15 @@ export interface ChainedOffset {
   readonly chain: number;
 }
 
-export type Slot = Mark | 'blank' | 'bad';
-export type Slots = readonly [Slot, Slot];
+export type MarkerSlot = DurabilityMarker | 'blank' | 'bad';
+export type MarkerSlots = readonly [MarkerSlot, MarkerSlot];
 
 /**
  * Size of a marker's fixed part. The units' last log positions follow in the same block, with their
  * own checksum.
  */
-const MARK_BYTES = 64;
-const ENDS_AT = MARK_BYTES + 8;
+const MARKER_BYTES = 64;
+const ENDS_AT = MARKER_BYTES + 8;
 /** Size of one unit's last log position in a marker: unit u16, term u48, index u48. */
 const END_BYTES = 14;
 /**
@@ -58,12 +58,12 @@ const END_BYTES = 14;
 const ENDS_MAX = Math.floor((BLOCK_BYTES - ENDS_AT) / END_BYTES);
 const U16_MAX = 0xffff;
 const U48_MAX = 2 ** 48 - 1;
-const CRC_AT = MARK_BYTES - 4;
+const CRC_AT = MARKER_BYTES - 4;
 const MAGIC = 0x6b72616d;
 const SEALED = 1;
 
 /** Returns the whole block for a marker's slot. */
-export function encodeMark(segment: number, mark: Mark): Uint8Array {
+export function encodeMarker(segment: number, mark: DurabilityMarker): Uint8Array {
   const bytes = new Uint8Array(BLOCK_BYTES);
   const view = viewOf(bytes);
   view.setUint32(0, MAGIC, true);
@@ -89,8 +89,8 @@ function putEnds(bytes: Uint8Array, view: DataView, ends: readonly UnitEnd[]): v
     setU48(view, at + 8, index);
     at += END_BYTES;
   }
-  view.setUint32(MARK_BYTES + 4, ends.length, true);
-  view.setUint32(MARK_BYTES, endsCrc(bytes, at), true);
+  view.setUint32(MARKER_BYTES + 4, ends.length, true);
+  view.setUint32(MARKER_BYTES, endsCrc(bytes, at), true);
 }
 
 /**
@@ -98,16 +98,16 @@ function putEnds(bytes: Uint8Array, view: DataView, ends: readonly UnitEnd[]): v
  * positions left over from another marker don't pass.
  */
 function endsCrc(bytes: Uint8Array, end: number): number {
-  return crc32(bytes.subarray(MARK_BYTES + 4, end), viewOf(bytes).getUint32(CRC_AT, true));
+  return crc32(bytes.subarray(MARKER_BYTES + 4, end), viewOf(bytes).getUint32(CRC_AT, true));
 }
 
 function readEnds(block: Uint8Array): readonly UnitEnd[] | null {
   if (block.length < ENDS_AT) return null;
   const view = viewOf(block);
-  const count = view.getUint32(MARK_BYTES + 4, true);
+  const count = view.getUint32(MARKER_BYTES + 4, true);
   const end = ENDS_AT + END_BYTES * count;
   if (count > ENDS_MAX || end > block.length) return null;
-  if (view.getUint32(MARK_BYTES, true) !== endsCrc(block, end)) return null;
+  if (view.getUint32(MARKER_BYTES, true) !== endsCrc(block, end)) return null;
   return Array.from({ length: count }, (_, i) => {
     const at = ENDS_AT + END_BYTES * i;
     return {
@@ -128,14 +128,17 @@ function getU48(view: DataView, at: number): number {
 }
 
 /** Parses a segment's two durability markers. `file` holds the segment from its start. */
-export function decodeSlots(file: Uint8Array, segment: number): Slots {
-  return [decodeMark(file, MARK_OFFSETS[0], segment), decodeMark(file, MARK_OFFSETS[1], segment)];
+export function decodeSlots(file: Uint8Array, segment: number): MarkerSlots {
+  return [
+    decodeMarker(file, MARKER_OFFSETS[0], segment),
+    decodeMarker(file, MARKER_OFFSETS[1], segment),
+  ];
 }
 
-function decodeMark(file: Uint8Array, at: number, segment: number): Slot {
-  const bytes = file.subarray(at, at + MARK_BYTES);
+function decodeMarker(file: Uint8Array, at: number, segment: number): MarkerSlot {
+  const bytes = file.subarray(at, at + MARKER_BYTES);
   if (bytes.every((byte) => byte === 0)) return 'blank';
-  if (bytes.length < MARK_BYTES) return 'bad';
+  if (bytes.length < MARKER_BYTES) return 'bad';
   const view = viewOf(bytes);
   if (view.getUint32(CRC_AT, true) !== crc32(bytes.subarray(0, CRC_AT))) return 'bad';
   const flags = view.getUint32(40, true);

@@ -1,10 +1,10 @@
 import { isUpToDate } from '../../../consensus/log.ts';
 import type { HardState, LogPosition } from '../../../consensus/types.ts';
-import type { Contents } from './contents.ts';
-import { corrupt, LogError } from './error.ts';
+import type { LogContents } from './contents.ts';
+import { corruptLog, LogError } from './error.ts';
 import { segmentName } from './format.ts';
 import type { UnitEnd } from './mark.ts';
-import type { Recovered } from './recovery.ts';
+import type { RecoveredLog } from './recovery.ts';
 import type { UnitLog } from './unit-log.ts';
 import { type UnitVote, VOTES_FILE } from './votes.ts';
 
@@ -24,17 +24,17 @@ export interface MergedVotes {
  * entries.
  */
 export function mergeVotes(
-  contents: Contents,
+  contents: LogContents,
   found: readonly UnitVote[] | null,
-  { rot, newestSegment, ends }: Pick<Recovered, 'rot' | 'newestSegment' | 'ends'>,
+  { corruption, newestSegment, ends }: Pick<RecoveredLog, 'corruption' | 'newestSegment' | 'ends'>,
 ): MergedVotes {
-  if (found === null && rot !== null) {
+  if (found === null && corruption !== null) {
     throw new LogError(
       'log_rotten',
-      `${rot.message}; and all copies in the file '${VOTES_FILE}' are damaged, so this server's votes are unknown: remove it from the cluster, and add it again with an empty folder`,
+      `${corruption.message}; and all copies in the file '${VOTES_FILE}' are damaged, so this server's votes are unknown: remove it from the cluster, and add it again with an empty folder`,
     );
   }
-  const lost = rot ?? lossOf(found, newestSegment > 0);
+  const lost = corruption ?? lossOf(found, newestSegment > 0);
   const newerInFile: { unit: UnitLog; hardState: HardState }[] = [];
   for (const { unit: id, term, vote, recovering, held, copy } of found ?? []) {
     const unit = contents.unit(id);
@@ -62,7 +62,7 @@ export function mergeVotes(
  * Only two independent faults of one disk could defeat that: corruption, plus the silent loss of
  * the newest marker.
  */
-function markRecovering(unit: UnitLog, ends: Recovered['ends']): void {
+function markRecovering(unit: UnitLog, ends: RecoveredLog['ends']): void {
   const reached = ends?.map((marked) => marked.find((end) => end.unit === unit.id) ?? null) ?? [];
   const { end } = unit;
   const isThere = (at: UnitEnd | null) => at?.term === end.term && at.index === end.index;
@@ -78,7 +78,7 @@ function markRecovering(unit: UnitLog, ends: Recovered['ends']): void {
  * (consensus/recover.ts). A flush torn by a crash looks the same as one that was acknowledged and
  * then corrupted.
  */
-export function markInDoubt(contents: Contents, ends: readonly UnitEnd[]): void {
+export function markUnconfirmed(contents: LogContents, ends: readonly UnitEnd[]): void {
   for (const marked of ends) {
     const unit = contents.unit(marked.unit);
     const { term, index } = unit.end;
@@ -91,7 +91,7 @@ export function markInDoubt(contents: Contents, ends: readonly UnitEnd[]): void 
  * Remembers in `held` how far the unit's log went, and marks the unit as recovering. Call it before
  * its entries are deleted.
  */
-export function noteEnd(unit: UnitLog): void {
+export function rememberEnd(unit: UnitLog): void {
   if (!unit.recovering) unit.held = further(unit.held ?? unit.end, unit.end);
   else if (unit.held !== null) unit.held = further(unit.held, unit.end);
   unit.recovering = true;
@@ -104,9 +104,10 @@ function further(a: LogPosition | null, b: LogPosition | null): LogPosition {
 
 function lossOf(found: readonly UnitVote[] | null, hasSegments: boolean): LogError | null {
   // The votes file is durable before the first segment, so it must exist if a segment does.
-  if (found === null) return hasSegments ? corrupt(VOTES_FILE, 0, 'all copies are damaged') : null;
+  if (found === null)
+    return hasSegments ? corruptLog(VOTES_FILE, 0, 'all copies are damaged') : null;
   const isLost = !hasSegments && found.length > 0;
-  return isLost ? corrupt(segmentName(1), 0, 'all segments are missing') : null;
+  return isLost ? corruptLog(segmentName(1), 0, 'all segments are missing') : null;
 }
 
 function newer(log: HardState, votes: { term: number; vote: number }): HardState {
@@ -121,7 +122,7 @@ function newer(log: HardState, votes: { term: number; vote: number }): HardState
   );
 }
 
-export function votesOf(contents: Contents): UnitVote[] {
+export function votesOf(contents: LogContents): UnitVote[] {
   return contents.units().map((unit) => {
     const { term, vote } = unit.hardState();
     const { recovering, held, copy } = unit;

@@ -12,7 +12,7 @@ const DEAD_SLOTS_MIN = 64;
  * The disk positions of a unit's log entries, at 16 bytes each, for consecutive indexes from
  * `first` on.
  */
-export class Positions {
+export class EntryPositions {
   #words = new Uint32Array(16 * COLUMNS);
   #first = 1;
   /** The slot of the entry at index `#first`. */

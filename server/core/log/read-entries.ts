@@ -1,8 +1,8 @@
 import type { Entry } from '../../../consensus/types.ts';
 import type { Disk } from '../disk.ts';
-import { corrupt } from './error.ts';
+import { corruptLog } from './error.ts';
 import { READ_GAP_BYTES, READ_SPAN_BYTES, segmentName, viewOf } from './format.ts';
-import type { Positions } from './positions.ts';
+import type { EntryPositions } from './positions.ts';
 import { decodeRecord, RECORD_HEADER_BYTES, RecordType, recordBytes } from './record.ts';
 
 /**
@@ -12,7 +12,7 @@ import { decodeRecord, RECORD_HEADER_BYTES, RecordType, recordBytes } from './re
 export function readNeighbours(
   disk: Disk,
   unit: number,
-  positions: Positions,
+  positions: EntryPositions,
   lo: number,
   hi: number,
   found: Entry[],
@@ -41,7 +41,7 @@ export function readNeighbours(
  */
 function decodeEntry(
   unit: number,
-  positions: Positions,
+  positions: EntryPositions,
   index: number,
   bytes: Uint8Array,
   view: DataView,
@@ -58,7 +58,7 @@ function decodeEntry(
     head.payloadBytes === positions.payloadBytes(index);
   if (!fits) {
     const name = segmentName(positions.segment(index));
-    throw corrupt(
+    throw corruptLog(
       name,
       offset,
       `entry ${index} of unit ${unit} is corrupt on disk; restart this server: it keeps the earlier entries, and fetches the rest from its peers`,

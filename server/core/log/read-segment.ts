@@ -1,18 +1,18 @@
 import type { Disk } from '../disk.ts';
-import type { Contents } from './contents.ts';
-import { corrupt, LogError } from './error.ts';
+import type { LogContents } from './contents.ts';
+import { corruptLog, LogError } from './error.ts';
 import { readSkippingBadBlocks } from './find-segments.ts';
 import { type LogEnd, nextBlock, segmentName, viewOf } from './format.ts';
 import { recordsStart, type SegmentHeader } from './header.ts';
 import { type ChainedOffset, decodeSlots } from './mark.ts';
-import { durableEnd, isSealed, tornMark } from './mark-slots.ts';
+import { durableEnd, isSealed, tornMarker } from './marker-slots.ts';
 import { decodeRecord, recordBytes } from './record.ts';
 import { type TailRewrite, UncertainRecords } from './tail-rewrite.ts';
 import type { UncertainBytes } from './writer.ts';
 
 /** The outcome of replaying one segment, apart from its records, which go into LogContents. */
 export interface SegmentResult {
-  readonly rot: LogError | null;
+  readonly corruption: LogError | null;
   readonly end: LogEnd;
   readonly tailRewrite: TailRewrite | null;
   readonly uncertain: UncertainBytes;
@@ -28,21 +28,28 @@ export function readSealed(
   disk: Disk,
   header: SegmentHeader,
   end: LogEnd,
-  contents: Contents,
+  contents: LogContents,
 ): SegmentResult {
   const name = segmentName(header.segment);
   const file = readSkippingBadBlocks(disk, name, end.offset);
   const found = readRecords(file, header, contents, end, null);
   const short = found.end.offset !== end.offset || found.end.chain !== end.chain;
-  const rot = short ? corrupt(name, found.end.offset, 'bad record in a sealed segment') : null;
-  return { rot: found.rot ?? rot, end: found.end, tailRewrite: null, uncertain: NO_BYTES };
+  const corruption = short
+    ? corruptLog(name, found.end.offset, 'bad record in a sealed segment')
+    : null;
+  return {
+    corruption: found.corruption ?? corruption,
+    end: found.end,
+    tailRewrite: null,
+    uncertain: NO_BYTES,
+  };
 }
 
 /**
  * Replays a segment that has no successor, and uses its durability markers to tell corruption from
  * a torn tail.
  */
-export function readLast(disk: Disk, header: SegmentHeader, contents: Contents): SegmentResult {
+export function readLast(disk: Disk, header: SegmentHeader, contents: LogContents): SegmentResult {
   const { segment } = header;
   const name = segmentName(segment);
   const file = readSkippingBadBlocks(disk, name, disk.size(name));
@@ -53,14 +60,14 @@ export function readLast(disk: Disk, header: SegmentHeader, contents: Contents):
   // A marker proves that the header is durable, because markers are written only after it.
   const isBegun = slots[0] !== 'blank';
   const uncertain = new UncertainRecords(contents, vouched.offset);
-  const { end, rot } = readRecords(file, header, contents, vouched, uncertain);
+  const { end, corruption } = readRecords(file, header, contents, vouched, uncertain);
   const lost = isSealed(slots) ? missingSegment(segment + 1) : null;
-  const isTorn = tornMark(slots, end) !== null || !isBlank(file, end.offset);
+  const isTorn = tornMarker(slots, end) !== null || !isBlank(file, end.offset);
   const isDurable = isBegun && uncertain.records.length === 0 && !isTorn;
   const after = isBegun ? { segment, ...vouched } : header.previous;
   const from = isBegun ? nextBlock(vouched.offset) : 0;
   return {
-    rot: rot ?? bad ?? lost,
+    corruption: corruption ?? bad ?? lost,
     end,
     tailRewrite: isDurable ? null : uncertain.toRewrite(after),
     uncertain: { from, to: Math.max(from, end.offset) },
@@ -74,15 +81,15 @@ export function readLast(disk: Disk, header: SegmentHeader, contents: Contents):
 function readRecords(
   file: Uint8Array,
   header: SegmentHeader,
-  contents: Contents,
+  contents: LogContents,
   durable: ChainedOffset,
   uncertain: UncertainRecords | null,
-): { end: LogEnd; rot: LogError | null } {
+): { end: LogEnd; corruption: LogError | null } {
   const view = viewOf(file);
   const { segment } = header;
   let { offset, chain } = recordsStart(header);
   let vouched = offset === durable.offset && chain === durable.chain;
-  let rot: LogError | null = null;
+  let corruption: LogError | null = null;
   for (;;) {
     let at = offset;
     let head = decodeRecord(file, view, at, chain);
@@ -97,15 +104,16 @@ function readRecords(
       contents.replay(head, position, file);
     } catch (error) {
       if (!(error instanceof LogError)) throw error;
-      rot = error;
+      corruption = error;
       break;
     }
     offset = at + recordBytes(head.payloadBytes);
     chain = head.crc;
     vouched ||= offset === durable.offset && chain === durable.chain;
   }
-  if (!vouched) rot ??= corrupt(segmentName(segment), offset, 'bad record below the mark');
-  return { end: { segment, offset, chain }, rot };
+  if (!vouched)
+    corruption ??= corruptLog(segmentName(segment), offset, 'bad record below the mark');
+  return { end: { segment, offset, chain }, corruption };
 }
 
 /** Whether the file has only zeros from `offset` on. */
@@ -115,5 +123,5 @@ function isBlank(file: Uint8Array, offset: number): boolean {
 }
 
 export function missingSegment(segment: number): LogError {
-  return corrupt(segmentName(segment), 0, 'the segment is missing');
+  return corruptLog(segmentName(segment), 0, 'the segment is missing');
 }

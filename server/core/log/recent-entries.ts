@@ -11,8 +11,8 @@ export class RecentEntries {
   }
 
   /** Returns a cached entry by position, where 0 is the oldest. */
-  at(place: number): Entry {
-    return this.#entries[this.#head + place]!;
+  at(position: number): Entry {
+    return this.#entries[this.#head + position]!;
   }
 
   push(entry: Entry): void {

@@ -59,7 +59,7 @@ export interface LogRecord {
   readonly payload: Uint8Array;
 }
 
-export interface RecordHead extends RecordFields {
+export interface RecordHeader extends RecordFields {
   readonly payloadBytes: number;
   /** The record's CRC, which seeds the next record's. */
   readonly crc: number;
@@ -103,7 +103,7 @@ export function decodeRecord(
   view: DataView,
   at: number,
   seed: number,
-): RecordHead | null {
+): RecordHeader | null {
   if (at + RECORD_HEADER_BYTES > bytes.length) return null;
   // Type and flags are read as one number, because any set flag belongs to a format that this
   // version doesn't know.

@@ -1,18 +1,18 @@
 import type { Disk } from '../disk.ts';
-import { Contents } from './contents.ts';
-import { corrupt, type LogError } from './error.ts';
+import { LogContents } from './contents.ts';
+import { corruptLog, type LogError } from './error.ts';
 import { findSegments, readSkippingBadBlocks } from './find-segments.ts';
 import {
   LOG_START,
   type LogEnd,
   type LogIdentity,
-  type LogPlace,
+  type LogOffset,
   RECORDS_OFFSET,
   segmentName,
 } from './format.ts';
 import type { SegmentHeader } from './header.ts';
-import { decodeSlots, type Mark, type Slots, type UnitEnd } from './mark.ts';
-import { endsOf, nextSequence, nextSlot, tornMark } from './mark-slots.ts';
+import { type DurabilityMarker, decodeSlots, type MarkerSlots, type UnitEnd } from './mark.ts';
+import { endsOf, nextSequence, nextSlot, tornMarker } from './marker-slots.ts';
 import {
   missingSegment,
   NO_BYTES,
@@ -21,14 +21,14 @@ import {
   type SegmentResult,
 } from './read-segment.ts';
 import type { TailRewrite } from './tail-rewrite.ts';
-import { NO_TAIL, type Tail, type UncertainBytes } from './writer.ts';
+import { type LogTail, NO_TAIL, type UncertainBytes } from './writer.ts';
 
-export interface Recovered {
-  readonly contents: Contents;
+export interface RecoveredLog {
+  readonly contents: LogContents;
   /**
    * The durable end of the log, from which the writer continues, in the same segment or a new one.
    */
-  readonly tail: Tail;
+  readonly tail: LogTail;
   /**
    * The records that must be rewritten because they may not be durable. Null if all are durable,
    * and the log continues right after them.
@@ -38,14 +38,14 @@ export interface Recovered {
    * The durability marker of a last flush that can't be read back whole, and may never have been
    * durable. Null if there is none.
    */
-  readonly torn: Mark | null;
+  readonly torn: DurabilityMarker | null;
   /** The byte range of the last segment read that may be only in the OS page cache. */
   readonly uncertain: UncertainBytes;
   /**
    * The corruption of durable records, or null. If there is any, `contents` is the intact prefix of
    * the log, and `end` its end.
    */
-  readonly rot: LogError | null;
+  readonly corruption: LogError | null;
   readonly end: LogEnd;
   /** The highest segment number, including corrupt segments. */
   readonly newestSegment: number;
@@ -61,7 +61,7 @@ export interface Recovered {
 }
 
 interface ReadSegments extends SegmentResult {
-  readonly contents: Contents;
+  readonly contents: LogContents;
   /** Index, in the list of headers, of the segment in which reading ended. */
   readonly at: number;
 }
@@ -80,16 +80,16 @@ interface ReadSegments extends SegmentResult {
  *   need.
  * - The log must extend at least to `reached`, which comes from the votes file.
  */
-export function recover(
+export function recoverLog(
   disk: Disk,
   identity: LogIdentity,
-  reached: LogPlace = LOG_START,
-): Recovered {
-  const { headers, numbers, unfinished, rot: corruptHeader } = findSegments(disk, identity);
+  reached: LogOffset = LOG_START,
+): RecoveredLog {
+  const { headers, numbers, unfinished, corruption: corruptHeader } = findSegments(disk, identity);
   const first = readSegments(disk, headers, 0);
   let read = first;
   let from = 0;
-  while (read.rot !== null && read.at + 1 < headers.length) {
+  while (read.corruption !== null && read.at + 1 < headers.length) {
     from = read.at + 1;
     read = readSegments(disk, headers, from);
     if (read.contents.missingEntry() !== null) break;
@@ -103,13 +103,13 @@ export function recover(
     read.tailRewrite?.after.segment === front?.previous.segment;
   const isFirst = (front?.previous.segment ?? 0) === 0;
   const lacksStates = !isFirst && read.contents.holdsOnlyStates && mayBeCutShort;
-  const whole = read.rot === null && missing === null && !lacksStates;
+  const whole = read.corruption === null && missing === null && !lacksStates;
   if (!whole) [read, from] = [first, 0];
   const statesCorruption = lacksStates ? missingSegment(front!.segment - 1) : null;
-  const rot = whole
+  const corruption = whole
     ? (corruptHeader ?? shortOf(reached, read.end))
-    : (read.rot ?? missing ?? statesCorruption);
-  if (rot !== null) read.contents.cutAtMissing();
+    : (read.corruption ?? missing ?? statesCorruption);
+  if (corruption !== null) read.contents.cutAtMissing();
   const kept = headers.slice(from, read.at + 1).map(({ segment }) => segment);
   const { contents, end, tailRewrite, uncertain } = read;
   const newestSegment = numbers.at(-1) ?? 0;
@@ -118,24 +118,25 @@ export function recover(
     contents,
     tail: tailAt(disk, tailRewrite?.after ?? end),
     tailRewrite,
-    torn: rot === null ? tornMark(slotsOf(disk, end.segment), end) : null,
+    torn: corruption === null ? tornMarker(slotsOf(disk, end.segment), end) : null,
     uncertain,
-    rot,
+    corruption,
     end,
     newestSegment,
     highestFile: Math.max(all.at(-1) ?? 0, reached.segment),
     unused: all.filter((number) => !kept.includes(number)),
-    ends: rot === null || newestSegment < reached.segment ? null : endsOfNewest(disk, numbers),
+    ends:
+      corruption === null || newestSegment < reached.segment ? null : endsOfNewest(disk, numbers),
   };
 }
 
-function shortOf({ segment, offset }: LogPlace, end: LogEnd): LogError | null {
+function shortOf({ segment, offset }: LogOffset, end: LogEnd): LogError | null {
   if (end.segment > segment || (end.segment === segment && end.offset >= offset)) return null;
   const what = end.segment === 0 ? 'all segments are missing' : 'the log ends before this place';
-  return corrupt(segmentName(segment), offset, what);
+  return corruptLog(segmentName(segment), offset, what);
 }
 
-function slotsOf(disk: Disk, segment: number): Slots {
+function slotsOf(disk: Disk, segment: number): MarkerSlots {
   return decodeSlots(readSkippingBadBlocks(disk, segmentName(segment), RECORDS_OFFSET), segment);
 }
 
@@ -143,7 +144,7 @@ function slotsOf(disk: Disk, segment: number): Slots {
  * Returns the units' last log positions from the newest segment's durability markers. These are
  * usable even if its header is corrupt, because each marker names its segment.
  */
-function endsOfNewest(disk: Disk, numbers: readonly number[]): Recovered['ends'] {
+function endsOfNewest(disk: Disk, numbers: readonly number[]): RecoveredLog['ends'] {
   const newest = numbers.at(-1);
   if (newest === undefined) return null;
   const name = segmentName(newest);
@@ -157,17 +158,17 @@ function endsOfNewest(disk: Disk, numbers: readonly number[]): Recovered['ends']
 }
 
 function readSegments(disk: Disk, headers: readonly SegmentHeader[], from: number): ReadSegments {
-  const contents = new Contents(disk);
+  const contents = new LogContents(disk);
   const { end } = NO_TAIL;
   let read: ReadSegments = {
     contents,
-    rot: null,
+    corruption: null,
     at: from - 1,
     end,
     tailRewrite: null,
     uncertain: NO_BYTES,
   };
-  for (let at = from; at < headers.length && read.rot === null; at++) {
+  for (let at = from; at < headers.length && read.corruption === null; at++) {
     const header = headers[at]!;
     const next = headers[at + 1];
     contents.begin(header);
@@ -177,7 +178,7 @@ function readSegments(disk: Disk, headers: readonly SegmentHeader[], from: numbe
       : readLast(disk, header, contents);
     contents.segments.grow(segment.end.offset);
     const lost = next === undefined || sealed ? null : missingSegment(next.previous.segment);
-    read = { contents, at, ...segment, rot: segment.rot ?? lost };
+    read = { contents, at, ...segment, corruption: segment.corruption ?? lost };
   }
   return read;
 }
@@ -185,7 +186,7 @@ function readSegments(disk: Disk, headers: readonly SegmentHeader[], from: numbe
 /**
  * Returns the slot and sequence for the next durability marker of the segment that ends at `end`.
  */
-function tailAt(disk: Disk, end: LogEnd): Tail {
+function tailAt(disk: Disk, end: LogEnd): LogTail {
   const name = segmentName(end.segment);
   if (disk.size(name) === 0) return NO_TAIL;
   const slots = slotsOf(disk, end.segment);

@@ -1,13 +1,13 @@
 import type { Disk, DiskDone } from '../disk.ts';
 import { segmentName } from './format.ts';
-import type { Segments } from './segments.ts';
+import type { LogSegments } from './segments.ts';
 
 /**
  * Deletes dead segment files one at a time, oldest first, so that a crash leaves no gap in the log.
  */
 export class SegmentRemover {
   readonly #disk: Disk;
-  readonly #segments: Segments;
+  readonly #segments: LogSegments;
   readonly #failed: (error: Error) => void;
   /** Names of the files that wait for deletion. */
   #queue: string[];
@@ -19,7 +19,7 @@ export class SegmentRemover {
    */
   constructor(
     disk: Disk,
-    segments: Segments,
+    segments: LogSegments,
     leftOver: readonly number[],
     failed: (error: Error) => void,
   ) {

@@ -9,10 +9,10 @@ interface Segment {
 /**
  * Number of segments above which small ones are merged by cleaning, because each is an open file.
  */
-const SEGMENTS_ENOUGH = 128;
+const SMALL_SEGMENTS_MAX = 128;
 
 /** The list of the log's segments, oldest first, with the total and live bytes of each. */
-export class Segments {
+export class LogSegments {
   readonly #list: Segment[] = [];
   readonly #byNumber = new Map<number, Segment>();
   #bytes = 0;
@@ -38,9 +38,9 @@ export class Segments {
    */
   needsCleaning(slackBytes: number): boolean {
     const count = this.#list.length;
-    const isInPieces =
-      count > SEGMENTS_ENOUGH && this.#bytes < (count / SEGMENTS_ENOUGH) * slackBytes;
-    return isInPieces || this.#bytes > 2 * this.#liveBytes + slackBytes;
+    const isFragmented =
+      count > SMALL_SEGMENTS_MAX && this.#bytes < (count / SMALL_SEGMENTS_MAX) * slackBytes;
+    return isFragmented || this.#bytes > 2 * this.#liveBytes + slackBytes;
   }
 
   /** Returns the existing segment numbers in [`from`, `to`). */

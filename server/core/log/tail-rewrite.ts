@@ -1,6 +1,6 @@
-import type { Contents } from './contents.ts';
+import type { LogContents } from './contents.ts';
 import type { LogEnd } from './format.ts';
-import { type LogRecord, RECORD_HEADER_BYTES, type RecordHead, RecordType } from './record.ts';
+import { type LogRecord, RECORD_HEADER_BYTES, type RecordHeader, RecordType } from './record.ts';
 import type { RecordPosition } from './write-buffer.ts';
 
 /**
@@ -31,12 +31,12 @@ export interface FoundRecord extends LogRecord {
  * replayed.
  */
 export class UncertainRecords {
-  readonly #contents: Contents;
+  readonly #contents: LogContents;
   readonly #offset: number;
   #unitStates: LogRecord[] | null = null;
   readonly records: FoundRecord[] = [];
 
-  constructor(contents: Contents, offset: number) {
+  constructor(contents: LogContents, offset: number) {
     this.#contents = contents;
     this.#offset = offset;
   }
@@ -46,7 +46,7 @@ export class UncertainRecords {
    * Unit-state records are skipped, because the new segment gets its own.
    */
   add(
-    { type, unit, kind, term, index, payloadBytes }: RecordHead,
+    { type, unit, kind, term, index, payloadBytes }: RecordHeader,
     position: RecordPosition,
     file: Uint8Array,
   ): void {

@@ -6,19 +6,19 @@ import {
   type LogPosition,
   type LogStore,
   type Membership,
-  type SnapshotMark,
+  type SnapshotMeta,
 } from '../../../consensus/types.ts';
 import type { Disk } from '../disk.ts';
-import { Drops } from './drops.ts';
+import { DroppedEntries } from './dropped-entries.ts';
 import type { CachedUnit } from './entry-cache.ts';
 import { check } from './error.ts';
-import { Positions } from './positions.ts';
+import { EntryPositions } from './positions.ts';
 import { readNeighbours } from './read-entries.ts';
 import { RecentEntries } from './recent-entries.ts';
 import { recordBytes } from './record.ts';
-import type { Segments } from './segments.ts';
+import type { LogSegments } from './segments.ts';
 import { TermRuns } from './term-runs.ts';
-import type { UnitState } from './unit-state.ts';
+import type { UnitLogState } from './unit-state.ts';
 import type { ReplicaState } from './votes.ts';
 import type { RecordPosition } from './write-buffer.ts';
 
@@ -35,7 +35,7 @@ const NO_BOOKS: LogPosition = { index: 0, term: 0 };
  */
 export class UnitLog implements LogStore, CachedUnit {
   readonly id: number;
-  readonly drops: Drops;
+  readonly drops: DroppedEntries;
   /**
    * Whether entries that this replica may have acknowledged are lost. Until it has them again, it
    * must not vote for a candidate that may be missing them.
@@ -52,14 +52,14 @@ export class UnitLog implements LogStore, CachedUnit {
    */
   copy: ReplicaState = 'here';
   readonly #disk: Disk;
-  readonly #segments: Segments;
-  #positions = new Positions();
+  readonly #segments: LogSegments;
+  #positions = new EntryPositions();
   readonly #terms = new TermRuns();
   readonly #recent = new RecentEntries();
   #hardState: HardState = { term: 0, vote: 0, commit: 0 };
   /** The snapshot metadata after which the log starts. Null if the log starts at index 1. */
-  #start: SnapshotMark | null = null;
-  #booksMark: SnapshotMark | null = null;
+  #start: SnapshotMeta | null = null;
+  #booksMark: SnapshotMeta | null = null;
   #installing: LogPosition = NO_BOOKS;
   #membershipIndexes: number[] = [];
   /** Entries that were given a new disk position which is not written yet, by index. */
@@ -68,11 +68,11 @@ export class UnitLog implements LogStore, CachedUnit {
   #unorderedTo = 0;
   #hasRecords = false;
 
-  constructor(id: number, disk: Disk, segments: Segments) {
+  constructor(id: number, disk: Disk, segments: LogSegments) {
     this.id = id;
     this.#disk = disk;
     this.#segments = segments;
-    this.drops = new Drops(segments);
+    this.drops = new DroppedEntries(segments);
   }
 
   /**
@@ -161,13 +161,13 @@ export class UnitLog implements LogStore, CachedUnit {
    * Returns the snapshot metadata to offer a peer that needs compacted entries. It is never behind
    * the log's start.
    */
-  snapshot(): SnapshotMark | null {
+  snapshot(): SnapshotMeta | null {
     const held = this.#booksMark;
     return held !== null && held.index >= this.firstIndex() - 1 ? held : this.#start;
   }
 
   /** Records the log position that the unit's books have reached, which `snapshot` then offers. */
-  setBooksMark(mark: SnapshotMark): void {
+  setBooksMark(mark: SnapshotMeta): void {
     this.#booksMark = mark;
   }
 
@@ -215,7 +215,7 @@ export class UnitLog implements LogStore, CachedUnit {
    * Drops all entries up to `mark.index`. If later entries remain, the one at `mark.index` must
    * have `mark.term`. For use within log/ only.
    */
-  startAfter(mark: SnapshotMark): void {
+  startAfter(mark: SnapshotMeta): void {
     const { index } = mark;
     const recentFrom = this.#recentFrom();
     this.#recent.dropOldest(Math.min(index, this.lastIndex()) + 1 - recentFrom);
@@ -230,7 +230,7 @@ export class UnitLog implements LogStore, CachedUnit {
   }
 
   /** Drops all entries and restarts after `mark`. For use within log/ only. */
-  reset(mark: SnapshotMark): void {
+  reset(mark: SnapshotMeta): void {
     if (this.lastIndex() >= this.firstIndex()) this.#truncate(this.firstIndex());
     this.startAfter(mark);
     this.#installing = NO_BOOKS;
@@ -240,7 +240,7 @@ export class UnitLog implements LogStore, CachedUnit {
   empty(): void {
     if (this.lastIndex() > 0) this.drops.emptied();
     if (this.lastIndex() >= this.firstIndex()) this.#truncate(this.firstIndex());
-    this.#positions = new Positions();
+    this.#positions = new EntryPositions();
     this.#terms.set([]);
     this.#start = null;
     this.#booksMark = null;
@@ -268,7 +268,7 @@ export class UnitLog implements LogStore, CachedUnit {
   }
 
   /** Whether the unit still has the entry, and it was last written at this position. */
-  liesAt(index: number, { segment, offset }: RecordPosition): boolean {
+  isStoredAt(index: number, { segment, offset }: RecordPosition): boolean {
     return this.offsetIn(segment, index) === offset;
   }
 
@@ -302,9 +302,9 @@ export class UnitLog implements LogStore, CachedUnit {
   indexesIn(segment: number): number[] {
     const found: number[] = [];
     for (let index = this.firstIndex(); index <= this.lastIndex(); index++) {
-      const lying = this.#positions.segment(index);
-      if (lying === segment) found.push(index);
-      else if (lying > segment && index > this.#unorderedTo) break;
+      const stored = this.#positions.segment(index);
+      if (stored === segment) found.push(index);
+      else if (stored > segment && index > this.#unorderedTo) break;
     }
     return found;
   }
@@ -318,7 +318,7 @@ export class UnitLog implements LogStore, CachedUnit {
     return this.#positions.segment(index) === segment ? this.#positions.offset(index) : null;
   }
 
-  state(): UnitState {
+  state(): UnitLogState {
     return {
       lastIndex: this.lastIndex(),
       hardState: this.#hardState,
@@ -332,7 +332,7 @@ export class UnitLog implements LogStore, CachedUnit {
    * Initializes a unit from the state record at the start of a segment. Its entries' disk positions
    * are unknown until their records are replayed.
    */
-  restore(state: UnitState): void {
+  restore(state: UnitLogState): void {
     const { lastIndex, hardState, start, installing, runs } = state;
     this.#start = start;
     if (start !== null) this.drops.add(start.index, 0);
@@ -345,7 +345,7 @@ export class UnitLog implements LogStore, CachedUnit {
   }
 
   /** Truncates the log to `state`, because corruption has destroyed everything beyond it. */
-  cutTo(state: UnitState): void {
+  cutTo(state: UnitLogState): void {
     if (state.lastIndex < this.lastIndex()) this.#truncate(state.lastIndex + 1);
     if (state.start !== null && state.start.index >= this.firstIndex())
       this.startAfter(state.start);

@@ -1,5 +1,5 @@
 import { decodeMembership, encodeMembership } from '../../../consensus/membership.ts';
-import type { HardState, LogPosition, SnapshotMark } from '../../../consensus/types.ts';
+import type { HardState, LogPosition, SnapshotMeta } from '../../../consensus/types.ts';
 import { getU53, setU53, viewOf } from './format.ts';
 
 /**
@@ -11,10 +11,10 @@ import { getU53, setU53, viewOf } from './format.ts';
  * term u53), and the membership at the start. No membership means that `start` is null. `lastIndex`
  * is in the record's header.
  */
-export interface UnitState {
+export interface UnitLogState {
   readonly lastIndex: number;
   readonly hardState: HardState;
-  readonly start: SnapshotMark | null;
+  readonly start: SnapshotMeta | null;
   readonly installing: LogPosition;
   readonly runs: readonly TermRun[];
 }
@@ -31,7 +31,7 @@ const RUN_BYTES = 16;
  * Returns the payload of a unit-state record. `lastIndex` is left out, because it is stored in the
  * record's header.
  */
-export function encodeUnitState({ hardState, start, installing, runs }: UnitState): Uint8Array {
+export function encodeUnitState({ hardState, start, installing, runs }: UnitLogState): Uint8Array {
   const membership = start === null ? new Uint8Array(0) : encodeMembership(start.membership);
   const bytes = new Uint8Array(HEAD_BYTES + RUN_BYTES * runs.length + membership.length);
   const view = viewOf(bytes);
@@ -51,7 +51,7 @@ export function encodeUnitState({ hardState, start, installing, runs }: UnitStat
   return bytes;
 }
 
-export function decodeUnitState(lastIndex: number, bytes: Uint8Array): UnitState {
+export function decodeUnitState(lastIndex: number, bytes: Uint8Array): UnitLogState {
   const view = viewOf(bytes);
   const count = view.getUint32(20, true);
   const runs = Array.from({ length: count }, (_, i) => ({

@@ -6,7 +6,7 @@ import {
   BLOCK_BYTES,
   getU53,
   LOG_START,
-  type LogPlace,
+  type LogOffset,
   nextBlock,
   setU53,
   viewOf,
@@ -53,15 +53,15 @@ const RECOVERING = 1;
 const REPLICA_STATES: readonly ReplicaState[] = ['here', 'deleted', 'returning'];
 const NO_SLOT = -1;
 
-interface Slot {
+interface VotesSlot {
   readonly sequence: number;
   readonly votes: readonly UnitVote[];
-  readonly reached: LogPlace;
+  readonly reached: LogOffset;
 }
 
 /**
  * A file that duplicates each unit's Raft term and vote, so that corruption of the log can't make a
- * server vote twice in a term (sim/scenarios/log-rot.test.ts).
+ * server vote twice in a term (sim/scenarios/log-corruption.test.ts).
  *
  * It has 3 fixed-size slots that are overwritten in place, which works on a full disk. A change is
  * written to one slot while the other two are durable, then to those two, and only then
@@ -77,14 +77,14 @@ interface Slot {
  * zero u32, term u53, index u53. `reached` may follow: its own CRC-32 u32 (seeded with the slot's),
  * segment u32, offset u53.
  */
-export class Votes {
+export class VotesFile {
   /** The votes that were read at startup. Null if all slots are corrupt, or there is no file. */
   readonly found: readonly UnitVote[] | null;
   /**
    * A position up to which the log is known to be durable. It is stored outside the log, because a
    * truncated segment loses its durability markers along with its records.
    */
-  reached: LogPlace;
+  reached: LogOffset;
   #votes: readonly UnitVote[] = [];
   readonly #disk: Disk;
   readonly #failed: (error: Error) => void;
@@ -99,8 +99,8 @@ export class Votes {
     const newest = slots[this.#byAge().at(-1)!];
     this.found = newest?.votes ?? null;
     // A power cut may tear a slot between its votes and `reached`, so fall back to older slots.
-    const places = this.#byAge().map((slot) => slots[slot]?.reached ?? LOG_START);
-    this.reached = places.findLast(({ segment }) => segment > 0) ?? LOG_START;
+    const offsets = this.#byAge().map((slot) => slots[slot]?.reached ?? LOG_START);
+    this.reached = offsets.findLast(({ segment }) => segment > 0) ?? LOG_START;
   }
 
   /** Returns the slot numbers, oldest first. */
@@ -118,8 +118,8 @@ export class Votes {
     const wholeSlots = Math.floor(this.#disk.size(VOTES_FILE) / VOTES_SLOT_BYTES);
     if (wholeSlots >= SLOTS) write();
     else {
-      const room = new Uint8Array((SLOTS - wholeSlots) * VOTES_SLOT_BYTES);
-      this.#disk.write(VOTES_FILE, wholeSlots * VOTES_SLOT_BYTES, [room], this.#step(write));
+      const zeros = new Uint8Array((SLOTS - wholeSlots) * VOTES_SLOT_BYTES);
+      this.#disk.write(VOTES_FILE, wholeSlots * VOTES_SLOT_BYTES, [zeros], this.#step(write));
     }
   }
 
@@ -130,8 +130,8 @@ export class Votes {
   write(votes: readonly UnitVote[], done: () => void): void {
     this.#votes = votes;
     const [oldest, older, newest] = this.#byAge() as [number, number, number];
-    const isDamaged = this.#sequences[oldest] === NO_SLOT;
-    const [first, second] = isDamaged ? [oldest, older] : [older, oldest];
+    const isCorrupt = this.#sequences[oldest] === NO_SLOT;
+    const [first, second] = isCorrupt ? [oldest, older] : [older, oldest];
     this.#put([first], votes, () => this.#put([second, newest], votes, done));
   }
 
@@ -139,7 +139,7 @@ export class Votes {
    * Records that the log is durable up to `reached`. One slot suffices, because the segment's
    * durability markers record it too.
    */
-  noteReached(reached: LogPlace, done: () => void): void {
+  recordReached(reached: LogOffset, done: () => void): void {
     this.reached = reached;
     this.#put([this.#byAge()[1]!], this.#votes, done);
   }
@@ -167,7 +167,7 @@ export class Votes {
   }
 }
 
-function readSlot(disk: Disk, slot: number): Slot | null {
+function readSlot(disk: Disk, slot: number): VotesSlot | null {
   let bytes: Uint8Array;
   try {
     bytes = disk.read(VOTES_FILE, slot * VOTES_SLOT_BYTES, VOTES_SLOT_BYTES);
@@ -212,7 +212,7 @@ function reachedCrc(slot: Uint8Array, at: number): number {
   return crc32(slot.subarray(at + 4, at + REACHED_BYTES), viewOf(slot).getUint32(0, true));
 }
 
-function encodeSlot({ sequence, votes, reached }: Slot): Uint8Array {
+function encodeSlot({ sequence, votes, reached }: VotesSlot): Uint8Array {
   const lost = votes.filter(({ held }) => held !== null);
   const count = votes.length + lost.length;
   check(count <= UNITS_MAX, `at most ${UNITS_MAX} units`);

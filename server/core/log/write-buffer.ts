@@ -11,7 +11,7 @@ import { encodeHeader, headerChain } from './header.ts';
 import { encodeRecord, type LogRecord, type RecordFields, recordBytes } from './record.ts';
 
 /** Records that go to one log segment in one write. */
-export interface Batch {
+export interface RecordBatch {
   /** The segment's header if this batch starts the segment, and null otherwise. */
   readonly header: Uint8Array | null;
   readonly segment: number;
@@ -51,7 +51,7 @@ export class WriteBuffer {
   readonly #segmentBytes: number;
   #end: LogEnd;
   #open: OpenBatch | null = null;
-  #full: Batch[] = [];
+  #full: RecordBatch[] = [];
   #spare: Uint8Array | null = null;
   /** Whether the newest segment contains only what `addAtStart` wrote. */
   #isAtStart = false;
@@ -117,7 +117,7 @@ export class WriteBuffer {
   }
 
   /** Removes and returns all batches, in order. Their bytes stay valid until `recycle`. */
-  take(): Batch[] {
+  take(): RecordBatch[] {
     this.#close();
     const batches = this.#full;
     this.#full = [];
@@ -125,7 +125,7 @@ export class WriteBuffer {
   }
 
   /** Takes back the memory of a written batch for reuse. */
-  recycle(batch: Batch): void {
+  recycle(batch: RecordBatch): void {
     const bytes = new Uint8Array(batch.records.buffer);
     if (bytes.length <= BUFFER_BYTES_KEPT && bytes.length > (this.#spare?.length ?? 0))
       this.#spare = bytes;
@@ -133,7 +133,7 @@ export class WriteBuffer {
 
   #write(fields: RecordFields, payload: Uint8Array): RecordPosition {
     const length = recordBytes(payload.length);
-    const batch = this.#room(length);
+    const batch = this.#reserve(length);
     const { segment, offset, chain } = this.#end;
     const crc = encodeRecord(batch.bytes, batch.view, batch.used, fields, payload, chain);
     batch.used += length;
@@ -141,7 +141,7 @@ export class WriteBuffer {
     return { segment, offset, seed: chain };
   }
 
-  #room(length: number): OpenBatch {
+  #reserve(length: number): OpenBatch {
     if (this.#open === null) {
       const { segment, offset, chain } = this.#end;
       this.#end = { segment, offset: nextBlock(offset), chain };

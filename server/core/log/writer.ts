@@ -2,18 +2,18 @@ import type { Disk, DiskDone, DiskWrite } from '../disk.ts';
 import { check, LogError } from './error.ts';
 import {
   type LogEnd,
-  MARK_OFFSETS,
+  MARKER_OFFSETS,
   nextBlock,
   SMALL_FLUSH_BYTES,
   segmentName,
   ZERO_FILL_BYTES,
 } from './format.ts';
 import { headerChain } from './header.ts';
-import { type ChainedOffset, encodeMark, type UnitEnd } from './mark.ts';
-import type { Batch } from './write-buffer.ts';
+import { type ChainedOffset, encodeMarker, type UnitEnd } from './mark.ts';
+import type { RecordBatch } from './write-buffer.ts';
 
 /** The point at which writing continues after recovery, in the same segment or a new one. */
-export interface Tail {
+export interface LogTail {
   /** The position up to which all records are durable. */
   readonly end: LogEnd;
   /** The slot for the next durability marker. */
@@ -22,7 +22,7 @@ export interface Tail {
 }
 
 /** The tail of a log that has no segment to continue in, or has lost data to corruption. */
-export const NO_TAIL: Tail = {
+export const NO_TAIL: LogTail = {
   end: { segment: 0, offset: 0, chain: 0 },
   slot: 0,
   sequence: 1,
@@ -34,8 +34,8 @@ export interface UncertainBytes {
   readonly to: number;
 }
 
-export interface Opening {
-  readonly tail: Tail;
+export interface WriterStart {
+  readonly tail: LogTail;
   /** The end of the records that recovery read back. */
   readonly end: LogEnd;
   /** The end of a last flush that can't be read back whole, or null. */
@@ -71,11 +71,11 @@ export interface FlushSteps {
  * Writes and syncs record batches and durability markers in a crash-safe order. Each step starts
  * when the previous one has completed, except that nothing waits for closing or sealing markers.
  */
-export class Writer {
+export class LogWriter {
   readonly #disk: Disk;
   readonly #segmentBytes: number;
   readonly #zeros: Uint8Array;
-  readonly #opening: Opening;
+  readonly #start: WriterStart;
   /** The position up to which all records are durable. */
   #end: LogEnd;
   /** The slot for the next durability marker. */
@@ -94,12 +94,12 @@ export class Writer {
   #failure: LogError | null = null;
   #done: DiskDone = () => {};
 
-  constructor(disk: Disk, segmentBytes: number, opening: Opening) {
+  constructor(disk: Disk, segmentBytes: number, start: WriterStart) {
     this.#disk = disk;
     this.#segmentBytes = segmentBytes;
     this.#zeros = new Uint8Array(Math.min(segmentBytes, ZERO_FILL_BYTES));
-    this.#opening = opening;
-    const { tail, beginsSegment } = opening;
+    this.#start = start;
+    const { tail, beginsSegment } = start;
     this.#end = tail.end;
     this.#slot = tail.slot;
     this.#sequence = tail.sequence;
@@ -114,7 +114,7 @@ export class Writer {
 
   /** The position up to which all records are durable, or may have been before the restart. */
   get end(): LogEnd {
-    const { tail, end, tornEnd } = this.#opening;
+    const { tail, end, tornEnd } = this.#start;
     return this.#opened || tail === NO_TAIL ? this.#end : { ...end, ...tornEnd };
   }
 
@@ -131,7 +131,7 @@ export class Writer {
    * which nothing more is written. `ends` holds each unit's last log position as of this flush.
    */
   write(
-    batches: readonly Batch[],
+    batches: readonly RecordBatch[],
     ends: readonly UnitEnd[],
     steps: FlushSteps,
     done: DiskDone,
@@ -159,7 +159,7 @@ export class Writer {
     const start = () => {
       if (!isFirst) beside?.(finished);
       if (this.#opened) this.#writeFrom(batches, 0, recordsDone);
-      else if (this.#opening.beginsSegment)
+      else if (this.#start.beginsSegment)
         this.#rewriteUncertain(() =>
           this.#beginSegmentWhole(batches[0]!, () => this.#writeFrom(batches, 1, recordsDone)),
         );
@@ -180,7 +180,7 @@ export class Writer {
   withdrawFlush(): void {
     const isOwed = this.#isFollowed && !this.#busy && this.#failure === null;
     this.#isFollowed = false;
-    if (isOwed) this.#writeClosingMark();
+    if (isOwed) this.#writeClosingMarker();
   }
 
   /**
@@ -206,7 +206,7 @@ export class Writer {
    * each unit's log went.
    */
   #rewriteUncertain(next: () => void): void {
-    const { end, uncertain } = this.#opening;
+    const { end, uncertain } = this.#start;
     if (uncertain === null || uncertain.from >= uncertain.to) {
       next();
       return;
@@ -220,7 +220,10 @@ export class Writer {
    * Writes a new segment atomically: the records first, the header last. A file without a header is
    * not a segment, so the log is unchanged until then.
    */
-  #beginSegmentWhole({ header, segment, offset, records, end }: Batch, next: () => void): void {
+  #beginSegmentWhole(
+    { header, segment, offset, records, end }: RecordBatch,
+    next: () => void,
+  ): void {
     check(header !== null, 'a segment begins with its header');
     const name = segmentName(segment);
     const synced = this.#unlessFailed(() => {
@@ -246,10 +249,10 @@ export class Writer {
       next();
     });
     const name = segmentName(this.#end.segment);
-    this.#disk.writeAndSync(name, [this.#nextMark(this.#end, this.#end, false)], marked);
+    this.#disk.writeAndSync(name, [this.#nextMarker(this.#end, this.#end, false)], marked);
   }
 
-  #writeFrom(batches: readonly Batch[], from: number, finished: () => void): void {
+  #writeFrom(batches: readonly RecordBatch[], from: number, finished: () => void): void {
     const batch = batches[from];
     if (batch === undefined) {
       finished();
@@ -262,7 +265,7 @@ export class Writer {
   }
 
   /** Starts a new segment by making its header durable, before anything else is written to it. */
-  #beginSegment(batch: Batch, header: Uint8Array, next: () => void): void {
+  #beginSegment(batch: RecordBatch, header: Uint8Array, next: () => void): void {
     const name = segmentName(batch.segment);
     const synced = this.#unlessFailed(() => {
       this.#sealSegment();
@@ -280,7 +283,7 @@ export class Writer {
     this.#disk.writeAndSync(name, [{ offset, chunks: [bytes] }], done);
   }
 
-  #writeRecords(batch: Batch, next: () => void): void {
+  #writeRecords(batch: RecordBatch, next: () => void): void {
     const name = segmentName(batch.segment);
     const { segment, offset } = this.#end;
     check(batch.segment === segment && batch.offset === nextBlock(offset), 'a gap');
@@ -290,10 +293,10 @@ export class Writer {
       next();
     });
     const records = { offset: batch.offset, chunks: this.#withZeros(batch) };
-    this.#disk.writeAndSync(name, [records, this.#nextMark(this.#end, batch.end, false)], synced);
+    this.#disk.writeAndSync(name, [records, this.#nextMarker(this.#end, batch.end, false)], synced);
   }
 
-  #withZeros(batch: Batch): Uint8Array[] {
+  #withZeros(batch: RecordBatch): Uint8Array[] {
     const { offset } = batch.end;
     if (offset <= this.#filledEnd) return [batch.records];
     this.#filledEnd = offset;
@@ -304,12 +307,12 @@ export class Writer {
     return [batch.records, this.#zeros.subarray(0, filledEnd - offset)];
   }
 
-  #nextMark(synced: ChainedOffset, end: ChainedOffset, sealed: boolean): DiskWrite {
+  #nextMarker(synced: ChainedOffset, end: ChainedOffset, sealed: boolean): DiskWrite {
     const { segment } = this.#end;
     const ends = this.#ends;
-    const mark = encodeMark(segment, { sequence: this.#sequence, synced, end, sealed, ends });
+    const marker = encodeMarker(segment, { sequence: this.#sequence, synced, end, sealed, ends });
     this.#sequence += 1;
-    return { offset: MARK_OFFSETS[this.#slot], chunks: [mark] };
+    return { offset: MARKER_OFFSETS[this.#slot], chunks: [marker] };
   }
 
   /**
@@ -329,7 +332,7 @@ export class Writer {
     if (segment === 0) return;
     const name = segmentName(segment);
     const nothing = this.#unlessFailed(() => {});
-    this.#disk.writeAndSync(name, [this.#nextMark(this.#end, this.#end, true)], nothing);
+    this.#disk.writeAndSync(name, [this.#nextMarker(this.#end, this.#end, true)], nothing);
   }
 
   #finish(): void {
@@ -338,12 +341,12 @@ export class Writer {
     const done = this.#done;
     done(null);
     // The next flush's marker makes a closing marker redundant, and would have to wait for it.
-    if (!this.#busy && !this.#isFollowed) this.#writeClosingMark();
+    if (!this.#busy && !this.#isFollowed) this.#writeClosingMarker();
   }
 
-  #writeClosingMark(): void {
+  #writeClosingMarker(): void {
     if (this.#end.segment === 0) return;
-    const { offset, chunks } = this.#nextMark(this.#end, this.#end, false);
+    const { offset, chunks } = this.#nextMarker(this.#end, this.#end, false);
     const nothing = this.#unlessFailed(() => {});
     this.#disk.write(segmentName(this.#end.segment), offset, chunks, nothing);
   }

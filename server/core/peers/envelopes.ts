@@ -6,7 +6,7 @@ import { ACK_NUMBERS, BEAT_NUMBERS, type EnvelopeMessage } from './messages.ts';
  * The fields of a heartbeat envelope that describe its sender. They are the same in all envelopes
  * of one flush.
  */
-export type EnvelopeHead = Pick<
+export type EnvelopeHeader = Pick<
   EnvelopeMessage,
   | 'epoch'
   | 'sentUs'
@@ -19,7 +19,7 @@ export type EnvelopeHead = Pick<
   | 'isReserveSpent'
 >;
 
-interface Waiting {
+interface PendingEnvelope {
   readonly to: ServerId;
   readonly beats: number[];
   readonly acks: number[];
@@ -40,9 +40,9 @@ interface Waiting {
  */
 export class Envelopes {
   readonly #peers: () => readonly ServerId[];
-  readonly #head: () => EnvelopeHead;
+  readonly #head: () => EnvelopeHeader;
   /** The unsent envelopes, sorted by peer. */
-  #waiting: Waiting[] = [];
+  #waiting: PendingEnvelope[] = [];
   #isDue = false;
   #hasSome = false;
 
@@ -50,7 +50,7 @@ export class Envelopes {
    * `peers` returns the servers that get a heartbeat even if no group has anything for them. The
    * list may change.
    */
-  constructor(peers: () => readonly ServerId[], head: () => EnvelopeHead) {
+  constructor(peers: () => readonly ServerId[], head: () => EnvelopeHeader) {
     this.#peers = peers;
     this.#head = head;
   }
@@ -100,14 +100,14 @@ export class Envelopes {
     const head = this.#head();
     const due = this.#isDue ? this.#peers() : [];
     for (const peer of due) this.#of(peer);
-    for (const { to, beats, acks, echoUs: askedUs, heardUs, isUrgent } of this.#waiting) {
+    for (const { to, beats, acks, echoUs: peerUs, heardUs, isUrgent } of this.#waiting) {
       if (!isUrgent && !this.#isDue) continue;
       // Add the time for which the echo has waited here, so that the peer measures only the network
       // round trip.
-      const echoUs = askedUs === 0 ? 0 : askedUs + head.sentUs - heardUs;
+      const echoUs = peerUs === 0 ? 0 : peerUs + head.sentUs - heardUs;
       // An envelope with only replies is not answered, or two servers would ping-pong for ever.
-      const wantsAnswer = beats.length > 0 || due.includes(to);
-      const sentUs = wantsAnswer ? head.sentUs : 0;
+      const wantsEcho = beats.length > 0 || due.includes(to);
+      const sentUs = wantsEcho ? head.sentUs : 0;
       send(to, { type: 'envelope', ...head, sentUs, echoUs, beats, acks });
     }
     this.#waiting = this.#isDue ? [] : this.#waiting.filter(({ isUrgent }) => !isUrgent);
@@ -115,7 +115,7 @@ export class Envelopes {
     this.#hasSome = false;
   }
 
-  #of(to: ServerId): Waiting {
+  #of(to: ServerId): PendingEnvelope {
     let waiting = this.#waiting.find((candidate) => candidate.to === to);
     if (waiting === undefined) {
       waiting = { to, beats: [], acks: [], echoUs: 0, heardUs: 0, isUrgent: false };

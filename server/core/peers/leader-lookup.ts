@@ -12,7 +12,7 @@ export class LeaderLookup {
    * The leader named in the last refusal, or 0. It is used if the local replica knows no leader, or
    * a stale one.
    */
-  #named: ServerId = 0;
+  #hinted: ServerId = 0;
   /**
    * Number of consecutive redirects from one named leader to another, since a leader last
    * responded.
@@ -24,7 +24,7 @@ export class LeaderLookup {
    * A server that the local replica still takes for the leader, although it has named another
    * leader itself. The local replica may have been removed from the group. 0 if there is none.
    */
-  #former: ServerId = 0;
+  #staleLeader: ServerId = 0;
   /** The last leader that the local replica knew. */
   #last: ServerId = 0;
   /** Since when no leader has been known, or null while one is. */
@@ -44,7 +44,7 @@ export class LeaderLookup {
   /** The server to send requests to, or 0 if there is none. */
   get current(): ServerId {
     const known = this.#known();
-    const leader = known === this.#former ? this.#named || known : known || this.#named;
+    const leader = known === this.#staleLeader ? this.#hinted || known : known || this.#hinted;
     if (leader !== 0) return leader;
     const listed = this.#listed();
     return listed.includes(this.#guess) ? this.#guess : (listed[0] ?? 0);
@@ -54,9 +54,9 @@ export class LeaderLookup {
    * Whether `current` comes from a refusal's hint or the list of the unit's servers, rather than
    * from the local replica.
    */
-  get isHearsay(): boolean {
+  get isGuess(): boolean {
     const { current } = this;
-    return current !== 0 && (current === this.#named || this.#known() === 0);
+    return current !== 0 && (current === this.#hinted || this.#known() === 0);
   }
 
   /** Records that a server has responded as the leader. */
@@ -72,15 +72,15 @@ export class LeaderLookup {
     // A server that was already skipped refuses its other requests too, and these refusals must not
     // redirect again.
     if (by !== this.current && this.#listed().length > 0) return;
-    if (by === this.#named && leader !== 0) this.#hints += 1;
+    if (by === this.#hinted && leader !== 0) this.#hints += 1;
     // Servers with stale copies of the registry may name each other for ever.
     if (leader === 0 || this.#hints > HINTS_IN_A_ROW_MAX) {
       this.forget(by);
       return;
     }
-    if (this.#named === 0) this.#passOver(by);
-    this.#named = leader;
-    if (by === this.#known()) this.#former = by;
+    if (this.#hinted === 0) this.#skip(by);
+    this.#hinted = leader;
+    if (by === this.#known()) this.#staleLeader = by;
   }
 
   /**
@@ -88,11 +88,11 @@ export class LeaderLookup {
    * the next.
    */
   forget(server: ServerId): void {
-    if (this.#named === server) {
-      this.#named = 0;
+    if (this.#hinted === server) {
+      this.#hinted = 0;
       this.#hints = 0;
     }
-    if (this.#named === 0) this.#passOver(server);
+    if (this.#hinted === 0) this.#skip(server);
   }
 
   /**
@@ -101,13 +101,13 @@ export class LeaderLookup {
    */
   update(nowMs: number): 'same' | 'first' | 'changed' {
     const known = this.#known();
-    if (known !== this.#former) this.#former = 0;
-    if ((known || this.#named) !== 0) this.#unknownSinceMs = null;
+    if (known !== this.#staleLeader) this.#staleLeader = 0;
+    if ((known || this.#hinted) !== 0) this.#unknownSinceMs = null;
     else this.#unknownSinceMs ??= nowMs;
     if (known === 0 || known === this.#last) return 'same';
     const change = this.#last === 0 ? 'first' : 'changed';
     this.#last = known;
-    this.#named = 0;
+    this.#hinted = 0;
     this.#hints = 0;
     return change;
   }
@@ -127,7 +127,7 @@ export class LeaderLookup {
    * Advances the rotation past `server`, unless it has moved on already: one server may refuse many
    * requests.
    */
-  #passOver(server: ServerId): void {
+  #skip(server: ServerId): void {
     const listed = this.#listed();
     const at = Math.max(0, listed.indexOf(this.#guess));
     if (listed[at] === server) this.#guess = listed[(at + 1) % listed.length]!;

@@ -157,7 +157,7 @@ export const RequestKind = {
   changeAccess: 35,
   /**
    * Asks the registry to change unit placements or the commit rule. The body is a LayoutRequest and
-   * the response a LayoutAnswer, both as JSON.
+   * the response a LayoutResponse, both as JSON.
    */
   changeLayout: 36,
   /**

@@ -34,7 +34,7 @@ it.each([
     restarted: unused,
     receiveRaft: unused,
     reply: unused,
-    copy: unused,
+    receiveSnapshot: unused,
   };
   const request = (id: number) => seen.push(`request of ${id}`);
   port.receive(sender, { type: 'relay', from, to, message: REQUEST }, { ...others, request });

@@ -3,7 +3,7 @@ import type { Message, ServerId } from '../../../consensus/types.ts';
 import type { Clock } from '../clock.ts';
 import { wallMs } from '../clock.ts';
 import { ISOLATED_MS, PEER_FRESH_MS } from '../limits.ts';
-import { type EnvelopeHead, Envelopes, eachAck, eachBeat } from './envelopes.ts';
+import { type EnvelopeHeader, Envelopes, eachAck, eachBeat } from './envelopes.ts';
 import type {
   EnvelopeMessage,
   PeerMessage,
@@ -12,8 +12,8 @@ import type {
   RequestMessage,
   SnapshotMessage,
 } from './messages.ts';
+import { PeerLiveness } from './peer-liveness.ts';
 import { Relay, type RelayOptions } from './relay.ts';
-import { Silences } from './silences.ts';
 
 export interface PeerPortOptions {
   readonly self: ServerId;
@@ -23,7 +23,7 @@ export interface PeerPortOptions {
   /** Sends a message to a peer. It may be lost, delayed or duplicated. */
   readonly send: (to: ServerId, message: PeerMessage) => void;
   /** Returns what this server reports about itself in its heartbeats. */
-  readonly head: () => Omit<EnvelopeHead, 'sentUs' | 'wallMs'>;
+  readonly head: () => Omit<EnvelopeHeader, 'sentUs' | 'wallMs'>;
   readonly isInTouch: (peer: ServerId) => boolean;
 }
 
@@ -38,7 +38,7 @@ export interface PeerHandlers {
   receiveRaft(unit: number, message: Message): void;
   request(from: ServerId, message: RequestMessage): void;
   reply(from: ServerId, message: ReplyMessage): void;
-  copy(from: ServerId, message: SnapshotMessage): void;
+  receiveSnapshot(from: ServerId, message: SnapshotMessage): void;
 }
 
 /**
@@ -46,7 +46,7 @@ export interface PeerHandlers {
  * coalesces heartbeats, and relays requests around broken links.
  */
 export class PeerPort {
-  readonly silences: Silences;
+  readonly liveness: PeerLiveness;
   readonly #options: PeerPortOptions;
   readonly #envelopes: Envelopes;
   readonly #relay: Relay;
@@ -55,7 +55,7 @@ export class PeerPort {
   constructor(options: PeerPortOptions) {
     const { self, clock, cluster, send, isInTouch } = options;
     this.#options = options;
-    this.silences = new Silences(self, clock);
+    this.liveness = new PeerLiveness(self, clock);
     this.#relay = new Relay({ self, cluster, send, isInTouch });
     this.#envelopes = new Envelopes(
       () => cluster.peers,
@@ -68,7 +68,7 @@ export class PeerPort {
   }
 
   receive(from: ServerId, message: PeerMessage, handlers: PeerHandlers): void {
-    this.silences.heard(from);
+    this.liveness.heard(from);
     if (message.type === 'relay') this.#relayed(from, message, handlers);
     else this.#deliver(from, message, handlers);
   }
@@ -83,7 +83,7 @@ export class PeerPort {
     if (relay.to !== self) {
       if (relay.from === sender) send(relay.to, relay);
     } else if (cluster.peers.includes(relay.from)) {
-      if (relay.message.type === 'request') this.#relay.requestCame(relay.from);
+      if (relay.message.type === 'request') this.#relay.recordRelayed(relay.from);
       this.#deliver(relay.from, relay.message, handlers);
     }
   }
@@ -96,7 +96,7 @@ export class PeerPort {
     if (message.type === 'raft') handlers.receiveRaft(message.unit, message.message);
     else if (message.type === 'envelope') this.#open(from, message, handlers);
     else if (message.type === 'request') handlers.request(from, message);
-    else if (message.type === 'copy') handlers.copy(from, message);
+    else if (message.type === 'copy') handlers.receiveSnapshot(from, message);
     else if (message.body.byteLength % 4 === 0) handlers.reply(from, message);
   }
 
@@ -168,7 +168,7 @@ export class PeerPort {
     const { self, cluster } = this.#options;
     const others = cluster.peers.filter((id) => cluster.zoneOf(id) !== cluster.zoneOf(self));
     const isSilent = (id: ServerId) =>
-      this.silences.silentMs(id) >= ISOLATED_MS + this.silences.patienceMs(id);
+      this.liveness.silentMs(id) >= ISOLATED_MS + this.liveness.extraTimeoutMs(id);
     const wasCutOff = this.#wasCutOff;
     this.#wasCutOff = others.length > 0 && others.every(isSilent);
     return wasCutOff && this.#wasCutOff;

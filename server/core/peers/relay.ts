@@ -58,14 +58,14 @@ export class Relay {
    * Records that a request arrived through a relay, so that replies are relayed too. The peer may
    * have noticed a broken link first; a direct reply would be lost, and its retry is seconds away.
    */
-  requestCame(from: ServerId): void {
+  recordRelayed(from: ServerId): void {
     this.#relayedMs.set(from, this.#nowMs);
   }
 
   send(to: ServerId, message: RequestMessage | ReplyMessage): void {
     const relayedMs = message.type === 'reply' ? this.#relayedMs.get(to) : undefined;
-    const isWayBack = relayedMs !== undefined && this.#nowMs < relayedMs + RELAY_AFTER_MS;
-    const by = isWayBack || this.#cutOff.includes(to) ? this.#via(to) : undefined;
+    const isReturnRoute = relayedMs !== undefined && this.#nowMs < relayedMs + RELAY_AFTER_MS;
+    const by = isReturnRoute || this.#cutOff.includes(to) ? this.#via(to) : undefined;
     if (by === undefined) this.#options.send(to, message);
     else this.#options.send(by, { type: 'relay', from: this.#options.self, to, message });
   }

@@ -18,9 +18,9 @@ import {
 import { renewed } from '../renewed.ts';
 import { REGISTRY_UNIT } from '../topology.ts';
 import { joinWords } from '../words.ts';
-import { Gathering } from './gathering.ts';
 import { LeaderLookup } from './leader-lookup.ts';
 import { type ReplyMessage, ReplyOutcome, RequestKind, type RequestMessage } from './messages.ts';
+import { SendBatcher } from './send-batcher.ts';
 
 /**
  * Completion callback of a routed request. It is called once, with ReplyOutcome.done and the
@@ -120,7 +120,7 @@ export class Router {
    */
   #sent = new Map<number, PendingRequest>();
   #nextRef = 1;
-  readonly #gathering = new Gathering();
+  readonly #batcher = new SendBatcher();
   /** Requests cancelled since the last `sendWaiting`, whose servers are still to be notified. */
   #cancelled: PendingRequest[] = [];
   #hasNew = false;
@@ -230,7 +230,7 @@ export class Router {
     this.#hasNew = false;
     this.#sendCancellations();
     this.#scan();
-    this.#gathering.beginTurn();
+    this.#batcher.beginIteration();
     this.#hasKept = false;
     for (const queue of this.#queues) {
       if (queue.waiting.length > 0) this.#flushQueue(queue);
@@ -285,7 +285,7 @@ export class Router {
       invariant(pending.state !== 'ended', 'a request that has ended is answered');
       if (message.outcome === ReplyOutcome.done) {
         this.#end(pending);
-        this.#noteAnswerTime(pending);
+        this.#recordLatency(pending);
         pending.done(ReplyOutcome.done, words);
         continue;
       }
@@ -360,7 +360,7 @@ export class Router {
   }
 
   /** Updates the unit's moving average of response times. */
-  #noteAnswerTime(pending: PendingRequest): void {
+  #recordLatency(pending: PendingRequest): void {
     const queue = this.#queue(pending.unit);
     const tookMs = this.#options.nowMs() - pending.sentMs;
     queue.answerMs += (tookMs - queue.answerMs) / 16;
@@ -371,8 +371,8 @@ export class Router {
       RESEND_MS_MIN,
       RESEND_ANSWER_TIMES * this.#queue(pending.unit).answerMs,
     );
-    const patienceMs = Math.min(RESEND_MS_MAX, answerMs * 2 ** Math.min(8, pending.tries - 1));
-    return now - pending.sentMs >= patienceMs;
+    const timeoutMs = Math.min(RESEND_MS_MAX, answerMs * 2 ** Math.min(8, pending.tries - 1));
+    return now - pending.sentMs >= timeoutMs;
   }
 
   #refused(pending: PendingRequest, message: ReplyMessage): void {
@@ -420,7 +420,7 @@ export class Router {
    * that then have another server to try are added to `changed`.
    */
   #forgetSilentLeaders(now: number, changed: Set<number>): void {
-    if (!this.#queues.some(({ leader }) => leader.isHearsay)) return;
+    if (!this.#queues.some(({ leader }) => leader.isGuess)) return;
     for (const pending of this.#sent.values()) {
       const { unit, sentTo, sentMs } = pending;
       const isSilent = (this.#heardMs.get(sentTo) ?? 0) < sentMs;
@@ -458,8 +458,8 @@ export class Router {
       this.#askWhoLeads(queue, now);
       return;
     }
-    const mayGather = to !== this.#options.self && this.#options.hasManyPeers();
-    if (mayGather && this.#gathering.mustWait(to, now, this.#sent.size, queue.answerMs)) return;
+    const mayBatch = to !== this.#options.self && this.#options.hasManyPeers();
+    if (mayBatch && this.#batcher.mustWait(to, now, this.#sent.size, queue.answerMs)) return;
     const proposals: PendingRequest[] = [];
     const later: PendingRequest[] = [];
     for (const pending of queue.waiting) {
@@ -517,11 +517,11 @@ export class Router {
    */
   #askWhoLeads(queue: UnitQueue, now: number): void {
     if (!queue.leader.mayAskPeer(now)) return;
-    const asked = this.#options.anyPeerInTouch();
+    const peer = this.#options.anyPeerInTouch();
     const [first] = queue.waiting;
-    if (asked === 0 || first === undefined) return;
+    if (peer === 0 || first === undefined) return;
     queue.waiting.shift();
-    this.#sendNow(queue.unit, asked, [first], now);
+    this.#sendNow(queue.unit, peer, [first], now);
   }
 
   /** Sends requests in one message. If there are several, their refs must be consecutive. */

@@ -8,9 +8,9 @@ import {
   type Topology,
   zoneOfServer,
 } from '../topology.ts';
-import { type Decision, refusal, type Situation } from './decision.ts';
+import { type ClusterSituation, type LayoutDecision, refusal } from './decision.ts';
 import type { LayoutRefusal } from './request.ts';
-import type { Revision } from './revision.ts';
+import type { LayoutRevision } from './revision.ts';
 import { countOf } from './risk.ts';
 
 /**
@@ -28,12 +28,16 @@ export function farServersOf(topology: Topology, city: string): ServerId[] {
  * bucket at `url`). An existing arbiter is only marked with its `next` setting, which takes effect
  * once its records are fenced off.
  */
-export function withArbiter(situation: Situation, survives: Survives, url?: string): Decision {
-  const present = situation.topology.layout?.arbiter;
-  const city = url === undefined ? present!.city : firstCity(situation);
+export function withArbiter(
+  situation: ClusterSituation,
+  survives: Survives,
+  url?: string,
+): LayoutDecision {
+  const current = situation.topology.layout?.arbiter;
+  const city = url === undefined ? current!.city : firstCity(situation);
   if (typeof city !== 'string') return city;
-  if (present !== undefined)
-    return { arbiter: { ...present, next: { survives, ...(url !== undefined && { url }) } } };
+  if (current !== undefined)
+    return { arbiter: { ...current, next: { survives, ...(url !== undefined && { url }) } } };
   const generation = generationOf(situation.waiver ?? 0) + 1;
   return { survives, arbiter: { url: url!, city, generation } };
 }
@@ -43,7 +47,7 @@ export function withArbiter(situation: Situation, survives: Survives, url?: stri
  * groups have used generation + 1 to fence off the old arbiter's records, so a new arbiter gets
  * generation + 2.
  */
-export function afterLeaving({ city, generation, next }: ArbiterSetting): Revision {
+export function afterLeaving({ city, generation, next }: ArbiterSetting): LayoutRevision {
   const { survives, url } = next!;
   return {
     survives,
@@ -55,7 +59,7 @@ export function afterLeaving({ city, generation, next }: ArbiterSetting): Revisi
  * Returns the city that an arbiter would let go on alone, or a refusal if the topology doesn't suit
  * an arbiter.
  */
-function firstCity({ topology, siteOf }: Situation): string | LayoutRefusal {
+function firstCity({ topology, siteOf }: ClusterSituation): string | LayoutRefusal {
   const all = topology.servers.map(({ id }) => id);
   const [far, ...others] = all.filter((id) => isRemote(topology, id));
   const near = all.filter((id) => id !== far);

@@ -1,16 +1,16 @@
 import { ZONES_MAX } from '../limits.ts';
 import { type Survives, type Topology, votersOfList, type Zone } from '../topology.ts';
 import { withArbiter } from './decide-arbiter.ts';
-import { type Decision, refusal, type Situation, unknownZone } from './decision.ts';
+import { type ClusterSituation, type LayoutDecision, refusal, unknownZone } from './decision.ts';
 import { Planner } from './planner.ts';
 import type { LayoutChange, LayoutRefusal } from './request.ts';
-import { aimedAt, isAimedAt, revised } from './revision.ts';
+import { hasTarget, revised, withTarget } from './revision.ts';
 import { canCommit, countOf } from './risk.ts';
 
 export function addZone(
-  { topology }: Situation,
+  { topology }: ClusterSituation,
   change: LayoutChange & { change: 'addZone' },
-): Decision {
+): LayoutDecision {
   const { zone: name, city, leaderWeight } = change;
   const there = topology.zones.find((zone) => zone.name === name);
   if (there !== undefined)
@@ -28,9 +28,9 @@ export function addZone(
 }
 
 export function setZone(
-  situation: Situation,
+  situation: ClusterSituation,
   change: LayoutChange & { change: 'setZone' },
-): Decision {
+): LayoutDecision {
   const { topology, siteOf, isAvailable } = situation;
   const old = topology.zones.find(({ name }) => name === change.zone);
   if (old === undefined) return unknownZone(topology, change.zone)!;
@@ -49,12 +49,12 @@ export function setZone(
     );
   const lists = new Planner(revised(topology, { zones }), siteOf, isAvailable).reordered();
   const placements = (topology.layout?.placements ?? [])
-    .filter((placement) => !isAimedAt(placement, lists.get(placement.unit)!))
-    .map((placement) => aimedAt(placement, lists.get(placement.unit)!));
+    .filter((placement) => !hasTarget(placement, lists.get(placement.unit)!))
+    .map((placement) => withTarget(placement, lists.get(placement.unit)!));
   return { zones, placements };
 }
 
-export function removeZone(situation: Situation, zone: string): Decision {
+export function removeZone(situation: ClusterSituation, zone: string): LayoutDecision {
   const { topology } = situation;
   const refused = unknownZone(topology, zone) ?? inUse(situation, zone, 'remove the zone');
   if (refused !== null) return refused;
@@ -72,9 +72,13 @@ export function removeZone(situation: Situation, zone: string): Decision {
  * Decides a change of the commit rule: whether commits must survive the loss of a zone or of a
  * city, optionally with the arbiter (tie-breaker bucket) at `url`.
  */
-export function survive(situation: Situation, survives: Survives, url?: string): Decision {
-  const { survives: present = 'zone', arbiter } = situation.topology.layout ?? {};
-  const aim = arbiter?.next ?? { survives: present, url: arbiter?.url };
+export function survive(
+  situation: ClusterSituation,
+  survives: Survives,
+  url?: string,
+): LayoutDecision {
+  const { survives: current = 'zone', arbiter } = situation.topology.layout ?? {};
+  const aim = arbiter?.next ?? { survives: current, url: arbiter?.url };
   if (survives === aim.survives && url === aim.url) return {};
   if (arbiter?.next !== undefined)
     return refusal(
@@ -94,7 +98,7 @@ export function survive(situation: Situation, survives: Survives, url?: string):
  * partitioned and still running, and under the weaker rule both sides could book.
  */
 function silentCity(
-  { topology, siteOf, isHeard }: Situation,
+  { topology, siteOf, isHeard }: ClusterSituation,
   survives: Survives,
 ): LayoutRefusal | null {
   const cityOf = ({ id }: { id: number }) => siteOf(id)!.city;
@@ -112,7 +116,7 @@ function silentCity(
  * Refuses to change the commit rule if some unit has no responding majority that spans two cities.
  * A unit both adopts and drops the two-city rule by a log entry that must reach two cities.
  */
-function stoppedUnit({ topology, siteOf, isHeard }: Situation): LayoutRefusal | null {
+function stoppedUnit({ topology, siteOf, isHeard }: ClusterSituation): LayoutRefusal | null {
   const stopped = topology.layout?.placements.find(({ servers }) => {
     const voters = votersOfList(servers);
     return countOf('city', voters, siteOf) > 1 && !canCommit(voters, isHeard, siteOf, 'city');
@@ -125,7 +129,7 @@ function stoppedUnit({ topology, siteOf, isHeard }: Situation): LayoutRefusal | 
   );
 }
 
-function secondCityRefusal({ topology, siteOf }: Situation): LayoutRefusal | null {
+function secondCityRefusal({ topology, siteOf }: ClusterSituation): LayoutRefusal | null {
   const all = topology.servers.map(({ id }) => id);
   if (countOf('city', all, siteOf) < 2)
     return refusal(
@@ -143,7 +147,11 @@ function secondCityRefusal({ topology, siteOf }: Situation): LayoutRefusal | nul
   );
 }
 
-function inUse({ topology, siteOf }: Situation, zone: string, then: string): LayoutRefusal | null {
+function inUse(
+  { topology, siteOf }: ClusterSituation,
+  zone: string,
+  then: string,
+): LayoutRefusal | null {
   const there = topology.servers.filter((server) => server.zone === zone).map(({ id }) => id);
   if (there.length > 0)
     return refusal(

@@ -5,17 +5,17 @@
 import { placementOf, type Topology } from '../topology.ts';
 import { balance, moveUnit, placeUnit, setKeepers } from './decide-units.ts';
 import { addZone, removeZone, setZone, survive } from './decide-zones.ts';
-import type { Decision, Situation } from './decision.ts';
-import { aimOf } from './planner.ts';
+import type { ClusterSituation, LayoutDecision } from './decision.ts';
+import { targetOf } from './planner.ts';
 import type { LayoutChange, LayoutPlan } from './request.ts';
-import type { Revision } from './revision.ts';
+import type { LayoutRevision } from './revision.ts';
 
 /**
  * Turns an operator's layout change into an entry for the cluster registry's log, or a refusal. The
  * change must have passed `layoutChangeProblem`, and `situation` must reflect all earlier changes
  * of the cluster.
  */
-export function decide(situation: Situation, change: LayoutChange): Decision {
+export function decide(situation: ClusterSituation, change: LayoutChange): LayoutDecision {
   switch (change.change) {
     case 'addZone':
       return addZone(situation, change);
@@ -40,10 +40,13 @@ export function decide(situation: Situation, change: LayoutChange): Decision {
  * Summarizes a layout revision for the operator: the units that move, and the resulting full
  * replicas.
  */
-export function planOf(topology: Topology, { keepers, placements = [] }: Revision): LayoutPlan {
+export function planOf(
+  topology: Topology,
+  { keepers, placements = [] }: LayoutRevision,
+): LayoutPlan {
   const moves = placements.map((placement) => {
     const { unit } = placement;
-    return { unit, from: placementOf(topology, unit)?.servers ?? [], to: aimOf(placement) };
+    return { unit, from: placementOf(topology, unit)?.servers ?? [], to: targetOf(placement) };
   });
   return { moves, keepers: keepers ?? topology.layout?.keepers ?? [] };
 }

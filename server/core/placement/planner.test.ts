@@ -5,7 +5,7 @@ import { preferredLeader, sitesOf, type Topology, votersOfList } from '../topolo
 import { decide, planOf } from './decide.ts';
 import { isRefusal } from './decision.ts';
 import { without } from './lists.ts';
-import { aimOf, Planner } from './planner.ts';
+import { Planner, targetOf } from './planner.ts';
 import { revised } from './revision.ts';
 import { countOf, outlivesLossOf } from './risk.ts';
 import { arrived, balanced, decided, situationOf, topologyOf } from './situation.fixture.ts';
@@ -14,7 +14,7 @@ import { nextSteps } from './steps.ts';
 const THREE = ['hz1', 'hz2', 'sh1'];
 const FIVE = [...THREE, 'sh2', 'bj1'];
 const NINE = [...THREE, ...THREE, ...THREE];
-const listsOf = ({ layout }: Topology) => layout!.placements.map(aimOf);
+const listsOf = ({ layout }: Topology) => layout!.placements.map(targetOf);
 const counts = (topology: Topology, ids: readonly ServerId[]) =>
   topology.servers.map(({ id }) => ids.filter((one) => one === id).length);
 
@@ -28,7 +28,7 @@ function carriedOut(
     const situation = { ...situationOf(topology), siteOf };
     const planner = new Planner(topology, siteOf, () => true);
     const aims = new Map(
-      topology.layout!.placements.map(({ unit }) => [unit, planner.mended(unit)]),
+      topology.layout!.placements.map(({ unit }) => [unit, planner.repaired(unit)]),
     );
     const placements = nextSteps(situation, aims);
     if (placements.length === 0) return { topology, copied };
@@ -156,7 +156,7 @@ it('does not let a move to a silent server hold up the other units of its leader
       { unit: 2, servers: [1, 2, 3], goal: [1, 2, 6] },
     ],
   });
-  const aims = new Map(topology.layout!.placements.map((one) => [one.unit, aimOf(one)]));
+  const aims = new Map(topology.layout!.placements.map((one) => [one.unit, targetOf(one)]));
   expect(nextSteps(situationOf(topology), aims)).toEqual([]);
   expect(nextSteps(situationOf(topology, [5]), aims)).toEqual([
     { unit: 2, servers: [1, 2, 6], before: [1, 2, 3] },

@@ -9,12 +9,12 @@ import {
   type Topology,
 } from '../topology.ts';
 import { best } from './best.ts';
-import { LeadShares } from './lead-shares.ts';
+import { LeaderQuotas } from './leader-quotas.ts';
 import { isSameSet, swapped, withFirst, without } from './lists.ts';
 import { countOf, riskOf } from './risk.ts';
 
 /** The ordered list of servers for each unit, with the preferred leader first. */
-export type Lists = Map<number, readonly ServerId[]>;
+export type ServerLists = Map<number, readonly ServerId[]>;
 
 type Cost = (list: readonly ServerId[]) => number;
 
@@ -45,7 +45,7 @@ export class Planner {
     this.#siteOf = siteOf;
     this.#isAvailable = isAvailable;
     this.#survives = topology.layout?.survives ?? 'zone';
-    for (const placement of topology.layout?.placements ?? []) this.#count(aimOf(placement), 1);
+    for (const placement of topology.layout?.placements ?? []) this.#count(targetOf(placement), 1);
   }
 
   /**
@@ -53,17 +53,17 @@ export class Planner {
    * (nearly empty) units fill up in order, so each is placed after all earlier units, and none of
    * those moves for its sake.
    */
-  balanced(): Lists {
+  balanced(): ServerLists {
     const { units: count, spareUnits = 0 } = this.#topology;
     const all = Array.from({ length: count }, (_, i) => i + 1);
     // A single regular unit among spare ones has no equal to be balanced against.
     const units =
       spareUnits > 0 && count - spareUnits === 1 ? [] : all.slice(0, count - spareUnits);
     const unequal = all.slice(units.length);
-    for (const unit of unequal) this.#count(this.#aim(unit), -1);
+    for (const unit of unequal) this.#count(this.#target(unit), -1);
     const leaders = this.#leaders(units, (unit) => this.#allowed(unit), units.length);
-    const cost: Cost = (list) => RISK * this.#riskOf(list) + this.#discomfortOf(list);
-    const lists: Lists = new Map();
+    const cost: Cost = (list) => RISK * this.#riskOf(list) + this.#penaltyOf(list);
+    const lists: ServerLists = new Map();
     for (const unit of units) {
       const start = withFirst(this.#kept(unit), leaders.get(unit)!);
       lists.set(unit, this.#replan(unit, start, cost, 1));
@@ -78,18 +78,20 @@ export class Planner {
    * doesn't raise `cost`.
    */
   #outOfTheWay(unit: number, cost: Cost): readonly ServerId[] {
-    const shares = new LeadShares(this.#topology);
+    const quotas = new LeaderQuotas(this.#topology);
     const kept = this.#kept(unit);
     const leader = best(this.#allowed(unit), (id) => [
-      Number(!shares.mayLead(id)),
+      Number(!quotas.mayLead(id)),
       this.#loadOf(id),
       Number(id !== this.#leaderOf(unit)),
       Number(!kept.includes(id)),
       Number(!this.#isAvailable(id)),
       Number(this.#siteOf(id)?.zone !== this.#siteOf(this.#leaderOf(unit))?.zone),
     ])!;
-    this.#count(this.#aim(unit), 1);
-    const own: Lists = new Map([[unit, this.#replan(unit, withFirst(kept, leader), cost, 1)]]);
+    this.#count(this.#target(unit), 1);
+    const own: ServerLists = new Map([
+      [unit, this.#replan(unit, withFirst(kept, leader), cost, 1)],
+    ]);
     while (this.#evenOut(own, cost));
     return own.get(unit)!;
   }
@@ -98,29 +100,29 @@ export class Planner {
    * Returns the server list that a unit must get because of removed servers, its zone limit, the
    * number of replicas or the commit rule. If nothing is wrong, that is its current target list.
    */
-  mended(unit: number): readonly ServerId[] {
+  repaired(unit: number): readonly ServerId[] {
     const placement = placementOf(this.#topology, unit);
-    const aim = placement && aimOf(placement);
+    const target = placement && targetOf(placement);
     const kept = this.#kept(unit);
-    const isWhole = kept.length === aim?.length && kept.length === this.#sizeOf(unit);
-    if (isWhole && this.#riskOf(kept) <= this.#riskOf(this.safest(unit))) return aim;
+    const isComplete = kept.length === target?.length && kept.length === this.#sizeOf(unit);
+    if (isComplete && this.#riskOf(kept) <= this.#riskOf(this.safest(unit))) return target;
     const list = this.#replan(unit, kept, (some) => this.#riskOf(some), 0);
-    if (aim !== undefined && isSameSet(list, aim)) return aim;
-    const shares = new LeadShares(this.#topology);
-    if (list[0] === aim?.[0] && shares.mayLead(list[0]!)) return list;
+    if (target !== undefined && isSameSet(list, target)) return target;
+    const quotas = new LeaderQuotas(this.#topology);
+    if (list[0] === target?.[0] && quotas.mayLead(list[0]!)) return list;
     for (const other of this.#topology.layout?.placements ?? [])
-      if (other !== placement) shares.take(aimOf(other)[0]!);
-    return withFirst(list, shares.takeAmong(list));
+      if (other !== placement) quotas.take(targetOf(other)[0]!);
+    return withFirst(list, quotas.takeAmong(list));
   }
 
   /**
    * Reorders each unit's server list so that the preferred leaders follow the zones' weights. No
    * replica moves.
    */
-  reordered(): Lists {
+  reordered(): ServerLists {
     const units = (this.#topology.layout?.placements ?? []).map(({ unit }) => unit);
-    const leaders = this.#leaders(units, (unit) => this.#aim(unit));
-    return new Map(units.map((unit) => [unit, withFirst(this.#aim(unit), leaders.get(unit)!)]));
+    const leaders = this.#leaders(units, (unit) => this.#target(unit));
+    return new Map(units.map((unit) => [unit, withFirst(this.#target(unit), leaders.get(unit)!)]));
   }
 
   /** Returns a server list with the lowest risk that the unit's zone limit allows. */
@@ -142,15 +144,15 @@ export class Planner {
     among: (unit: number) => readonly ServerId[],
     shared = this.#topology.units,
   ) {
-    const shares = new LeadShares({ ...this.#topology, units: shared });
+    const quotas = new LeaderQuotas({ ...this.#topology, units: shared });
     const leaders = new Map<number, ServerId>();
-    const present = (unit: number) => this.#leaderOf(unit);
-    const hasRoom = (id: ServerId) => shares.hasRoom(id);
+    const current = (unit: number) => this.#leaderOf(unit);
+    const hasQuota = (id: ServerId) => quotas.hasQuota(id);
     const choices = [
-      (unit: number) => among(unit).filter((id) => id === present(unit) && hasRoom(id)),
-      (unit: number) => this.#kept(unit).filter(hasRoom),
-      (unit: number) => among(unit).filter(hasRoom),
-      (unit: number) => among(unit).filter((id) => id === present(unit) && shares.mayLead(id)),
+      (unit: number) => among(unit).filter((id) => id === current(unit) && hasQuota(id)),
+      (unit: number) => this.#kept(unit).filter(hasQuota),
+      (unit: number) => among(unit).filter(hasQuota),
+      (unit: number) => among(unit).filter((id) => id === current(unit) && quotas.mayLead(id)),
       among,
     ];
     // Units with few candidate servers choose first, or they could find all quotas used up.
@@ -159,7 +161,7 @@ export class Planner {
       for (const choice of choices) {
         for (const unit of units) {
           const servers = leaders.has(unit) || among(unit).length !== size ? [] : choice(unit);
-          if (servers.length > 0) leaders.set(unit, shares.takeAmong(servers));
+          if (servers.length > 0) leaders.set(unit, quotas.takeAmong(servers));
         }
       }
     }
@@ -171,7 +173,7 @@ export class Planner {
    * updates `#load`. The first `fixed` servers stay.
    */
   #replan(unit: number, start: readonly ServerId[], cost: Cost, fixed: number) {
-    this.#count(this.#aim(unit), -1);
+    this.#count(this.#target(unit), -1);
     let list = start;
     while (list.length > this.#sizeOf(unit)) {
       const all = list;
@@ -211,7 +213,7 @@ export class Planner {
    * Moves at most one replica per unit from a fuller server to an emptier one, if that doesn't
    * raise the cost. Returns whether any moved.
    */
-  #evenOut(lists: Lists, cost: Cost): boolean {
+  #evenOut(lists: ServerLists, cost: Cost): boolean {
     let hasMoved = false;
     for (const [unit, list] of lists) {
       const gainOf = (swap: Swap) => this.#loadOf(swap.going) - this.#loadOf(swap.coming);
@@ -238,7 +240,7 @@ export class Planner {
     return [
       cost(list),
       Number(!this.#isAvailable(coming)),
-      this.#discomfortOf(list),
+      this.#penaltyOf(list),
       this.#loadOf(coming),
     ];
   }
@@ -247,7 +249,7 @@ export class Planner {
    * Returns a server list's secondary cost: 2 if all replicas are in one city, plus 1 if commits
    * need only zones but the leader's city has no majority, which slows them.
    */
-  #discomfortOf(list: readonly ServerId[]): number {
+  #penaltyOf(list: readonly ServerId[]): number {
     const city = this.#siteOf(list[0]!)?.city;
     const near = list.filter((id) => this.#siteOf(id)?.city === city).length;
     const isSlow = this.#survives === 'zone' && 2 * near <= list.length;
@@ -278,18 +280,18 @@ export class Planner {
    * Returns the unit's target servers. Empty for a unit that is on all servers, where any can be
    * chosen without a move.
    */
-  #aim(unit: number): readonly ServerId[] {
+  #target(unit: number): readonly ServerId[] {
     const placement = placementOf(this.#topology, unit);
-    return placement === undefined ? [] : aimOf(placement);
+    return placement === undefined ? [] : targetOf(placement);
   }
 
   #leaderOf(unit: number): ServerId {
-    return this.#aim(unit)[0] ?? preferredLeader(this.#topology, unit);
+    return this.#target(unit)[0] ?? preferredLeader(this.#topology, unit);
   }
 
   #kept(unit: number): ServerId[] {
     const allowed = this.#allowed(unit);
-    return this.#aim(unit).filter((id) => allowed.includes(id));
+    return this.#target(unit).filter((id) => allowed.includes(id));
   }
 
   #loadOf(server: ServerId): number {
@@ -308,6 +310,6 @@ interface Swap {
 }
 
 /** Returns the servers that a unit will have once all its planned moves are done. */
-export function aimOf({ servers, goal }: Placement): readonly ServerId[] {
+export function targetOf({ servers, goal }: Placement): readonly ServerId[] {
   return goal ?? servers;
 }

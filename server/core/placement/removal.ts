@@ -1,7 +1,7 @@
 import type { ServerId } from '../../../consensus/types.ts';
 import { type Placement, votersOfList } from '../topology.ts';
 import { tooFewZones } from './decide-units.ts';
-import { refusal, type Situation } from './decision.ts';
+import { type ClusterSituation, refusal } from './decision.ts';
 import { chooseKeepers } from './keepers.ts';
 import type { LayoutRefusal } from './request.ts';
 import { canCommit, countOf } from './risk.ts';
@@ -12,7 +12,7 @@ import { canCommit, countOf } from './risk.ts';
  * rebuilt.
  */
 export function removalRefusal(
-  situation: Situation,
+  situation: ClusterSituation,
   ids: readonly ServerId[],
 ): LayoutRefusal | null {
   const { topology, siteOf } = situation;
@@ -57,7 +57,7 @@ export function voterSetsOfPlacement({ servers, before }: Placement): (readonly 
 }
 
 function stoppedUnit(
-  { topology, siteOf, isHeard }: Situation,
+  { topology, siteOf, isHeard }: ClusterSituation,
   placement: Placement,
   ids: readonly ServerId[],
 ): LayoutRefusal | null {

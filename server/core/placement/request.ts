@@ -80,7 +80,7 @@ export interface LayoutPlan {
   readonly keepers: readonly ServerId[];
 }
 
-export type LayoutAnswer = { readonly refusal: LayoutRefusal } | { readonly plan: LayoutPlan };
+export type LayoutResponse = { readonly refusal: LayoutRefusal } | { readonly plan: LayoutPlan };
 
 const ID_CHARS_MAX = 64;
 
@@ -150,7 +150,7 @@ function cityProblem(city: unknown): string | null {
 }
 
 function weightProblem(weight: unknown): string | null {
-  return isWhole(weight, 0, LEADER_WEIGHT_MAX)
+  return isIntegerIn(weight, 0, LEADER_WEIGHT_MAX)
     ? null
     : `leader weight: must be 0 to ${LEADER_WEIGHT_MAX}`;
 }
@@ -164,11 +164,11 @@ function settingsProblem({
 }
 
 function unitProblem(unit: unknown): string | null {
-  return isWhole(unit, 0, Number.MAX_SAFE_INTEGER) ? null : 'unit: not given';
+  return isIntegerIn(unit, 0, Number.MAX_SAFE_INTEGER) ? null : 'unit: not given';
 }
 
 function serverProblem(field: string, server: unknown): string | null {
-  return isWhole(server, 1, SERVER_ID_MAX) ? null : `${field}: must be 1 to ${SERVER_ID_MAX}`;
+  return isIntegerIn(server, 1, SERVER_ID_MAX) ? null : `${field}: must be 1 to ${SERVER_ID_MAX}`;
 }
 
 function limitProblem(zones: readonly string[]): string | null {
@@ -183,6 +183,6 @@ function keepersProblem(keepers: readonly ServerId[]): string | null {
   return keepers.map((id) => serverProblem('keepers', id)).find(Boolean) ?? null;
 }
 
-function isWhole(value: unknown, min: number, max: number): boolean {
+function isIntegerIn(value: unknown, min: number, max: number): boolean {
   return Number.isInteger(value) && (value as number) >= min && (value as number) <= max;
 }

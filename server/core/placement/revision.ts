@@ -7,7 +7,7 @@ import { isSameOrder, isSameSet } from './lists.ts';
  * It holds results, which replicas apply unchecked: only the leader decides, and never while an
  * earlier change of the cluster is in flight.
  */
-export interface Revision {
+export interface LayoutRevision {
   /** The id of the operator's request. Absent for changes that the leader makes by itself. */
   readonly request?: string;
   readonly zones?: readonly Zone[];
@@ -22,7 +22,7 @@ export interface Revision {
 
 const NO_LAYOUT: Layout = { survives: 'zone', keepers: [], placements: [] };
 
-export function revised(topology: Topology, revision: Revision): Topology {
+export function revised(topology: Topology, revision: LayoutRevision): Topology {
   const before = topology.layout ?? NO_LAYOUT;
   const { zones = topology.zones, copies, placements: changed = [] } = revision;
   const {
@@ -49,7 +49,7 @@ export function revised(topology: Topology, revision: Revision): Topology {
  * Returns the placement with `list` as its target. A mere reordering takes effect at once. A
  * different set of servers becomes the `goal`, which is reached one replica at a time.
  */
-export function aimedAt(placement: Placement, list: readonly ServerId[]): Placement {
+export function withTarget(placement: Placement, list: readonly ServerId[]): Placement {
   const { goal: _, ...rest } = placement;
   return isSameSet(list, placement.servers) ? { ...rest, servers: list } : { ...rest, goal: list };
 }
@@ -64,7 +64,7 @@ export function isAtRest({ before, goal }: Placement): boolean {
   return before === undefined && goal === undefined;
 }
 
-export function isAimedAt(
+export function hasTarget(
   { servers, goal = servers }: Placement,
   list: readonly ServerId[],
 ): boolean {

@@ -1,7 +1,7 @@
 import type { ServerId } from '../../../consensus/types.ts';
 import { sitesOf, type Topology } from '../topology.ts';
 import { decide } from './decide.ts';
-import { isRefusal, type Situation } from './decision.ts';
+import { type ClusterSituation, isRefusal } from './decision.ts';
 import type { LayoutChange } from './request.ts';
 import { afterMove, revised } from './revision.ts';
 
@@ -19,7 +19,7 @@ export function situationOf(
   topology: Topology,
   silent: readonly ServerId[] = [],
   full: readonly ServerId[] = [],
-): Situation {
+): ClusterSituation {
   const isHeard = (id: ServerId) => !silent.includes(id);
   const isAvailable = (id: ServerId) => isHeard(id) && !full.includes(id);
   return { topology, siteOf: sitesOf(topology), isHeard, isAvailable };

@@ -1,25 +1,25 @@
 import type { ServerId } from '../../../consensus/types.ts';
 import { type Placement, type Topology, votersOfList } from '../topology.ts';
 import { best } from './best.ts';
-import type { Situation } from './decision.ts';
+import type { ClusterSituation } from './decision.ts';
 import { isSameOrder, swapped, withFirst, without } from './lists.ts';
-import type { Lists } from './planner.ts';
-import { aimedAt, isAimedAt } from './revision.ts';
+import type { ServerLists } from './planner.ts';
+import { hasTarget, withTarget } from './revision.ts';
 import { riskOf } from './risk.ts';
 
 /**
  * Returns the placements to change now, on the way to the server lists in `targets`. Each gains at
  * most one replica, and each server sends and receives at most one replica at a time.
  */
-export function nextSteps(situation: Situation, aims: Lists): Placement[] {
+export function nextSteps(situation: ClusterSituation, targets: ServerLists): Placement[] {
   const { placements } = situation.topology.layout!;
   const current = new Map(placements.map((placement) => [placement.unit, placement]));
   const changed: Placement[] = [];
   for (const placement of placements) {
-    const aim = aims.get(placement.unit)!;
-    if (isSameOrder(placement.servers, aim) && placement.goal === undefined) continue;
+    const target = targets.get(placement.unit)!;
+    if (isSameOrder(placement.servers, target) && placement.goal === undefined) continue;
     current.delete(placement.unit);
-    const next = stepOf(situation, placement, aim, [...current.values()]);
+    const next = stepOf(situation, placement, target, [...current.values()]);
     current.set(placement.unit, next);
     if (next !== placement) changed.push(next);
   }
@@ -27,24 +27,24 @@ export function nextSteps(situation: Situation, aims: Lists): Placement[] {
 }
 
 function stepOf(
-  situation: Situation,
+  situation: ClusterSituation,
   placement: Placement,
-  aim: readonly ServerId[],
+  target: readonly ServerId[],
   others: readonly Placement[],
 ): Placement {
   const { topology, isHeard, isAvailable } = situation;
   const { servers, before = servers } = placement;
-  const waiting = isAimedAt(placement, aim) ? placement : aimedAt(placement, aim);
+  const waiting = hasTarget(placement, target) ? placement : withTarget(placement, target);
   // A move is abandoned if its destination is unavailable and no longer in the target list.
-  const isGivenUp = without(servers, before).some((id) => !aim.includes(id) && !isAvailable(id));
+  const isGivenUp = without(servers, before).some((id) => !target.includes(id) && !isAvailable(id));
   // A unit's first list may name a server that was removed before it had caught up, and so never
   // will.
   const isFirstList = without(servers, before).length === 0;
   const lostOne = servers.some((id) => !isMember(topology, id) && (isFirstList || !isHeard(id)));
   if (placement.before !== undefined && !isGivenUp && !lostOne) return waiting;
-  const next = nextList(situation, servers, aim);
-  const step = { ...aimedAt({ ...placement, servers: next }, aim), before };
-  if (isSameOrder(next, servers)) return aimedAt(placement, aim);
+  const next = nextList(situation, servers, target);
+  const step = { ...withTarget({ ...placement, servers: next }, target), before };
+  if (isSameOrder(next, servers)) return withTarget(placement, target);
   const traffic = trafficOf({ ...step, before: servers }, isHeard);
   const isBusy = others.some((other) => {
     const { into, outOf } = trafficOf(other, isHeard);
@@ -60,16 +60,16 @@ function stepOf(
  * list is riskier than the two ends.
  */
 function nextList(
-  { topology, siteOf, isAvailable }: Situation,
+  { topology, siteOf, isAvailable }: ClusterSituation,
   servers: readonly ServerId[],
-  aim: readonly ServerId[],
+  target: readonly ServerId[],
 ): readonly ServerId[] {
-  const coming = without(aim, servers);
-  const going = without(servers, aim);
-  if (coming.length === 0) return aim;
+  const coming = without(target, servers);
+  const going = without(servers, target);
+  if (coming.length === 0) return target;
   // A list of 4 may have no safe swap left when its target changes, so it may add its fifth server
   // first.
-  const mayGrow = going.length === 0 || (servers.length === 4 && aim.length > 4);
+  const mayGrow = going.length === 0 || (servers.length === 4 && target.length > 4);
   const steps = coming.flatMap((to) => [
     ...going.map((from) => ({ from, to, list: swapped(servers, from, to) })),
     ...(mayGrow ? [{ from: 0, to, list: [...servers, to] }] : []),
@@ -82,7 +82,7 @@ function nextList(
     Number(!isAvailable(to)),
   ])!;
   // The fourth server of a list has no vote, so it must keep its position until there is a fifth.
-  return list.length !== 4 && list.includes(aim[0]!) ? withFirst(list, aim[0]!) : list;
+  return list.length !== 4 && list.includes(target[0]!) ? withFirst(list, target[0]!) : list;
 }
 
 /**
@@ -90,7 +90,7 @@ function nextList(
  * leader, which sends it, and the server that gives up its replica. Nothing flows to a silent
  * server, which may never return, so such a move doesn't block the leader's other units.
  */
-function trafficOf({ servers, before = servers }: Placement, isHeard: Situation['isHeard']) {
+function trafficOf({ servers, before = servers }: Placement, isHeard: ClusterSituation['isHeard']) {
   const into = without(servers, before);
   const source = into.some(isHeard) ? before.filter(isHeard).slice(0, 1) : [];
   return {

@@ -1,6 +1,6 @@
 import { EntryKind } from '../../../consensus/types.ts';
 import { trialBalance } from '../../../ledger/books/trial-balance.ts';
-import { kindOf } from '../../../ledger/crossing-kind.ts';
+import { crossingKindOf } from '../../../ledger/crossing-kind.ts';
 import {
   AccountFlag,
   AccountWord,
@@ -10,8 +10,8 @@ import {
   TransferWord,
 } from '../../../ledger/layout.ts';
 import type { Machine } from '../../../ledger/machine/machine.ts';
-import { brokenChannels } from '../../../ledger/promotion/halves.ts';
-import { Replay } from '../../../ledger/promotion/rests-on.ts';
+import { brokenChannels } from '../../../ledger/promotion/broken-channels.ts';
+import { CausalReplay } from '../../../ledger/promotion/causal-replay.ts';
 import { isImported } from '../../../ledger/row-kind.ts';
 import { slotOf } from '../../../ledger/slot.ts';
 import { isSpreadId } from '../../../ledger/spread.ts';
@@ -51,7 +51,7 @@ export interface UnitCut {
  * The consistent state of all units from which a promoted server starts a new cluster, and what may
  * be lost.
  */
-export interface Cut {
+export interface PromotionCut {
   readonly units: readonly UnitCut[];
   /**
    * The timestamp (ns) from which clients must resend: everything acknowledged with an earlier one
@@ -80,10 +80,10 @@ export interface Cut {
  * because under `survive city` they may have been acknowledged. Throws `books_beyond_cut` if there
  * is no such cut, because some unit's stored state is ahead of the other units' logs.
  */
-export function findCut(survivor: Survivor): Cut {
+export function findCut(survivor: Survivor): PromotionCut {
   const { self, units, registry, topology } = survivor;
   const machines = units.map(({ machine }) => machine);
-  const replay = new Replay(machines);
+  const replay = new CausalReplay(machines);
   const certain = machines.map(certaintyOf);
   for (let isMoving = true; isMoving; ) {
     isMoving = false;
@@ -112,7 +112,7 @@ export function findCut(survivor: Survivor): Cut {
   };
 }
 
-function applyIfSafe(unit: StoppedUnit, replay: Replay): boolean {
+function applyIfSafe(unit: StoppedUnit, replay: CausalReplay): boolean {
   const entry = unit.next;
   if (entry === null) return false;
   if (entry.kind === EntryKind.command && !replay.mayApply(unit.unit, unit.wordsOf(entry))) {
@@ -146,7 +146,7 @@ function certaintyOf(machine: Machine): { readonly through: bigint; readonly bef
 function firstUncertain(machine: Machine): bigint {
   let first = machine.lastTimestamp + 1n;
   machine.progress.visitOpen((words, at) => {
-    const [kind, record] = [kindOf(words, at), at + OpenRowWord.record];
+    const [kind, record] = [crossingKindOf(words, at), at + OpenRowWord.record];
     const isImport =
       kind === CrossingKind.account
         ? ((words[record + AccountWord.codeAndFlags]! >>> 16) & AccountFlag.imported) !== 0

@@ -94,7 +94,7 @@ describe('a write batch of the far server', () => {
     const far = new FarServer();
     far.writeBatch();
     far.run(10 * HOLD_STALL_MS);
-    expect([far.hold.releaseIfFitting(), far.isWrittenBack]).toEqual([false, false]);
+    expect([far.hold.releaseIfConsistent(), far.isWrittenBack]).toEqual([false, false]);
     far.units.book(1n);
     far.run(HOLD_IDLE_ROUND_MS);
     expect([far.hold.view.state, far.isWrittenBack]).toEqual(['promotable', true]);

@@ -1,5 +1,5 @@
 import type { ServerId } from '../../../consensus/types.ts';
-import { brokenChannels } from '../../../ledger/promotion/halves.ts';
+import { brokenChannels } from '../../../ledger/promotion/broken-channels.ts';
 import type { ArbiterView } from '../arbiter/arbiter.ts';
 import {
   DIRTY_BYTES_SLOW,
@@ -98,7 +98,7 @@ export class WriteBackHold implements WriteBackGate {
   readonly #options: HoldOptions;
   /** The write batches that wait, by unit. A unit has at most one. */
   readonly #held = new Map<number, HeldWriteBatch>();
-  #place: {
+  #role: {
     readonly topology: Topology;
     readonly isFar: boolean;
     readonly isFull: boolean;
@@ -106,7 +106,7 @@ export class WriteBackHold implements WriteBackGate {
   #round: Round | null = null;
   #rounds = 0;
   #beganMs = Number.NEGATIVE_INFINITY;
-  #whole: (Round & { readonly tookMs: number }) | null = null;
+  #completed: (Round & { readonly tookMs: number }) | null = null;
   /**
    * The time at which the last round of commit-index queries completed, or at which holding began.
    */
@@ -125,7 +125,7 @@ export class WriteBackHold implements WriteBackGate {
 
   get view(): Promotability {
     const { groups, self, topology, siteOf, nowMs } = this.#options;
-    if (!this.#ownPlace.isFar) return { state: 'near' };
+    if (!this.#ownRole.isFar) return { state: 'near' };
     if (!this.#isHolding) return { state: 'not_all_units' };
     if (groups.some(({ raft }) => raft.recovering)) return { state: 'log_damaged' };
     const isRepairing = this.#options.units.some(({ books }) => books.corruption !== null);
@@ -136,9 +136,9 @@ export class WriteBackHold implements WriteBackGate {
     if (isVouchedFor || hasEveryCommit(self, memberships, topology(), siteOf)) {
       return { state: 'promotable', lossMs: 0 };
     }
-    if (this.#whole === null) return { state: 'promotable', lossMs: null };
+    if (this.#completed === null) return { state: 'promotable', lossMs: null };
     // While rounds run back to back, the duration of one bounds how far the logs lag.
-    const { beganMs, tookMs } = this.#whole;
+    const { beganMs, tookMs } = this.#completed;
     const ageMs = nowMs() - this.#options.stillUntilMs(beganMs);
     // A process that was paused has begun no round that could stall.
     const overdueMs = tookMs + HOLD_ROUND_MS_PER_UNIT * groups.length + 2 * HOLD_IDLE_ROUND_MS;
@@ -176,7 +176,7 @@ export class WriteBackHold implements WriteBackGate {
   step(nowMs: number): void {
     if (!this.#isHolding) {
       this.#round = null;
-      this.#whole = null;
+      this.#completed = null;
       this.#neededRound = this.#rounds + 1;
       this.#progressMs = nowMs;
       for (const unit of this.#held.keys()) this.#release(unit);
@@ -186,7 +186,7 @@ export class WriteBackHold implements WriteBackGate {
     if (this.#round === null && nowMs >= this.#roundDueMs) this.#begin(nowMs);
     if (this.#isStalled(nowMs) && nowMs >= this.#fitDueMs) {
       this.#fitDueMs = nowMs + HOLD_IDLE_ROUND_MS;
-      this.releaseIfFitting();
+      this.releaseIfConsistent();
     }
     const { bytes, stallMs } = this.#options.limits ?? LIMITS;
     const hasWaitedEnough = nowMs - this.#progressMs >= stallMs;
@@ -203,12 +203,12 @@ export class WriteBackHold implements WriteBackGate {
    * Releases all held write batches if the units' state machines already form a consistent cut,
    * which needs no other server. Returns whether any was released.
    */
-  releaseIfFitting(): boolean {
+  releaseIfConsistent(): boolean {
     if (!this.#isHolding || (this.#held.size === 0 && this.#neededRound === 0)) return false;
     const { units, groups } = this.#options;
     if (groups.some(({ isInstalling }) => isInstalling)) return false;
     const machines = units.map(({ machine }) => machine);
-    const applied = this.#whole?.applied;
+    const applied = this.#completed?.applied;
     const isTraced = machines.every(
       ({ initialised, untracedIndex }, i) => initialised && untracedIndex <= (applied?.[i] ?? 0),
     );
@@ -219,28 +219,28 @@ export class WriteBackHold implements WriteBackGate {
     return hadWriteBatches;
   }
 
-  get #ownPlace(): { readonly isFar: boolean; readonly isFull: boolean } {
+  get #ownRole(): { readonly isFar: boolean; readonly isFull: boolean } {
     const { self } = this.#options;
     const topology = this.#options.topology();
-    if (this.#place?.topology !== topology) {
+    if (this.#role?.topology !== topology) {
       const units = Array.from({ length: topology.units }, (_, i) => i + 1);
       const isFull = units.every((unit) => holdersOf(topology, unit).includes(self));
-      this.#place = { topology, isFar: isRemote(topology, self), isFull };
+      this.#role = { topology, isFar: isRemote(topology, self), isFull };
     }
-    return this.#place;
+    return this.#role;
   }
 
   get #isHolding(): boolean {
-    const { isFar, isFull } = this.#ownPlace;
-    return isFar && isFull && this.#options.units.length === this.#place!.topology.units;
+    const { isFar, isFull } = this.#ownRole;
+    return isFar && isFull && this.#options.units.length === this.#role!.topology.units;
   }
 
   get #roundDueMs(): number {
-    const isWhole = this.#whole?.number === this.#rounds;
+    const isComplete = this.#completed?.number === this.#rounds;
     const pauseMs = HOLD_ROUND_MS_PER_UNIT * this.#options.units.length;
-    if (isWhole && this.#held.size > 0) return this.#beganMs + pauseMs;
+    if (isComplete && this.#held.size > 0) return this.#beganMs + pauseMs;
     // The leaders would report the same indexes again as long as no log grows.
-    const isAnswered = isWhole && this.#neededRound === 0;
+    const isAnswered = isComplete && this.#neededRound === 0;
     const knownMs = isAnswered ? this.#options.stillUntilMs(this.#beganMs) : this.#beganMs;
     const lastMs = Math.min(knownMs, this.#beganMs + HOLD_STILL_ROUND_MS);
     return lastMs + Math.max(pauseMs, HOLD_IDLE_ROUND_MS);
@@ -248,7 +248,7 @@ export class WriteBackHold implements WriteBackGate {
 
   #isStalled(nowMs: number): boolean {
     const ended = this.#round === null ? this.#rounds : this.#rounds - 1;
-    if (ended > (this.#whole?.number ?? 0)) return true;
+    if (ended > (this.#completed?.number ?? 0)) return true;
     return this.#round !== null && nowMs - this.#round.beganMs >= HOLD_IDLE_ROUND_MS;
   }
 
@@ -279,7 +279,7 @@ export class WriteBackHold implements WriteBackGate {
     if (round.hasFailed) this.#round = null;
     if (round.commits.size > 0) return;
     this.#round = null;
-    this.#whole = { ...round, tookMs: nowMs - round.beganMs };
+    this.#completed = { ...round, tookMs: nowMs - round.beganMs };
     this.#progressMs = nowMs;
     if (round.number >= this.#neededRound) this.#neededRound = 0;
     for (const [unit, held] of this.#held) if (held.round <= round.number) this.#release(unit);

@@ -2,7 +2,7 @@ import { encodeMembership, votersOnly } from '../../../consensus/membership.ts';
 import type { ServerId } from '../../../consensus/types.ts';
 import type { WriteBatch } from '../../../ledger/write-batch.ts';
 import type { RegistryEntry } from '../registry/entry.ts';
-import type { Former } from '../registry/former.ts';
+import type { Predecessor } from '../registry/predecessor.ts';
 import { type Topology, zoneOfServer } from '../topology.ts';
 import type { StoppedUnit, Survivor } from './survivor.ts';
 
@@ -13,7 +13,7 @@ import type { StoppedUnit, Survivor } from './survivor.ts';
  */
 export function successorWriteBatch(self: ServerId, { machine, books }: StoppedUnit): WriteBatch {
   machine.skip(machine.index + 1, machine.term + 1);
-  const writeBatch = machine.takeWriteBatch((words) => books.roomForRows(words))!;
+  const writeBatch = machine.takeWriteBatch((words) => books.allocateRows(words))!;
   return { ...writeBatch, membership: encodeMembership(votersOnly([self])) };
 }
 
@@ -41,7 +41,7 @@ export function successorTopology({ self, topology }: Survivor): Topology {
  * So is an archive horizon whose epoch seal (balance snapshot) some unit has lost, because the
  * successor will seal that epoch with different rows.
  */
-export function successionEntry(survivor: Survivor, former: Former): RegistryEntry {
+export function successionEntry(survivor: Survivor, former: Predecessor): RegistryEntry {
   const { access, formers, horizon, feeds } = survivor.registry;
   const isSealed = horizon && survivor.units.every(({ machine }) => machine.epoch >= horizon.epoch);
   return {

@@ -4,7 +4,7 @@ import { u64At } from '../words.ts';
 import { AccountHistory } from './account-history.ts';
 import { archivedPage } from './archived.ts';
 import { packPage } from './page.ts';
-import type { Source } from './source.ts';
+import type { ReadSource } from './source.ts';
 
 /**
  * Size in u32 words of a balance query: the account's id, a u64 timestamp (0 means now) and 2 zero
@@ -31,27 +31,27 @@ export const BalanceWord = {
   flags: BALANCES_WORDS + 2,
 } as const;
 
-export function accountBalance(source: Source, query: Uint32Array): Uint32Array {
+export function accountBalance(source: ReadSource, query: Uint32Array): Uint32Array {
   const { machine } = source;
   const accountId = query.slice(0, 4);
   const timestamp = u64At(query, BalanceQueryWord.timestamp);
   const handle = machine.findAccount(accountId, 0);
-  const answer = new Uint32Array(BALANCE_WORDS);
-  if (handle < 0) return answer.subarray(0, 0);
+  const result = new Uint32Array(BALANCE_WORDS);
+  if (handle < 0) return result.subarray(0, 0);
   const record = new Uint32Array(RECORD_WORDS);
   machine.readAccount(handle, record, 0);
-  answer[BalanceWord.ledger] = record[AccountWord.ledger]!;
+  result[BalanceWord.ledger] = record[AccountWord.ledger]!;
   if (timestamp === 0n) {
     const from = AccountWord.debitsPending;
-    answer.set(record.subarray(from, from + BALANCES_WORDS));
-    answer[BalanceWord.flags] = (record[AccountWord.codeAndFlags]! >>> 16) & TAKES_NO_DEBITS;
-    return answer;
+    result.set(record.subarray(from, from + BALANCES_WORDS));
+    result[BalanceWord.flags] = (record[AccountWord.codeAndFlags]! >>> 16) & TAKES_NO_DEBITS;
+    return result;
   }
-  if (timestamp < u64At(record, AccountWord.timestamp)) return answer.subarray(0, 0);
+  if (timestamp < u64At(record, AccountWord.timestamp)) return result.subarray(0, 0);
   const history = new AccountHistory(source, accountId, handle);
   if (!history.hasBalancesAt(timestamp)) return packPage(archivedPage(machine.horizon!));
-  answer.set(history.balancesAt(timestamp));
+  result.set(history.balancesAt(timestamp));
   // Row timestamps ascend strictly in booking order, even for imported transfers.
-  answer[BalanceWord.final] = timestamp <= machine.lastRowTimestamp ? 1 : 0;
-  return answer;
+  result[BalanceWord.final] = timestamp <= machine.lastRowTimestamp ? 1 : 0;
+  return result;
 }

@@ -8,12 +8,12 @@ import {
 } from '../../../ledger/layout.ts';
 import { resolvesPending } from '../books/row.ts';
 import { u64At } from '../words.ts';
-import { createdAt, type Gap, gapOf } from './archived.ts';
+import { type ArchiveGap, createdAt, gapOf } from './archived.ts';
 import { applyEffect, undoEffect } from './effects.ts';
 import type { UnitPage } from './page.ts';
 import { PendingRows } from './pending-rows.ts';
 import { rowTimestampOf, sideOfAccount, withPendingState } from './row.ts';
-import { type Source, TIMESTAMP_MAX } from './source.ts';
+import { type ReadSource, TIMESTAMP_MAX } from './source.ts';
 
 /**
  * Minimum number of rows to read ahead from memory when listing oldest first, because reaching them
@@ -27,7 +27,7 @@ const MEMORY_ROWS = 2_048;
  * may have 200,000 rows in memory, so only those that are needed are copied.
  */
 export class AccountHistory {
-  readonly #source: Source;
+  readonly #source: ReadSource;
   readonly #accountId: Uint32Array;
   readonly #handle: number;
   readonly #pendings: PendingRows;
@@ -49,7 +49,7 @@ export class AccountHistory {
   #ahead: { rows: Uint32Array[]; to: bigint } | null = null;
 
   /** The account must exist, and `handle` is its index in the state machine. */
-  constructor(source: Source, accountId: Uint32Array, handle: number) {
+  constructor(source: ReadSource, accountId: Uint32Array, handle: number) {
     this.#source = source;
     this.#accountId = accountId;
     this.#handle = handle;
@@ -60,7 +60,7 @@ export class AccountHistory {
 
   /** Returns the account's record, with its balances. */
   record(): Uint32Array {
-    return this.#presentRecord();
+    return this.#currentRecord();
   }
 
   /**
@@ -97,7 +97,7 @@ export class AccountHistory {
    * between `from` and `to`, else null. `withBalances` needs all rows, so it ignores the rules by
    * which archiving keeps some.
    */
-  gap(from: bigint, to: bigint, code: number | null, withBalances: boolean): Gap | null {
+  gap(from: bigint, to: bigint, code: number | null, withBalances: boolean): ArchiveGap | null {
     const { machine } = this.#source;
     const { horizon } = machine;
     const gap = withBalances ? horizon : gapOf(horizon, this.#accountId, code);
@@ -175,7 +175,7 @@ export class AccountHistory {
     }
   }
 
-  #presentRecord(): Uint32Array {
+  #currentRecord(): Uint32Array {
     const record = new Uint32Array(RECORD_WORDS);
     this.#source.machine.readAccount(this.#handle, record, 0);
     return record;
@@ -188,7 +188,7 @@ export class AccountHistory {
   #undoneTo(timestamp: bigint): Uint32Array {
     const { machine } = this.#source;
     const from = AccountWord.debitsPending;
-    const balances = this.#presentRecord().slice(from, from + BALANCES_WORDS);
+    const balances = this.#currentRecord().slice(from, from + BALANCES_WORDS);
     machine.visitDirty(this.#accountId, (words, at, isDebit) => {
       if (u64At(words, at + TransferRowWord.rowTimestamp) <= timestamp) return false;
       const resolved = resolvesPending(words, at) ? this.resolvedBy(words, at) : null;

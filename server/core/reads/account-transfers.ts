@@ -4,9 +4,9 @@ import { concat } from '../words.ts';
 import { AccountHistory } from './account-history.ts';
 import { pageAfterGap } from './archived.ts';
 import { boundsOf, codeOf, FilterBit, FilterWord, hasBit, isListed } from './filter.ts';
-import { type Candidates, collectPage, packPage, type UnitPage } from './page.ts';
+import { collectPage, type PageCandidates, packPage, type UnitPage } from './page.ts';
 import { rowTimestampOf } from './row.ts';
-import type { Source } from './source.ts';
+import type { ReadSource } from './source.ts';
 
 const WITH_BALANCES = FilterBit.balances | FilterBit.part;
 
@@ -19,7 +19,7 @@ const WITH_BALANCES = FilterBit.balances | FilterBit.part;
  * the balances before the oldest unless those are archived. The gateway needs all that to sum the
  * parts.
  */
-export function accountTransfers(source: Source, filter: Uint32Array): Uint32Array {
+export function accountTransfers(source: ReadSource, filter: Uint32Array): Uint32Array {
   const accountId = filter.slice(FilterWord.accountId, FilterWord.accountId + 4);
   const handle = source.machine.findAccount(accountId, 0);
   if (handle < 0) return new Uint32Array(0);
@@ -50,7 +50,7 @@ function readPage(history: AccountHistory, filter: Uint32Array, start: bigint): 
   let isOver = false;
   const limit = filter[FilterWord.limit]!;
   const all = hasBit(filter, FilterBit.blocks) ? blockRows(history) : history;
-  const candidates: Candidates = {
+  const candidates: PageCandidates = {
     limit,
     next: (max) => {
       const rows = isOver || from > to ? [] : all.rows(from, to, reversed, max);

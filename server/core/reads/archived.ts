@@ -33,7 +33,7 @@ export class ArchivedError extends EvenkeelError {
  * An archived range: rows may be missing up to the unit's row timestamp `row`. `time` is the bound
  * reported to clients, which is valid for all units.
  */
-export interface Gap {
+export interface ArchiveGap {
   readonly row: bigint;
   readonly time: bigint;
 }
@@ -46,7 +46,7 @@ export function gapOf(
   horizon: Horizon | null,
   accountId: Uint32Array | null,
   code: number | null,
-): Gap | null {
+): ArchiveGap | null {
   const row = horizon?.completeAfter(accountId, code) ?? 0n;
   return row === 0n ? null : { row, time: row === horizon!.row ? horizon!.time : row };
 }
@@ -57,7 +57,7 @@ export function createdAt(machine: MachineReads, handle: number): bigint {
   return u64At(record, AccountWord.timestamp);
 }
 
-export function archivedPage({ time }: Gap): UnitPage {
+export function archivedPage({ time }: ArchiveGap): UnitPage {
   return { more: true, isArchived: true, position: time, rows: [] };
 }
 
@@ -67,7 +67,7 @@ export function archivedPage({ time }: Gap): UnitPage {
  * ends at the gap and reports `more`, so that only the next page fails.
  */
 export function pageAfterGap(
-  gap: Gap | null,
+  gap: ArchiveGap | null,
   filter: Uint32Array,
   read: (from: bigint) => UnitPage,
 ): UnitPage {

@@ -14,17 +14,17 @@ import { packReport } from './crossing-report.ts';
 import { FilterWord, filterProblem } from './filter.ts';
 import { archivedRowOf, findUnarchived } from './look-ups.ts';
 import { rowKindOf } from './row.ts';
-import { Runs } from './runs.ts';
-import type { Source } from './source.ts';
-import { type Position, positionOf, UnitView } from './unit-view.ts';
+import { SequenceRuns } from './sequence-runs.ts';
+import type { ReadSource } from './source.ts';
+import { positionOf, type UnitPosition, UnitView } from './unit-view.ts';
 import { ViewedHistory } from './viewed-history.ts';
 
 /**
  * Size in u32 words of the header that begins each request and response of a consistent read. Words
  * that a step doesn't use are 0.
  */
-export const HEAD_WORDS = 8;
-export const HeadWord = {
+export const STEP_HEADER_WORDS = 8;
+export const StepWord = {
   /** A ConsistentStep in a request, and a StepOutcome in a response. */
   what: 0,
   /** An index (u64) in the unit's Raft log. */
@@ -84,39 +84,39 @@ export const StepOutcome = {
 /**
  * The highest possible position, so that a check for changes since this position never finds any.
  */
-export const ANY_POSITION: Position = {
+export const ANY_POSITION: UnitPosition = {
   lastRowTimestamp: 2n ** 64n - 1n,
   accountCount: 2 ** 32 - 1,
 };
 
-export function headOf(what: number, index = 0, position?: Position): Uint32Array {
-  const head = new Uint32Array(HEAD_WORDS);
-  head[HeadWord.what] = what;
-  writeSafeU64(head, HeadWord.index, index);
-  putU64(head, HeadWord.lastRowTimestamp, position?.lastRowTimestamp ?? 0n);
-  head[HeadWord.accountCount] = position?.accountCount ?? 0;
-  return head;
+export function headerOf(what: number, index = 0, position?: UnitPosition): Uint32Array {
+  const header = new Uint32Array(STEP_HEADER_WORDS);
+  header[StepWord.what] = what;
+  writeSafeU64(header, StepWord.index, index);
+  putU64(header, StepWord.lastRowTimestamp, position?.lastRowTimestamp ?? 0n);
+  header[StepWord.accountCount] = position?.accountCount ?? 0;
+  return header;
 }
 
-export function positionIn(head: Uint32Array): Position {
+export function positionIn(header: Uint32Array): UnitPosition {
   return {
-    lastRowTimestamp: u64At(head, HeadWord.lastRowTimestamp),
-    accountCount: head[HeadWord.accountCount]!,
+    lastRowTimestamp: u64At(header, StepWord.lastRowTimestamp),
+    accountCount: header[StepWord.accountCount]!,
   };
 }
 
 /** Returns why a peer's consistent-read request is malformed, or null. */
 export function stepProblem(words: Uint32Array): string | null {
-  if (words.length < HEAD_WORDS) return 'no step of a consistent read';
-  switch (words[HeadWord.what]) {
+  if (words.length < STEP_HEADER_WORDS) return 'no step of a consistent read';
+  switch (words[StepWord.what]) {
     case ConsistentStep.check:
-      return idsProblem(words.subarray(HEAD_WORDS));
+      return idsProblem(words.subarray(STEP_HEADER_WORDS));
     case ConsistentStep.mark:
     case ConsistentStep.report:
       return null;
     case ConsistentStep.read: {
-      const kind = words[HeadWord.kind];
-      const query = words.subarray(HEAD_WORDS + words[HeadWord.runsWords]!);
+      const kind = words[StepWord.kind];
+      const query = words.subarray(STEP_HEADER_WORDS + words[StepWord.runsWords]!);
       if (kind === RequestKind.accountTransfers) return filterProblem(query);
       const isLookup = kind === RequestKind.lookupAccounts || kind === RequestKind.lookupTransfers;
       return isLookup ? idsProblem(query) : 'its query is of no kind that can be consistent';
@@ -130,7 +130,7 @@ function idsProblem({ length }: Uint32Array): string | null {
   return length % 4 === 0 && length <= READ_ROWS_MAX * 4 ? null : 'no list of ids';
 }
 
-type WholeSource = Source & { readonly machine: Machine };
+type WholeSource = ReadSource & { readonly machine: Machine };
 
 /** Serves one unit's steps of reads that are consistent across units. */
 export class ConsistentReads {
@@ -148,20 +148,20 @@ export class ConsistentReads {
    */
   answer(source: WholeSource, words: Uint32Array, nowMs: number): Uint32Array {
     const { machine } = source;
-    const index = safeIntegerAt(words, HeadWord.index);
-    switch (words[HeadWord.what]) {
+    const index = safeIntegerAt(words, StepWord.index);
+    switch (words[StepWord.what]) {
       case ConsistentStep.check: {
-        const isQuiet = areQuiet(machine, words.subarray(HEAD_WORDS), positionIn(words));
-        return headOf(isQuiet ? StepOutcome.done : StepOutcome.again, 0, positionOf(machine));
+        const isQuiet = areQuiet(machine, words.subarray(STEP_HEADER_WORDS), positionIn(words));
+        return headerOf(isQuiet ? StepOutcome.done : StepOutcome.again, 0, positionOf(machine));
       }
       case ConsistentStep.mark:
-        this.journal.mark(machine, nowMs + Math.min(words[HeadWord.keepMs]!, READ_WAIT_MS_MAX));
-        return headOf(StepOutcome.done, machine.index);
+        this.journal.mark(machine, nowMs + Math.min(words[StepWord.keepMs]!, READ_WAIT_MS_MAX));
+        return headerOf(StepOutcome.done, machine.index);
       case ConsistentStep.report: {
-        if (!this.journal.covers(machine, index)) return headOf(StepOutcome.again);
+        if (!this.journal.covers(machine, index)) return headerOf(StepOutcome.again);
         const report = packReport(this.journal.report(machine, index));
-        if (report.length * WORD_BYTES > REPORT_BYTES_MAX) return headOf(StepOutcome.again);
-        return concat([headOf(StepOutcome.done), report]);
+        if (report.length * WORD_BYTES > REPORT_BYTES_MAX) return headerOf(StepOutcome.again);
+        return concat([headerOf(StepOutcome.done), report]);
       }
       default:
         return this.#read(source, words, index);
@@ -175,16 +175,18 @@ export class ConsistentReads {
 
   #read(source: WholeSource, words: Uint32Array, index: number): Uint32Array {
     const { machine } = source;
-    if (index !== 0 && !this.journal.covers(machine, index)) return headOf(StepOutcome.again);
-    const queryAt = HEAD_WORDS + words[HeadWord.runsWords]!;
+    if (index !== 0 && !this.journal.covers(machine, index)) return headerOf(StepOutcome.again);
+    const queryAt = STEP_HEADER_WORDS + words[StepWord.runsWords]!;
     const view =
       index === 0
         ? new UnitView(positionIn(words))
-        : this.#viewAt(machine, index, words.subarray(HEAD_WORDS, queryAt));
-    if (view === null) return headOf(StepOutcome.notYet);
-    if (view.isBehind(machine.horizon)) return headOf(StepOutcome.again);
-    const rows = readInView(source, view, words[HeadWord.kind]!, words.subarray(queryAt));
-    return rows === null ? headOf(StepOutcome.again) : concat([headOf(StepOutcome.done), ...rows]);
+        : this.#viewAt(machine, index, words.subarray(STEP_HEADER_WORDS, queryAt));
+    if (view === null) return headerOf(StepOutcome.notYet);
+    if (view.isBehind(machine.horizon)) return headerOf(StepOutcome.again);
+    const rows = readInView(source, view, words[StepWord.kind]!, words.subarray(queryAt));
+    return rows === null
+      ? headerOf(StepOutcome.again)
+      : concat([headerOf(StepOutcome.done), ...rows]);
   }
 
   /**
@@ -195,7 +197,7 @@ export class ConsistentReads {
     const last = this.#last;
     const isSame = last?.index === index && last.runs.length === runs.length;
     if (isSame && last.runs.every((word, i) => word === runs[i])) return last.view;
-    const decided = Runs.unpack(runs);
+    const decided = SequenceRuns.unpack(runs);
     const isDecided = (words: Uint32Array, at: number) =>
       decided.has(
         words[at + OpenRowWord.farUnit]!,
@@ -216,7 +218,7 @@ export class ConsistentReads {
   }
 }
 
-function areQuiet(machine: Machine, ids: Uint32Array, since: Position): boolean {
+function areQuiet(machine: Machine, ids: Uint32Array, since: UnitPosition): boolean {
   for (let at = 0; at < ids.length; at += 4) {
     const handle = machine.findAccount(ids, at);
     const isQuiet =
@@ -236,7 +238,7 @@ function areQuiet(machine: Machine, ids: Uint32Array, since: Position): boolean 
  * view.
  */
 function readInView(
-  source: Source,
+  source: ReadSource,
   view: UnitView,
   kind: number,
   query: Uint32Array,
@@ -254,12 +256,12 @@ function readInView(
     }
     return histories.get(handle);
   };
-  const parts = answerOf(source, kind, query, historyOf);
+  const parts = runQuery(source, kind, query, historyOf);
   return rowsLeft < 0 ? null : parts;
 }
 
-function answerOf(
-  source: Source,
+function runQuery(
+  source: ReadSource,
   kind: number,
   query: Uint32Array,
   historyOf: (words: Uint32Array, at: number) => ViewedHistory | undefined,

@@ -14,8 +14,8 @@ import { copyWords } from '../../../ledger/words.ts';
 import { JOURNAL_BYTES_MAX } from '../limits.ts';
 import { safeIntegerAt } from '../words.ts';
 import type { CrossingReport } from './crossing-report.ts';
-import { Runs } from './runs.ts';
-import { type Position, positionOf } from './unit-view.ts';
+import { SequenceRuns } from './sequence-runs.ts';
+import { positionOf, type UnitPosition } from './unit-view.ts';
 
 /**
  * Size in words of a completed cross-unit transfer in the journal: its OPEN row, followed by the
@@ -28,16 +28,16 @@ const STATUS_WORD = 2;
 const STEP_BYTES = 1_024;
 
 /** What one applied log entry did about cross-unit transfers (crossings). */
-interface Step {
+interface JournalStep {
   readonly index: number;
   /**
    * When this record may be dropped: the latest deadline of the reads that began before this entry.
    */
   readonly untilMs: number;
-  readonly before: Position;
+  readonly before: UnitPosition;
   readonly sequencesBefore: ReadonlyMap<number, number>;
   readonly completed: Uint32Array;
-  readonly taken: Runs;
+  readonly taken: SequenceRuns;
 }
 
 /**
@@ -46,7 +46,7 @@ interface Step {
  * is idle unless a read has called `mark`. A read whose records were dropped starts over.
  */
 export class CrossingJournal {
-  #steps: Step[] = [];
+  #steps: JournalStep[] = [];
   #bytes = 0;
   /** The state machine whose entries are being recorded, or null while the journal is idle. */
   #machine: Machine | null = null;
@@ -57,7 +57,7 @@ export class CrossingJournal {
    * The other units' transfers that the entry being applied asks this unit to decide, and that it
    * had not handled before.
    */
-  #asked = new Runs();
+  #asked = new SequenceRuns();
 
   /**
    * Starts recording all entries after the machine's current index, and keeps the records until
@@ -95,7 +95,7 @@ export class CrossingJournal {
       before: positionOf(machine),
       sequencesBefore: machine.progress.lastSequences(),
       completed,
-      taken: new Runs(),
+      taken: new SequenceRuns(),
     });
   }
 
@@ -127,28 +127,28 @@ export class CrossingJournal {
     const report = {
       index: machine.index,
       opened: openedIn(steps, machine.progress.lastSequences()),
-      completed: new Runs(),
-      open: new Runs(),
-      taken: new Runs(),
-      passedOn: new Runs(),
-      answered: new Runs(),
+      completed: new SequenceRuns(),
+      open: new SequenceRuns(),
+      taken: new SequenceRuns(),
+      passedOn: new SequenceRuns(),
+      answered: new SequenceRuns(),
     };
-    const note = (runs: Runs, index: number, words: Uint32Array, at: number) => {
+    const record = (runs: SequenceRuns, index: number, words: Uint32Array, at: number) => {
       const farUnit = words[at + OpenRowWord.farUnit]!;
       const sequence = safeIntegerAt(words, at + OpenRowWord.sequence);
       runs.add(farUnit, sequence, 1, index);
-      const asking = words[at + OpenRowWord.askedBy]!;
+      const asking = words[at + OpenRowWord.requester]!;
       if (asking === 0) return;
-      const asked = safeIntegerAt(words, at + OpenRowWord.askedSequence);
+      const asked = safeIntegerAt(words, at + OpenRowWord.requesterSequence);
       report.passedOn.add(asking, asked, 1, farUnit, sequence);
     };
     for (const { index, completed, taken } of steps) {
       for (const { unit, first, count } of taken.all()) report.taken.add(unit, first, count, index);
       for (let at = 0; at < completed.length; at += COMPLETED_WORDS) {
-        note(report.completed, index, completed, at);
+        record(report.completed, index, completed, at);
       }
     }
-    machine.progress.visitOpen((words, at) => note(report.open, 0, words, at));
+    machine.progress.visitOpen((words, at) => record(report.open, 0, words, at));
     machine.progress.visitAnswered((unit, first, count) => report.answered.add(unit, first, count));
     return report;
   }
@@ -157,7 +157,7 @@ export class CrossingJournal {
    * Returns the machine's position (newest row and number of accounts) after the entry at `index`,
    * for which `covers` must be true.
    */
-  positionAt(machine: Machine, index: number): Position {
+  positionAt(machine: Machine, index: number): UnitPosition {
     return this.#stepsAfter(index)[0]?.before ?? positionOf(machine);
   }
 
@@ -176,11 +176,11 @@ export class CrossingJournal {
     }
   }
 
-  #stepsAfter(index: number): Step[] {
+  #stepsAfter(index: number): JournalStep[] {
     return this.#steps.slice(this.#steps.findLastIndex((step) => step.index <= index) + 1);
   }
 
-  #dropWhile(isDropped: (step: Step) => boolean): void {
+  #dropWhile(isDropped: (step: JournalStep) => boolean): void {
     let count = 0;
     for (const step of this.#steps) {
       if (!isDropped(step)) break;
@@ -236,8 +236,8 @@ function askedBy(
   { progress }: Machine,
   payload: Uint32Array,
   subBatches: readonly SubBatch[],
-): Runs {
-  const asked = new Runs();
+): SequenceRuns {
+  const asked = new SequenceRuns();
   for (const { kind, unit, count, bodyAt } of subBatches) {
     if (kind !== SubBatchKind.decide) continue;
     for (let i = 0, at = bodyAt + DECIDE_HEADER_WORDS; i < count; i += 1, at += DECIDE_ITEM_WORDS) {
@@ -248,8 +248,8 @@ function askedBy(
   return asked;
 }
 
-function openedIn(steps: readonly Step[], now: ReadonlyMap<number, number>): Runs {
-  const opened = new Runs();
+function openedIn(steps: readonly JournalStep[], now: ReadonlyMap<number, number>): SequenceRuns {
+  const opened = new SequenceRuns();
   const ends = [...steps.map(({ sequencesBefore }) => sequencesBefore), now];
   for (const [i, lastSequences] of ends.entries()) {
     for (const [unit, last] of lastSequences) {

@@ -1,7 +1,7 @@
 import { RowKind, TransferFlag, TransferWord } from '../../../ledger/layout.ts';
-import { hadHold } from '../../../ledger/row-kind.ts';
+import { hadReservation } from '../../../ledger/row-kind.ts';
 import { add, subtract } from '../../../ledger/u128.ts';
-import { flagsOf, rowKindOf, type Side } from './row.ts';
+import { flagsOf, rowKindOf, type TransferSide } from './row.ts';
 
 /** Word offsets of the 4 u128 amounts within packed balances (BALANCES_WORDS). */
 const COLUMNS = {
@@ -9,7 +9,7 @@ const COLUMNS = {
   credit: { pending: 8, posted: 12 },
 } as const;
 
-type Step = (balances: Uint32Array, at: number, amount: Uint32Array, amountAt: number) => void;
+type BalanceOp = (balances: Uint32Array, at: number, amount: Uint32Array, amountAt: number) => void;
 
 /**
  * Applies the transfer row at `words[at]` in place to the balances of the account on its `side`.
@@ -19,7 +19,7 @@ export function applyEffect(
   balances: Uint32Array,
   words: Uint32Array,
   at: number,
-  side: Side,
+  side: TransferSide,
   resolved: Uint32Array | null,
 ): void {
   move(balances, words, at, side, resolved, add, subtract);
@@ -33,7 +33,7 @@ export function undoEffect(
   balances: Uint32Array,
   words: Uint32Array,
   at: number,
-  side: Side,
+  side: TransferSide,
   resolved: Uint32Array | null,
 ): void {
   move(balances, words, at, side, resolved, subtract, add);
@@ -43,10 +43,10 @@ function move(
   balances: Uint32Array,
   words: Uint32Array,
   at: number,
-  side: Side,
+  side: TransferSide,
   resolved: Uint32Array | null,
-  give: Step,
-  take: Step,
+  give: BalanceOp,
+  take: BalanceOp,
 ): void {
   const { pending, posted } = COLUMNS[side];
   const amount = at + TransferWord.amount;
@@ -66,7 +66,7 @@ function move(
   if (resolved !== null) take(balances, pending, resolved, TransferWord.amount);
   // A cross-unit transfer ends its reservation. If it is pending, the same amount is reserved again
   // below.
-  else if (hadHold(words, at)) take(balances, pending, words, amount);
+  else if (hadReservation(words, at)) take(balances, pending, words, amount);
   if ((flags & TransferFlag.pending) !== 0) give(balances, pending, words, amount);
   else if ((flags & TransferFlag.voidPendingTransfer) === 0) give(balances, posted, words, amount);
 }

@@ -6,7 +6,7 @@ import {
 } from '../../../ledger/layout.ts';
 import { clearsDebit, otherUnitOf, resolves } from '../../../ledger/row-kind.ts';
 import { concat, putU64 } from '../words.ts';
-import type { MachineReads, Source } from './source.ts';
+import type { MachineReads, ReadSource } from './source.ts';
 
 /**
  * The row kind of a placeholder in a look-up's result, which says that the id is archived. Its row
@@ -14,7 +14,7 @@ import type { MachineReads, Source } from './source.ts';
  */
 export const ARCHIVED_KIND = 0xff;
 
-type Found = Uint32Array | 'burnt' | 'open' | 'archived' | null;
+type LookupResult = Uint32Array | 'burnt' | 'open' | 'archived' | null;
 
 /** Returns the packed records of those accounts that exist, in the order of the ids. */
 export function lookupAccounts(machine: MachineReads, ids: Uint32Array): Uint32Array {
@@ -35,13 +35,13 @@ export function lookupAccounts(machine: MachineReads, ids: Uint32Array): Uint32A
  * in which one is still open returns a `creditSide` placeholder row, and the gateway looks further.
  * Older gateways skip all `creditSide` rows.
  */
-export function lookupTransfers(source: Source, ids: Uint32Array): Uint32Array {
+export function lookupTransfers(source: ReadSource, ids: Uint32Array): Uint32Array {
   const { machine } = source;
   const rows: Uint32Array[] = [];
   for (const [i, found] of findUnarchived(source, ids).entries()) {
     const open = found === 'open' ? machine.progress.findOpen(ids, i * 4) : null;
     if (found instanceof Uint32Array) rows.push(found);
-    else if (open !== null && resolves(open)) rows.push(farRowOf(open));
+    else if (open !== null && resolves(open)) rows.push(creditRowOf(open));
     else if (found === 'archived') rows.push(archivedRowOf(machine, ids, i * 4));
   }
   return concat(rows);
@@ -60,7 +60,7 @@ export function archivedRowOf(
   return row;
 }
 
-function farRowOf(record: Uint32Array): Uint32Array {
+function creditRowOf(record: Uint32Array): Uint32Array {
   const row = new Uint32Array(TRANSFER_ROW_WORDS);
   row.set(record);
   row[TransferRowWord.kind] = RowKind.creditSide;
@@ -76,7 +76,7 @@ export const LOCATED_ARCHIVED = 2 << 16;
  * Returns for each id the unit that owns its transfer, booked or still in flight, as far as this
  * unit knows, or 0 if unknown. LOCATED_FAILED or LOCATED_ARCHIVED may be or-ed in.
  */
-export function locateTransfers(source: Source, ids: Uint32Array): Uint32Array {
+export function locateTransfers(source: ReadSource, ids: Uint32Array): Uint32Array {
   const { unit, horizon } = source.machine;
   const words = findUnarchived(source, ids).map((found, i) => {
     if (found === null) return 0;
@@ -92,7 +92,7 @@ export function locateTransfers(source: Source, ids: Uint32Array): Uint32Array {
  * archived, or if it has no row and is too old to be used (retired), whether or not this replica
  * has deleted its old rows yet.
  */
-export function findUnarchived(source: Source, ids: Uint32Array): Found[] {
+export function findUnarchived(source: ReadSource, ids: Uint32Array): LookupResult[] {
   const { machine } = source;
   const { horizon } = machine;
   return findTransfers(source, ids).map((found, i) => {
@@ -106,8 +106,8 @@ export function findUnarchived(source: Source, ids: Uint32Array): Found[] {
 }
 
 /** Looks up transfers by id, in memory and then in SQLite, without regard to archiving. */
-export function findTransfers({ machine, books }: Source, ids: Uint32Array): Found[] {
-  const found: Found[] = [];
+export function findTransfers({ machine, books }: ReadSource, ids: Uint32Array): LookupResult[] {
+  const found: LookupResult[] = [];
   const missing: number[] = [];
   for (let i = 0; i < ids.length; i += 4) {
     const resident = machine.findResidentTransfer(ids, i);

@@ -1,17 +1,17 @@
 import { ArchivedError } from './archived.ts';
 import type { UnitPage } from './page.ts';
-import type { Cursor } from './token.ts';
+import type { PageCursor } from './token.ts';
 
 /** One unit's page of results, and the cursor from which it was read. */
-export interface Part {
-  readonly cursor: Cursor;
+export interface PagePart {
+  readonly cursor: PageCursor;
   readonly page: UnitPage;
 }
 
 export interface MergedPage {
   readonly rows: readonly Uint32Array[];
   /** The cursors, one per unit, at which the next page begins. Null if there is no next page. */
-  readonly cursors: readonly Cursor[] | null;
+  readonly cursors: readonly PageCursor[] | null;
   /** Set if the next rows are archived. `rows` is then empty. */
   readonly error?: ArchivedError;
 }
@@ -35,7 +35,7 @@ interface Candidate {
  * that has more may have rows just beyond where it stopped reading, so the merged page ends there.
  * Each unit keeps its own cursor, so that no row is skipped if one unit's clock lags another's.
  */
-export function mergePages(parts: readonly Part[], options: MergeOptions): MergedPage {
+export function mergePages(parts: readonly PagePart[], options: MergeOptions): MergedPage {
   const { reversed, limit, timestampOf, counts = () => true } = options;
   const isBefore = (a: bigint, b: bigint) => (reversed ? a > b : a < b);
   let bound: bigint | null = null;
@@ -75,10 +75,10 @@ export function mergePages(parts: readonly Part[], options: MergeOptions): Merge
  * into the merged page.
  */
 function cursorAfter(
-  { cursor, page }: Part,
+  { cursor, page }: PagePart,
   left: Candidate | undefined,
   reversed: boolean,
-): Cursor {
+): PageCursor {
   if (page.isArchived) return cursor;
   if (left !== undefined) {
     const position = reversed ? left.timestamp + 1n : left.timestamp - 1n;

@@ -8,7 +8,7 @@ import { NOTE_KEY_WORDS, pageOfKeys, type ReferenceQuery } from '../books/notes.
 import { sameId } from '../books/row.ts';
 import { concat, u64At } from '../words.ts';
 import { findTransfers } from './look-ups.ts';
-import type { Source } from './source.ts';
+import type { ReadSource } from './source.ts';
 
 /**
  * Whether the packed note or note key at `words[a]` has the same transfer id and timestamp as the
@@ -29,7 +29,7 @@ export function hasKey(words: Uint32Array, a: number, others: Uint32Array, b: nu
  * another unit has the row and the horizon keeps such notes. Other keys that old get a placeholder
  * of the form `archived`.
  */
-export function lookupNotes(source: Source, keys: Uint32Array): Uint32Array {
+export function lookupNotes(source: ReadSource, keys: Uint32Array): Uint32Array {
   const { machine } = source;
   const { horizon } = machine;
   const notes = notesAt(source, keys).map((note, i) => {
@@ -51,7 +51,7 @@ export function lookupNotes(source: Source, keys: Uint32Array): Uint32Array {
  * Returns the row of a note's transfer if this unit has it, even if it is archived; 'open' if the
  * transfer is still in flight; else null.
  */
-export function rowOf(source: Source, note: Uint32Array): Uint32Array | 'open' | null {
+export function rowOf(source: ReadSource, note: Uint32Array): Uint32Array | 'open' | null {
   const [row] = findTransfers(source, note.subarray(NoteWord.id, NoteWord.id + 4));
   if (!(row instanceof Uint32Array)) return row === 'open' ? row : null;
   return u64At(row, TransferWord.timestamp) === u64At(note, NoteWord.timestamp) ? row : null;
@@ -68,7 +68,7 @@ export function isArchived(note: Uint32Array): boolean {
   return note[NoteWord.form] === NoteForm.archived;
 }
 
-export function notesAt({ machine, books }: Source, keys: Uint32Array): (Uint32Array | null)[] {
+export function notesAt({ machine, books }: ReadSource, keys: Uint32Array): (Uint32Array | null)[] {
   const found = books.notesAt(keys);
   applyNotes(machine.dirtyNotes(), keys, found);
   return found;
@@ -106,7 +106,7 @@ export function applyNotes(
  * timestamp at which to continue, or null at the end.
  */
 export function notesWithReference(
-  source: Source,
+  source: ReadSource,
   query: ReferenceQuery,
 ): { readonly notes: readonly Uint32Array[]; readonly next: bigint | null } {
   const inBooks = source.books.notesWithReference(query);
@@ -125,7 +125,7 @@ export function notesWithReference(
  * It first compares whole words of the encoded field, to avoid allocating for each of the many
  * notes.
  */
-function dirtyCandidates({ machine }: Source, query: ReferenceQuery): Uint32Array[] {
+function dirtyCandidates({ machine }: ReadSource, query: ReferenceQuery): Uint32Array[] {
   const { reference, fromTimestamp, toTimestamp } = query;
   const { length } = reference;
   const field = Uint8Array.of(

@@ -11,7 +11,7 @@ import { NOTE_KEY_WORDS, sequenceOfNote } from '../books/notes.ts';
 import { sameId } from '../books/row.ts';
 import { concat, safeIntegerAt, u64At } from '../words.ts';
 import { notesAt, rowOf } from './notes.ts';
-import type { Source } from './source.ts';
+import type { ReadSource } from './source.ts';
 
 /**
  * Word offsets in a query for the notes of archived transfers: the last sequence number scanned
@@ -29,7 +29,7 @@ export const OLD_NOTES_HEADS_WORD = 2;
  */
 export const OLD_NOTES_PAGE = 1_024;
 
-export function scanOldNotes(source: Source, query: Uint32Array): Uint32Array {
+export function scanOldNotes(source: ReadSource, query: Uint32Array): Uint32Array {
   const after = safeIntegerAt(query, OldNotesWord.after);
   const page = split(source.books.notesBetween(after, Number.MAX_SAFE_INTEGER, OLD_NOTES_PAGE));
   const last = page[OLD_NOTES_PAGE - 1];
@@ -38,20 +38,20 @@ export function scanOldNotes(source: Source, query: Uint32Array): Uint32Array {
     writeSafeU64(next, 0, sequenceOfNote(last, 0));
   const dirty = last === undefined ? source.machine.dirtyNotes().flatMap(split) : [];
   const keys = [...page, ...dirty]
-    .filter((note) => isAsked(query, note))
+    .filter((note) => isRequested(query, note))
     .map((note) => note.subarray(0, NOTE_KEY_WORDS));
   const heads = notesAt(source, concat(keys)).flatMap((note) => headOf(source, note));
   return concat([next, ...heads]);
 }
 
-function isAsked(query: Uint32Array, note: Uint32Array): boolean {
+function isRequested(query: Uint32Array, note: Uint32Array): boolean {
   for (let at: number = OldNotesWord.ids; at < query.length; at += 4) {
     if (sameId(note, NoteWord.id, query, at)) return true;
   }
   return false;
 }
 
-function headOf(source: Source, note: Uint32Array | null): Uint32Array[] {
+function headOf(source: ReadSource, note: Uint32Array | null): Uint32Array[] {
   if (note === null) return [];
   const head = note.slice(0, NOTE_HEAD_WORDS);
   const row = rowOf(source, note);

@@ -27,7 +27,7 @@ export interface UnitPage {
 }
 
 /** The rows that `collectPage` scans to fill a page of at most `limit` rows. */
-export interface Candidates {
+export interface PageCandidates {
   readonly limit: number;
   /** Returns the next candidates in order, at most `max`. Empty at the end. */
   next(max: number): readonly Uint32Array[];
@@ -46,20 +46,20 @@ const CHUNK_ROWS_MAX = 1_024;
  * Collects rows until the page is full, the candidates end, or `scanMax` have been scanned. That
  * limit matters because the scan blocks the server's thread.
  */
-export function collectPage(candidates: Candidates, scanMax = READ_SCAN_ROWS_MAX): UnitPage {
+export function collectPage(candidates: PageCandidates, scanMax = READ_SCAN_ROWS_MAX): UnitPage {
   const rows: Uint32Array[] = [];
   let position = 0n;
-  let looked = 0;
+  let scanned = 0;
   // A request for a single row usually finds it among the first few.
   let chunk = Math.min(FIRST_CHUNK_ROWS, 4 * candidates.limit);
-  while (looked < scanMax) {
+  while (scanned < scanMax) {
     const wanted = Math.max(chunk, Math.min(candidates.limit - rows.length, CHUNK_ROWS_MAX));
-    const found = candidates.next(Math.min(wanted, scanMax - looked));
+    const found = candidates.next(Math.min(wanted, scanMax - scanned));
     if (found.length === 0) return { more: false, position, rows };
     for (const candidate of found) {
       const row = candidates.pick(candidate);
       position = candidates.timestampOf(candidate);
-      looked += 1;
+      scanned += 1;
       if (row !== null) rows.push(row);
       if (rows.length === candidates.limit) return { more: true, position, rows };
     }

@@ -1,17 +1,17 @@
 import { TransferWord } from '../../../ledger/layout.ts';
 import { resolvesPending } from '../../../ledger/row-kind.ts';
 import { concat } from '../words.ts';
-import type { Source } from './source.ts';
+import type { ReadSource } from './source.ts';
 
 /**
  * A cache of the pending transfers that posts and voids resolve, so that they can be read in one
  * batch for many rows.
  */
 export class PendingRows {
-  readonly #source: Source;
+  readonly #source: ReadSource;
   readonly #rows = new Map<string, Uint32Array>();
 
-  constructor(source: Source) {
+  constructor(source: ReadSource) {
     this.#source = source;
   }
 

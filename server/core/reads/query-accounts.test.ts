@@ -16,11 +16,11 @@ import { packAccountQuery } from './filter.ts';
 import { unpackPage } from './page.ts';
 import type { AccountsRequest } from './query.ts';
 import { queryAccounts } from './query-accounts.ts';
-import type { Source } from './source.ts';
+import type { ReadSource } from './source.ts';
 import { FIRST_CREATED, ModelUnit, type Step } from './testing/model.ts';
 import { ALL } from './testing/query.ts';
 
-function found(query: Partial<AccountsRequest>, unit: Source = new ModelUnit()): number[] {
+function found(query: Partial<AccountsRequest>, unit: ReadSource = new ModelUnit()): number[] {
   const words = queryAccounts(unit, packAccountQuery({ ...ALL, ...query }));
   return unpackPage(words, 0, RECORD_WORDS).rows.map((record) => record[0]!);
 }
@@ -104,7 +104,7 @@ describe('a query of accounts', () => {
     const model = new ModelUnit().run([step, step]).writeBackTo(2);
     const count = 2 * READ_HISTORY_ROWS_MAX;
     // All these accounts are copies of the model's first one.
-    const machine: Source['machine'] = {
+    const machine: ReadSource['machine'] = {
       ...model.machine,
       firstAccountFrom: (timestamp) => Math.min(Number(timestamp), count),
       accountLatestTransfer: () => model.machine.accountLatestTransfer(0),

@@ -13,7 +13,7 @@ import { AccountHistory } from './account-history.ts';
 import { archivedPage } from './archived.ts';
 import { boundsOf, FilterBit, FilterWord, hasBit, meetsShared, scopeOf } from './filter.ts';
 import { packPage } from './page.ts';
-import { type MachineReads, type Source, TIMESTAMP_MAX } from './source.ts';
+import { type MachineReads, type ReadSource, TIMESTAMP_MAX } from './source.ts';
 
 /**
  * Below this number of later rows, undoing them is cheaper than rolling forward from a stored past
@@ -27,7 +27,7 @@ const UNDONE_ROWS_MAX = 16;
  * listed by the unit that its id maps to, or by any unit that is queried alone. A query that names
  * a ledger scans only that ledger's accounts.
  */
-export function queryAccounts(source: Source, filter: Uint32Array): Uint32Array {
+export function queryAccounts(source: ReadSource, filter: Uint32Array): Uint32Array {
   const { machine } = source;
   const reversed = hasBit(filter, FilterBit.reversed);
   const isAlone = hasBit(filter, FilterBit.oneUnit);
@@ -36,21 +36,21 @@ export function queryAccounts(source: Source, filter: Uint32Array): Uint32Array 
   const handles = hasBit(filter, FilterBit.ledger)
     ? machine.accountsOfLedger(filter[FilterWord.ledger]!)
     : null;
-  const first = placeOf(machine.firstAccountFrom(from), handles);
-  const end = placeOf(machine.firstAccountFrom((at !== 0n && at < to ? at : to) + 1n), handles);
+  const first = indexOf(machine.firstAccountFrom(from), handles);
+  const end = indexOf(machine.firstAccountFrom((at !== 0n && at < to ? at : to) + 1n), handles);
   const scope = scopeOf(filter);
   const limit = filter[FilterWord.limit]!;
   const records = new Uint32Array(Math.min(limit, Math.max(0, end - first)) * RECORD_WORDS);
   const record = new Uint32Array(RECORD_WORDS);
-  let looked = 0;
+  let scanned = 0;
   let found = 0;
   let rowsRead = 0;
   let more = false;
-  while (!more && looked < end - first) {
-    const place = reversed ? end - 1 - looked : first + looked;
-    const handle = handles === null ? place : handles[place]!;
+  while (!more && scanned < end - first) {
+    const index = reversed ? end - 1 - scanned : first + scanned;
+    const handle = handles === null ? index : handles[index]!;
     machine.readAccount(handle, record, 0);
-    looked += 1;
+    scanned += 1;
     const isWanted =
       meetsShared(filter, record) &&
       !isHighHalfMax(record, AccountWord.id) &&
@@ -59,13 +59,13 @@ export function queryAccounts(source: Source, filter: Uint32Array): Uint32Array 
     if (isWanted) {
       if (at !== 0n && machine.accountLatestTransfer(handle) > at) {
         if (at < (machine.horizon?.row ?? 0n)) return packPage(archivedPage(machine.horizon!));
-        rowsRead += turnBack(source, handle, record, at);
+        rowsRead += rewind(source, handle, record, at);
       }
       records.set(record, found * RECORD_WORDS);
       found += 1;
     }
     more =
-      found === limit || looked === READ_SCAN_ACCOUNTS_MAX || rowsRead >= READ_HISTORY_ROWS_MAX;
+      found === limit || scanned === READ_SCAN_ACCOUNTS_MAX || rowsRead >= READ_HISTORY_ROWS_MAX;
   }
   const position = u64At(record, AccountWord.timestamp);
   return packPage({ more, position, rows: [records.subarray(0, found * RECORD_WORDS)] });
@@ -75,7 +75,7 @@ export function queryAccounts(source: Source, filter: Uint32Array): Uint32Array 
  * Returns the number of `handles` (sorted) that are below `handle`, by binary search. Null stands
  * for the handles of all accounts.
  */
-function placeOf(handle: number, handles: Uint32Array | null): number {
+function indexOf(handle: number, handles: Uint32Array | null): number {
   if (handles === null) return handle;
   let from = 0;
   for (let end = handles.length; from < end; ) {
@@ -91,7 +91,7 @@ function isOwn(machine: MachineReads, record: Uint32Array): boolean {
 }
 
 /** Sets the balances in `record` to those at time `at`. Returns roughly how many rows that read. */
-function turnBack(source: Source, handle: number, record: Uint32Array, at: bigint): number {
+function rewind(source: ReadSource, handle: number, record: Uint32Array, at: bigint): number {
   const history = new AccountHistory(source, record.slice(0, 4), handle);
   const from = AccountWord.debitsPending;
   const later = history.rows(at + 1n, TIMESTAMP_MAX, true, UNDONE_ROWS_MAX);

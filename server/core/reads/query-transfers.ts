@@ -11,7 +11,7 @@ import type { Scope } from '../access/scope.ts';
 import type { ScanQuery } from '../books/books.ts';
 import { NOTE_KEYS_MAX } from '../limits.ts';
 import { concat, u64At } from '../words.ts';
-import { createdAt, type Gap, gapOf, pageAfterGap } from './archived.ts';
+import { type ArchiveGap, createdAt, gapOf, pageAfterGap } from './archived.ts';
 import {
   boundsOf,
   codeOf,
@@ -26,14 +26,14 @@ import { findTransfers } from './look-ups.ts';
 import { notesWithReference } from './notes.ts';
 import { collectPage, packPage, type UnitPage } from './page.ts';
 import { rowKindOf, rowTimestampOf, withPendingState } from './row.ts';
-import type { Source } from './source.ts';
+import type { ReadSource } from './source.ts';
 import { TimeRows } from './time-rows.ts';
 
 /**
  * Returns a packed page of the unit's transfers: the page header and rows. A cross-unit transfer is
  * listed by the unit of its debit account, once it is booked there.
  */
-export function queryTransfers(source: Source, filter: Uint32Array): Uint32Array {
+export function queryTransfers(source: ReadSource, filter: Uint32Array): Uint32Array {
   const reference = wantedReference(filter);
   const read = (from: bigint): UnitPage =>
     reference === null
@@ -42,7 +42,7 @@ export function queryTransfers(source: Source, filter: Uint32Array): Uint32Array
   return packPage(pageAfterGap(gapOfQuery(source, filter), filter, read));
 }
 
-function gapOfQuery({ machine }: Source, filter: Uint32Array): Gap | null {
+function gapOfQuery({ machine }: ReadSource, filter: Uint32Array): ArchiveGap | null {
   const { horizon } = machine;
   if (horizon === null || hasBit(filter, FilterBit.pastHorizon)) return null;
   // A note may be stored in a unit that has no row of its transfer.
@@ -58,7 +58,7 @@ function gapOfQuery({ machine }: Source, filter: Uint32Array): Gap | null {
   return gapOf(horizon, null, codeOf(filter));
 }
 
-function pageByTime(source: Source, filter: Uint32Array, from: bigint): UnitPage {
+function pageByTime(source: ReadSource, filter: Uint32Array, from: bigint): UnitPage {
   const rows = new TimeRows(source, scanSource(filter), {
     from,
     to: boundsOf(filter).to,
@@ -87,7 +87,7 @@ function pageByTime(source: Source, filter: Uint32Array, from: bigint): UnitPage
  * placeholder row with only id, timestamp and ledger, which the gateway replaces.
  */
 function pageByReference(
-  source: Source,
+  source: ReadSource,
   filter: Uint32Array,
   reference: Uint8Array,
   fromTimestamp: bigint,
@@ -115,7 +115,7 @@ function pageByReference(
   return { more: true, position: reversed ? next + 1n : next - 1n, rows };
 }
 
-function rowOfNote({ machine }: Source, note: Uint32Array, found: unknown): Uint32Array {
+function rowOfNote({ machine }: ReadSource, note: Uint32Array, found: unknown): Uint32Array {
   const timestamp = u64At(note, NoteWord.timestamp);
   if (
     found instanceof Uint32Array &&
@@ -136,7 +136,7 @@ function rowOfNote({ machine }: Source, note: Uint32Array, found: unknown): Uint
  * Whether either account of the transfer may be in the caller's scope. True if this server doesn't
  * know an account; the gateway then decides.
  */
-function mayShow({ isInside }: Source, scope: Scope, row: Uint32Array): boolean {
+function mayShow({ isInside }: ReadSource, scope: Scope, row: Uint32Array): boolean {
   return (
     scope.touches(row[TransferWord.ledger]!) &&
     (isInside?.(scope, row, TransferWord.debitAccountId) !== false ||

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { READ_TURN_MS } from '../limits.ts';
+import { READ_BUDGET_MS } from '../limits.ts';
 import { ReadQueue } from './queue.ts';
 
 it('reads are answered in order, and no longer at a time than they may take', () => {
@@ -10,7 +10,7 @@ it('reads are answered in order, and no longer at a time than they may take', ()
     () => nowMs,
     (read) => {
       answered.push(read);
-      nowMs += READ_TURN_MS / 2;
+      nowMs += READ_BUDGET_MS / 2;
     },
     () => {
       woken += 1;

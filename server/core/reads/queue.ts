@@ -1,4 +1,4 @@
-import { READ_TURN_MS } from '../limits.ts';
+import { READ_BUDGET_MS } from '../limits.ts';
 
 /**
  * Queues reads that are ready to be answered, and time-slices them, so that many large reads can't
@@ -28,12 +28,12 @@ export class ReadQueue<Read> {
   }
 
   /**
-   * Answers at least one waiting read, and more until READ_TURN_MS are used up. Call it once per
+   * Answers at least one waiting read, and more until READ_BUDGET_MS are used up. Call it once per
    * event-loop iteration.
    */
   run(): void {
     if (this.#waiting.length === 0) return;
-    const untilMs = this.#nowMs() + READ_TURN_MS;
+    const untilMs = this.#nowMs() + READ_BUDGET_MS;
     let answered = 0;
     do {
       this.#answer(this.#waiting[answered]!);

@@ -7,13 +7,13 @@ import { lookupNotes } from './notes.ts';
 import { scanOldNotes } from './old-notes.ts';
 import { queryAccounts } from './query-accounts.ts';
 import { queryTransfers } from './query-transfers.ts';
-import type { Source } from './source.ts';
+import type { ReadSource } from './source.ts';
 
 /**
  * Answers one read from a unit's applied state. `kind` is a RequestKind, and `words` must have
  * passed `requestProblem`.
  */
-export function readUnit(source: Source, kind: number, words: Uint32Array): Uint32Array {
+export function readUnit(source: ReadSource, kind: number, words: Uint32Array): Uint32Array {
   switch (kind) {
     case RequestKind.lookupAccounts:
       return lookupAccounts(source.machine, words);

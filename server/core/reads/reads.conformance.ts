@@ -133,7 +133,7 @@ export function describeReads(
         const limits = { events: 7, rows: 30, accounts: 2 };
         const feed = new Feed(UNIT, unit, { account: 0n, row: 0n }, limits);
         const timestamps: bigint[] = [];
-        while (feed.hasNews) {
+        while (feed.hasMore) {
           for (const event of feed.next()) {
             const row = event.transfer ?? event.pending;
             if (row === null) continue;

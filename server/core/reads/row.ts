@@ -5,7 +5,7 @@ import type { MachineReads } from './source.ts';
 
 export { isTransfer, rowKindOf } from '../../../ledger/row-kind.ts';
 
-export type Side = 'debit' | 'credit';
+export type TransferSide = 'debit' | 'credit';
 
 export function flagsOf(words: Uint32Array, at = 0): number {
   return words[at + TransferWord.codeAndFlags]! >>> 16;
@@ -16,7 +16,7 @@ export function rowTimestampOf(row: Uint32Array): bigint {
 }
 
 /** Returns whether the account is on the row's debit or credit side. Throws if it is on neither. */
-export function sideOfAccount(row: Uint32Array, accountId: Uint32Array): Side {
+export function sideOfAccount(row: Uint32Array, accountId: Uint32Array): TransferSide {
   const side = sideOf(row, accountId);
   if (side === null) {
     throw new Error(

@@ -25,15 +25,15 @@ export const SealHeadWord = {
 
 export type SealReads = Pick<Machine, 'epoch' | 'sealOf'>;
 
-export function readSealPart(machine: SealReads, query: Uint32Array): Uint32Array {
+export function readSealChunk(machine: SealReads, query: Uint32Array): Uint32Array {
   const epoch = query[SealQueryWord.epoch]!;
   const from = query[SealQueryWord.from]!;
   const found = epoch === 0 ? null : machine.sealOf(epoch);
   const seal = found instanceof Uint32Array ? found : new Uint32Array(0);
-  const part = seal.subarray(from, from + SEAL_ANSWER_WORDS_MAX);
-  const words = new Uint32Array(SEAL_HEAD_WORDS + part.length);
+  const chunk = seal.subarray(from, from + SEAL_ANSWER_WORDS_MAX);
+  const words = new Uint32Array(SEAL_HEAD_WORDS + chunk.length);
   words[SealHeadWord.epoch] = machine.epoch;
   words[SealHeadWord.length] = seal.length;
-  words.set(part, SEAL_HEAD_WORDS);
+  words.set(chunk, SEAL_HEAD_WORDS);
   return words;
 }

@@ -1,5 +1,5 @@
 import type { Machine } from '../../../ledger/machine/machine.ts';
-import type { IsInside } from '../access/scope.ts';
+import type { IsInScope } from '../access/scope.ts';
 import type { Books } from '../books/books.ts';
 
 /** The highest valid timestamp, in ns. */
@@ -55,9 +55,9 @@ export type BooksReads = Pick<
  * One unit as reads see it: the in-memory state machine and the SQLite books together hold
  * everything that is applied.
  */
-export interface Source {
+export interface ReadSource {
   readonly machine: MachineReads;
   readonly books: BooksReads;
   /** Checks whether an account of any unit on this server is in a caller's access scope. */
-  readonly isInside?: IsInside;
+  readonly isInside?: IsInScope;
 }

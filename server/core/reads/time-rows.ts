@@ -1,6 +1,6 @@
 import type { ScanQuery } from '../books/books.ts';
 import { rowTimestampOf, withPendingState } from './row.ts';
-import { type Source, TIMESTAMP_MAX } from './source.ts';
+import { type ReadSource, TIMESTAMP_MAX } from './source.ts';
 
 export interface TimeRange {
   /** Start of the inclusive range of row timestamps that ends at `to`. */
@@ -15,7 +15,7 @@ export interface TimeRange {
  * so the caller must filter. An instance serves a single request.
  */
 export class TimeRows {
-  readonly #source: Source;
+  readonly #source: ReadSource;
   readonly #scan: ScanQuery['source'];
   readonly #reversed: boolean;
   #from: bigint;
@@ -25,9 +25,9 @@ export class TimeRows {
    * from memory, because SQLite may briefly hold them too.
    */
   readonly #oldestDirty: bigint;
-  #part: 'books' | 'memory' | 'end';
+  #phase: 'books' | 'memory' | 'end';
 
-  constructor(source: Source, scan: ScanQuery['source'], { from, to, reversed }: TimeRange) {
+  constructor(source: ReadSource, scan: ScanQuery['source'], { from, to, reversed }: TimeRange) {
     this.#source = source;
     this.#scan = scan;
     this.#reversed = reversed;
@@ -35,13 +35,13 @@ export class TimeRows {
     this.#to = to;
     const [oldest] = source.machine.dirtyRows(0n, TIMESTAMP_MAX, false, 1);
     this.#oldestDirty = oldest === undefined ? TIMESTAMP_MAX + 1n : rowTimestampOf(oldest);
-    this.#part = reversed ? 'memory' : 'books';
+    this.#phase = reversed ? 'memory' : 'books';
   }
 
   /** Returns the next rows in order, at most `max`. Empty at the end. */
   next(max: number): Uint32Array[] {
-    while (this.#part !== 'end') {
-      const rows = this.#part === 'books' ? this.#fromBooks(max) : this.#fromMemory(max);
+    while (this.#phase !== 'end') {
+      const rows = this.#phase === 'books' ? this.#fromBooks(max) : this.#fromMemory(max);
       const last = rows.at(-1);
       if (last !== undefined) {
         const position = rowTimestampOf(last);
@@ -50,8 +50,8 @@ export class TimeRows {
         return rows;
       }
       const first = this.#reversed ? 'memory' : 'books';
-      if (this.#part !== first) this.#part = 'end';
-      else this.#part = this.#reversed ? 'books' : 'memory';
+      if (this.#phase !== first) this.#phase = 'end';
+      else this.#phase = this.#reversed ? 'books' : 'memory';
     }
     return [];
   }

@@ -3,10 +3,14 @@ import { describe, expect, it } from 'vitest';
 import { EvenkeelError } from '../error.ts';
 import { packAccountQuery, packTransferQuery } from './filter.ts';
 import { ALL } from './testing/query.ts';
-import { type Cursor, decodeToken, encodeToken } from './token.ts';
+import { decodeToken, encodeToken, type PageCursor } from './token.ts';
 
 const KIND = 16;
-const cursor = (unit: number): Cursor => ({ unit, position: BigInt(unit) * 7n, ended: unit === 2 });
+const cursor = (unit: number): PageCursor => ({
+  unit,
+  position: BigInt(unit) * 7n,
+  ended: unit === 2,
+});
 const UNITS = [1, 2, 3];
 const CURSORS = UNITS.map(cursor);
 const FILTER = packAccountQuery(ALL);

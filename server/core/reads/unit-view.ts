@@ -1,4 +1,4 @@
-import { kindOf } from '../../../ledger/crossing-kind.ts';
+import { crossingKindOf } from '../../../ledger/crossing-kind.ts';
 import type { Horizon } from '../../../ledger/horizon.ts';
 import { CrossingKind, OPEN_ROW_WORDS, OpenRowWord, TransferWord } from '../../../ledger/layout.ts';
 import { isTransfer, startsAtCredit } from '../../../ledger/row-kind.ts';
@@ -6,19 +6,19 @@ import { sideOf } from '../books/row.ts';
 import { u64At } from '../words.ts';
 import { findTransfers } from './look-ups.ts';
 import { rowTimestampOf } from './row.ts';
-import type { MachineReads, Source } from './source.ts';
+import type { MachineReads, ReadSource } from './source.ts';
 import { TimeRows } from './time-rows.ts';
 
 /**
  * A point in a unit's history between two log entries: its newest row and its number of accounts.
  * Both only grow, even with imports.
  */
-export interface Position {
+export interface UnitPosition {
   readonly lastRowTimestamp: bigint;
   readonly accountCount: number;
 }
 
-export function positionOf({ lastRowTimestamp, accountCount }: MachineReads): Position {
+export function positionOf({ lastRowTimestamp, accountCount }: MachineReads): UnitPosition {
   return { lastRowTimestamp, accountCount };
 }
 
@@ -29,7 +29,7 @@ export function positionOf({ lastRowTimestamp, accountCount }: MachineReads): Po
  * position.
  */
 export class UnitView {
-  readonly position: Position;
+  readonly position: UnitPosition;
   /**
    * The keys of transfers that were booked after the position, but are visible because they were
    * decided within the consistent cut.
@@ -42,7 +42,7 @@ export class UnitView {
    */
   readonly #early = new Map<string, Uint32Array[]>();
 
-  constructor(position: Position) {
+  constructor(position: UnitPosition) {
     this.position = position;
   }
 
@@ -50,10 +50,10 @@ export class UnitView {
    * Registers the OPEN row of a cross-unit transfer that was not complete at the position.
    * `isVisible` says whether it succeeded within the consistent cut.
    */
-  addCrossing(words: Uint32Array, at: number, counts: boolean): void {
-    const kind = kindOf(words, at);
+  addCrossing(words: Uint32Array, at: number, isVisible: boolean): void {
+    const kind = crossingKindOf(words, at);
     const record = at + OpenRowWord.record;
-    if (counts) {
+    if (isVisible) {
       if (kind === CrossingKind.account) this.#lateAccounts.add(idKey(words, record));
       else this.#lateTransfers.add(transferKey(words, record));
       return;
@@ -96,7 +96,7 @@ export class UnitView {
    * Returns the account's rows up to the position that must be hidden, because their cross-unit
    * transfer is not visible.
    */
-  earlyRows(source: Source, accountId: Uint32Array): Uint32Array[] {
+  earlyRows(source: ReadSource, accountId: Uint32Array): Uint32Array[] {
     if (this.#early.size === 0) return [];
     const crossings = isClearingId(accountId)
       ? [...this.#early.values()].flat()
@@ -129,10 +129,10 @@ function isClearingId(id: Uint32Array): boolean {
  * Returns the row that a cross-unit transfer booked when it was opened. Posts and voids are found
  * by id instead of by time, because an imported one has a past row timestamp.
  */
-function rowOfOpening(source: Source, opened: Uint32Array): Uint32Array {
+function rowOfOpening(source: ReadSource, opened: Uint32Array): Uint32Array {
   const time = u64At(opened, OpenRowWord.openedAt);
   const [row] =
-    kindOf(opened) === CrossingKind.resolution
+    crossingKindOf(opened) === CrossingKind.resolution
       ? findTransfers(source, opened.subarray(OpenRowWord.record, OpenRowWord.record + 4))
       : new TimeRows(source, { kind: 'all' }, { from: time, to: time, reversed: false }).next(1);
   if (row instanceof Uint32Array) return row;

@@ -9,12 +9,12 @@ import {
   TransferRowWord,
   TransferWord,
 } from '../../../ledger/layout.ts';
-import { hadHold, isExpiry, resolvesPending } from '../../../ledger/row-kind.ts';
+import { hadReservation, isExpiry, resolvesPending } from '../../../ledger/row-kind.ts';
 import { AccountHistory } from './account-history.ts';
 import { findTransfers } from './look-ups.ts';
 import type { UnitPage } from './page.ts';
 import { flagsOf, isTransfer, rowKindOf, rowTimestampOf, sideOfAccount } from './row.ts';
-import { type Source, TIMESTAMP_MAX } from './source.ts';
+import { type ReadSource, TIMESTAMP_MAX } from './source.ts';
 import { idKey, type UnitView } from './unit-view.ts';
 
 const CLOSED = AccountFlag.closed << 16;
@@ -27,7 +27,7 @@ const CLOSED = AccountFlag.closed << 16;
  */
 export class ViewedHistory extends AccountHistory {
   readonly newerCount: number = 0;
-  readonly #source: Source;
+  readonly #source: ReadSource;
   readonly #accountId: Uint32Array;
   readonly #position: bigint;
   /** The rows that are newer than the view's position but visible, newest first. */
@@ -43,7 +43,7 @@ export class ViewedHistory extends AccountHistory {
   readonly #stillPending = new Set<string>();
 
   constructor(
-    source: Source,
+    source: ReadSource,
     accountId: Uint32Array,
     handle: number,
     view: UnitView,
@@ -169,7 +169,7 @@ export class ViewedHistory extends AccountHistory {
     const isOwn = !isVoid || !isTransfer(row);
     if ((flagsOf(isOwn ? row : this.resolvedBy(row, 0)!) & closing) === 0) return null;
     if (!isTransfer(row)) return rowKindOf(row) === RowKind.reservation;
-    return hadHold(row) ? null : !isVoid;
+    return hadReservation(row) ? null : !isVoid;
   }
 }
 

@@ -73,7 +73,7 @@ export interface ArchiveOperation {
  * An operation that needs a second person's approval under the four-eyes rule. The server that
  * receives the approval carries it out.
  */
-export type Operation =
+export type GuardedOperation =
   | Extract<ClusterChange, { change: 'addServer' | 'removeServers' }>
   | LayoutOperation
   | NoteErasureOperation
@@ -82,7 +82,7 @@ export type Operation =
 
 export type AccessChange =
   | RightsChange
-  | { readonly change: 'ask'; readonly operation: Operation }
+  | { readonly change: 'ask'; readonly operation: GuardedOperation }
   | { readonly change: 'approve' | 'reject' | 'close'; readonly number: number };
 
 /**
@@ -132,7 +132,7 @@ export function accessRequestProblem({ id, by, atMs, change }: AccessRequest): s
   }
 }
 
-function operationProblem(operation: Operation): string | null {
+function operationProblem(operation: GuardedOperation): string | null {
   if (isLayoutOperation(operation)) return layoutChangeProblem(operation);
   if (operation.change === 'archive') return horizonProblem(operation.horizon);
   if (operation.change === 'eraseNotes') {
@@ -144,7 +144,7 @@ function operationProblem(operation: Operation): string | null {
   return operation.change === 'rotateKeys' ? null : changeProblem(operation);
 }
 
-export function isOperation(asked: RightsChange | Operation): asked is Operation {
+export function isOperation(asked: RightsChange | GuardedOperation): asked is GuardedOperation {
   return !['grant', 'revoke', 'reserve', 'enable'].includes(asked.change);
 }
 
@@ -161,14 +161,14 @@ export function layoutRequestId(approvalNumber: number): string {
 }
 
 /** Returns the role that a caller needs to request this change. */
-export function roleFor(asked: RightsChange | Operation): Role {
+export function roleFor(asked: RightsChange | GuardedOperation): Role {
   if (asked.change === 'eraseNotes') return 'compliance';
   if (asked.change === 'rotateKeys' || asked.change === 'archive') return 'administrator';
   return isOperation(asked) ? 'operator' : 'administrator';
 }
 
 /** Describes a request in words for its approver. The text must leave nothing out. */
-export function describe(asked: RightsChange | Operation): string {
+export function describeRequest(asked: RightsChange | GuardedOperation): string {
   switch (asked.change) {
     case 'grant':
       return `grant ${asked.role} to ${asked.name}${ledgersText(asked)}${limitsText(asked)}`;

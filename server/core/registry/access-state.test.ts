@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { ROLES, type Role } from '../access/grant.ts';
 import { APPROVAL_WAIT_MS, APPROVALS_MAX, GRANTS_PER_NAME_MAX } from '../limits.ts';
-import { type AccessChange, describe as textOf } from './access-change.ts';
-import { applyAccess, closeRequestsFor, UNTOUCHED } from './access-state.ts';
+import { type AccessChange, describeRequest as textOf } from './access-change.ts';
+import { applyAccess, closeRequestsFor, INITIAL_ACCESS } from './access-state.ts';
 
 const NO_LIMITS = { codes: [], transfersPerSecond: 0, connections: 0 };
 const grant = (name: string, role: Role, ...ledgers: number[]) =>
@@ -12,7 +12,7 @@ const revoke = (name: string, role: Role, ...ledgers: number[]) =>
 const approve = (number: number) => ({ change: 'approve', number }) as const;
 
 function registry(...changes: AccessChange[]) {
-  let state = UNTOUCHED;
+  let state = INITIAL_ACCESS;
   let count = 0;
   /** Gives the code of a refusal, the number of a request that waits, or whether anything changed. */
   const ask = (change: AccessChange, { by = 'ann', atMs = 0, id = `${++count}` } = {}) => {
@@ -191,10 +191,10 @@ describe('four eyes', () => {
     const asked = [2, 3].reduce((state, id) => {
       const change = { change: 'ask', operation: { ...removal(id), acceptRisk: true } } as const;
       return applyAccess(state, { id: `${id}`, by: 'ann', atMs: 0, change }, () => true).state;
-    }, UNTOUCHED);
+    }, INITIAL_ACCESS);
     const { approvals } = closeRequestsFor(asked, removal(3));
     expect(approvals.map(({ isDone }) => isDone)).toEqual([false, true]);
-    expect(closeRequestsFor(UNTOUCHED, removal(3))).toBe(UNTOUCHED);
+    expect(closeRequestsFor(INITIAL_ACCESS, removal(3))).toBe(INITIAL_ACCESS);
   });
 
   it('report no failure to an approver when a reject came too late to stop it', () => {

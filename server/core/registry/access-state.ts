@@ -1,11 +1,11 @@
 import {
   ALL_LEDGERS,
-  FIRST_ROLES,
   type Grant,
   isGroup,
   LOCAL,
   ROLES,
-  SECOND_ROLES,
+  ROLES_0_2,
+  ROLES_0_3,
   unlimitedGrant,
 } from '../access/grant.ts';
 import {
@@ -17,9 +17,9 @@ import {
 } from '../limits.ts';
 import {
   type AccessRequest,
+  type GuardedOperation,
   isOperation,
   layoutRequestId,
-  type Operation,
   type RightsChange,
   roleFor,
 } from './access-change.ts';
@@ -53,7 +53,7 @@ export interface AccessState {
 /** A request that needs a second person's approval (four eyes). */
 export interface Approval {
   readonly number: number;
-  readonly asked: RightsChange | Operation;
+  readonly asked: RightsChange | GuardedOperation;
   readonly askedBy: string;
   readonly untilMs: number;
   readonly isDone: boolean;
@@ -62,7 +62,7 @@ export interface Approval {
 export type AccessOutcome =
   | { readonly outcome: 'done'; readonly changed: boolean }
   | { readonly outcome: 'waits'; readonly number: number }
-  | { readonly outcome: 'approved'; readonly operation: Operation }
+  | { readonly outcome: 'approved'; readonly operation: GuardedOperation }
   | { readonly outcome: 'refused'; readonly code: string; readonly message: string };
 
 export interface AccessStep {
@@ -74,7 +74,7 @@ export interface AccessStep {
  * The initial access state. The registry keeps this very object until its first entry about rights,
  * so it can be compared by identity.
  */
-export const UNTOUCHED: AccessState = {
+export const INITIAL_ACCESS: AccessState = {
   isInForce: false,
   fourEyes: false,
   isStrict: false,
@@ -94,8 +94,8 @@ export function applyAccess(
   knowsLedger: (ledger: number) => boolean,
 ): AccessStep {
   const { id, atMs, change } = request;
-  const earlier = before.outcomes.find((known) => known.id === id);
-  if (earlier !== undefined) return { state: before, outcome: earlier.outcome };
+  const existing = before.outcomes.find((known) => known.id === id);
+  if (existing !== undefined) return { state: before, outcome: existing.outcome };
   const current = { ...before, approvals: before.approvals.filter((one) => one.untilMs > atMs) };
   const unknown = 'ledgers' in change ? change.ledgers.find((one) => !knowsLedger(one)) : undefined;
   const { state, outcome } =
@@ -140,12 +140,12 @@ function decide(state: AccessState, request: AccessRequest): AccessStep {
   if ('number' in change) return settle(state, change.change, change.number, by);
   const step = changeRights(state, change);
   const isChange = step.outcome.outcome === 'done' && step.outcome.changed;
-  const isGuarded = state.fourEyes && (state.isStrict || isWeighty(change));
+  const isGuarded = state.fourEyes && (state.isStrict || isSensitive(change));
   return isChange && isGuarded ? wait(state, change, request) : step;
 }
 
 /** Whether a change of rights needs approval even under the older, non-strict four-eyes rule. */
-function isWeighty(change: RightsChange): boolean {
+function isSensitive(change: RightsChange): boolean {
   return !('role' in change) || ['operator', 'administrator'].includes(change.role);
 }
 
@@ -154,11 +154,7 @@ function changeRights(state: AccessState, change: RightsChange): AccessStep {
   if (change.change === 'reserve') return reserve(state, change);
   if (change.change === 'enable') {
     const enabled = { ...state, isInForce: true, fourEyes: state.fourEyes || change.fourEyes };
-    const roles = change.withOverdrawer
-      ? ROLES
-      : change.withNewerRoles
-        ? SECOND_ROLES
-        : FIRST_ROLES;
+    const roles = change.withOverdrawer ? ROLES : change.withNewerRoles ? ROLES_0_3 : ROLES_0_2;
     const kept = change.keepLocal ? roles.map((role) => unlimitedGrant(LOCAL, role)) : [];
     return withGrants(state, enabled, kept);
   }

@@ -1,4 +1,4 @@
-import { EntryKind, type SnapshotMark } from '../../../consensus/types.ts';
+import { EntryKind, type SnapshotMeta } from '../../../consensus/types.ts';
 import type { Log } from '../log/log.ts';
 import { REGISTRY_UNIT } from '../topology.ts';
 import { encodeRegistryEntry, type RegistryEntry } from './entry.ts';
@@ -14,7 +14,7 @@ const FIRST_TERM = 1;
 export function beginLog(
   log: Log,
   registry: readonly RegistryEntry[],
-  books: readonly SnapshotMark[],
+  books: readonly SnapshotMeta[],
 ): void {
   const entries = registry.map((entry, i) => ({
     index: i + 1,

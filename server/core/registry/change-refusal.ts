@@ -4,7 +4,7 @@ import { SERVERS_MAX } from '../limits.ts';
 import { farServersOf } from '../placement/decide-arbiter.ts';
 import { canCommit, countOf } from '../placement/risk.ts';
 import { zoneSafeVoters } from '../replication/voters.ts';
-import { type ServerPlace, sitesOf, type Topology } from '../topology.ts';
+import { sitesOf, type Topology, type TopologyServer } from '../topology.ts';
 import type { ChangeRefusal, ClusterChange } from './cluster-change.ts';
 
 /**
@@ -33,7 +33,7 @@ export interface ClusterHealth {
   /**
    * Returns the voters that the registry's Raft group would have if the cluster had these servers.
    */
-  readonly votersAmong: (servers: readonly ServerPlace[]) => readonly ServerId[];
+  readonly votersAmong: (servers: readonly TopologyServer[]) => readonly ServerId[];
 }
 
 /**
@@ -53,10 +53,10 @@ export function refusalByState(topology: Topology, change: ClusterChange): Chang
 
 function addRefusal(
   { servers, zones, removed }: Topology,
-  server: ServerPlace,
+  server: TopologyServer,
 ): ChangeRefusal | null {
   const { id, zone } = server;
-  const there = servers.find((place) => place.id === id);
+  const there = servers.find((member) => member.id === id);
   if (there !== undefined)
     return refusal('member_exists', `server ${id} is a member already, in zone ${there.zone}`);
   if (removed?.includes(id)) {
@@ -70,7 +70,7 @@ function addRefusal(
   if (servers.length >= SERVERS_MAX)
     return refusal('too_many_servers', `there are ${servers.length} servers, which is the maximum`);
   const taken = servers.find(
-    (place) => place.peerAddress !== undefined && place.peerAddress === server.peerAddress,
+    (member) => member.peerAddress !== undefined && member.peerAddress === server.peerAddress,
   );
   if (taken !== undefined)
     return refusal('member_exists', `server ${taken.id} is at ${taken.peerAddress} already`);
@@ -79,7 +79,7 @@ function addRefusal(
 
 function removeRefusal({ servers }: Topology, ids: readonly ServerId[]): ChangeRefusal | null {
   for (const id of ids) {
-    if (!servers.some((place) => place.id === id))
+    if (!servers.some((member) => member.id === id))
       return refusal(
         'member_unknown',
         `server ${id} is not a member: the members are ${idsOf(servers)}`,
@@ -144,7 +144,7 @@ export function refusalByHealth(
  */
 function farServerRefusal(
   topology: Topology,
-  { zone }: ServerPlace,
+  { zone }: TopologyServer,
   { isWaived }: ClusterHealth,
 ): ChangeRefusal | null {
   const city = topology.layout?.arbiter?.city;
@@ -166,7 +166,7 @@ function farServerRefusal(
  */
 function zoneLossRefusal(
   { servers }: Topology,
-  left: readonly ServerPlace[],
+  left: readonly TopologyServer[],
   { isHeard, mayVote }: ClusterHealth,
 ): ChangeRefusal | null {
   if (zoneSafeVoters(servers.filter(({ id }) => isHeard(id))) === null) return null;

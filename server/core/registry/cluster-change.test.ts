@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { ServerPlace, Topology } from '../topology.ts';
+import type { Topology, TopologyServer } from '../topology.ts';
 import { refusalByHealth, refusalByState } from './change-refusal.ts';
 import { type ClusterChange, changedTopology, changeProblem } from './cluster-change.ts';
 
@@ -30,7 +30,7 @@ const heard = (...silent: number[]) => ({
   settled: true,
   mayVote: () => true,
   voterSets: [[1, 2, 3, 4, 5]],
-  votersAmong: (servers: readonly ServerPlace[]) => servers.map(({ id }) => id),
+  votersAmong: (servers: readonly TopologyServer[]) => servers.map(({ id }) => id),
 });
 const changed = (...changes: ClusterChange[]) => changes.reduce(changedTopology, TOPOLOGY);
 

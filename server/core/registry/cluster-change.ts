@@ -1,13 +1,13 @@
 import { SERVER_ID_MAX, type ServerId } from '../../../consensus/types.ts';
 import { isAddress, isCertName } from '../address.ts';
-import type { ServerPlace, Topology } from '../topology.ts';
+import type { Topology, TopologyServer } from '../topology.ts';
 
 /**
  * An operator's change of the cluster's servers, or the draining or restoring of a zone. The
  * registry's log stores the request itself.
  */
 export type ClusterChange =
-  | { readonly change: 'addServer'; readonly server: ServerPlace }
+  | { readonly change: 'addServer'; readonly server: TopologyServer }
   | {
       readonly change: 'removeServers';
       readonly ids: readonly ServerId[];
@@ -82,7 +82,7 @@ export function changeProblem(change: ClusterChange): string | null {
   }
 }
 
-function serverProblem(server: ServerPlace): string | null {
+function serverProblem(server: TopologyServer): string | null {
   if (typeof server !== 'object' || server === null) return 'server: not given';
   if (!isServerId(server.id)) return `id: must be 1 to ${SERVER_ID_MAX}`;
   if (typeof server.zone !== 'string' || server.zone === '') return 'zone: not given';

@@ -2,7 +2,7 @@ import { isJoint, voterSetsOf, votes } from '../../../consensus/membership.ts';
 import type { Membership, ServerId } from '../../../consensus/types.ts';
 import { voterSetsOfPlacement } from '../placement/removal.ts';
 import { type MembersView, nextMembers, nextVoters } from '../replication/next-members.ts';
-import type { Places, Topology } from '../topology.ts';
+import type { PlacementTopology, Topology } from '../topology.ts';
 import type { ClusterHealth } from './change-refusal.ts';
 
 export interface KnownMembers {
@@ -10,7 +10,7 @@ export interface KnownMembers {
    * Returns the inputs for choosing the members of the registry's Raft group, if the cluster had
    * these servers.
    */
-  membersView(topology: Places): MembersView;
+  membersView(topology: PlacementTopology): MembersView;
   /** Returns the Raft memberships of the registry, and of each unit that is on all servers. */
   memberships(): readonly Membership[];
 }

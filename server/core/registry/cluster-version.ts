@@ -22,7 +22,7 @@ export interface VersionRefusal {
    * Whether the refusal is provisional: this server's replicas may merely lag, and it is about to
    * ask a leader for the cluster version.
    */
-  readonly isInDoubt?: boolean;
+  readonly isProvisional?: boolean;
 }
 
 /**
@@ -31,7 +31,7 @@ export interface VersionRefusal {
  */
 export function tooOldError(refusal: VersionRefusal | null): EvenkeelError | null {
   if (refusal === null) return null;
-  const [code, text] = refusal.isInDoubt
+  const [code, text] = refusal.isProvisional
     ? (['unavailable', "this server has yet to learn the cluster's version; try again"] as const)
     : (['release_too_old', `release_too_old: ${refusal.message}`] as const);
   return new EvenkeelError(code, text, { nothingDone: true });
@@ -53,7 +53,7 @@ export class ClusterVersion {
   /** The highest cluster version that a unit on another server is known to have adopted. */
   #adopted: number = CLUSTER_VERSION_MIN;
   #askDueMs = 0;
-  #isInDoubt = true;
+  #isProvisional = true;
   #hasRefused = false;
 
   constructor(options: ClusterVersionOptions) {
@@ -86,7 +86,7 @@ export class ClusterVersion {
     if (older === undefined && behind.length > 0) {
       const message = `${needs}, but server ${behind[0]} does not answer and may be of an older release; start it, or remove it`;
       this.#hasRefused = true;
-      return { code: 'server_silent', message, isInDoubt: this.#isInDoubt };
+      return { code: 'server_silent', message, isProvisional: this.#isProvisional };
     }
     const who = older === undefined ? 'this server' : `server ${older}`;
     const message = `${needs}, but ${who} is of an older release; upgrade it first`;
@@ -105,7 +105,7 @@ export class ClusterVersion {
     this.#askDueMs = Number.POSITIVE_INFINITY;
     this.#hasRefused = false;
     router.request(1, RequestKind.rules, NO_WORDS, (outcome, [version = 0]) => {
-      this.#isInDoubt &&= outcome !== ReplyOutcome.done;
+      this.#isProvisional &&= outcome !== ReplyOutcome.done;
       this.#adopted = Math.max(this.#adopted, version);
       this.#askDueMs = nowMs + ASK_MS;
     });

@@ -63,7 +63,7 @@ export class Cluster {
   #numberOf(what: keyof Site, server: ServerId): number {
     const name = this.siteOf(server)?.[what];
     if (name === undefined) return UNKNOWN_ZONE;
-    const known = this.#names.indexOf(name);
-    return known >= 0 ? known : this.#names.push(name) - 1;
+    const index = this.#names.indexOf(name);
+    return index >= 0 ? index : this.#names.push(name) - 1;
   }
 }

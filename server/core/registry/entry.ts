@@ -1,12 +1,12 @@
 import { EvenkeelError } from '../error.ts';
-import type { Revision } from '../placement/revision.ts';
+import type { LayoutRevision } from '../placement/revision.ts';
 import type { LedgerDefinition, Topology } from '../topology.ts';
 import type { AccessRequest } from './access-change.ts';
 import type { AccessState } from './access-state.ts';
 import type { ClusterChange } from './cluster-change.ts';
-import type { FeedMark } from './feeds.ts';
-import type { Former } from './former.ts';
+import type { FeedProgress } from './feeds.ts';
 import type { ClusterHorizon } from './horizon.ts';
+import type { Predecessor } from './predecessor.ts';
 
 /**
  * A command in the cluster registry's log. The first one has the topology; later ones add ledgers,
@@ -27,17 +27,17 @@ export type RegistryEntry =
       readonly entry: 'succession';
       readonly topology: Topology;
       readonly access: AccessState;
-      readonly formers: readonly Former[];
+      readonly formers: readonly Predecessor[];
       readonly horizon?: ClusterHorizon;
-      readonly feeds?: readonly FeedMark[];
+      readonly feeds?: readonly FeedProgress[];
     }
   | { readonly entry: 'access'; readonly request: AccessRequest }
   /** From this entry on, four-eyes approval covers all grants and the layout (access-state.ts). */
   | { readonly entry: 'strictFourEyes' }
-  | { readonly entry: 'layout'; readonly revision: Revision }
+  | { readonly entry: 'layout'; readonly revision: LayoutRevision }
   /** Sets the archive horizon, which all units then adopt. */
   | { readonly entry: 'horizon'; readonly horizon: ClusterHorizon }
-  | { readonly entry: 'feed'; readonly mark: FeedMark }
+  | { readonly entry: 'feed'; readonly mark: FeedProgress }
   | { readonly entry: 'ledger'; readonly ledger: LedgerDefinition }
   /** Adds a ledger that has a currency code, or adds the code to an existing ledger. */
   | { readonly entry: 'currency'; readonly ledger: LedgerDefinition }

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { FEEDS_MAX, FEEDS_PER_CALLER_MAX } from '../limits.ts';
 import {
   BACKUP_FEED,
-  type FeedMark,
+  type FeedProgress,
   feedOwners,
   feedRefusal,
   isBehind,
@@ -17,8 +17,8 @@ const DAY_MS = 86_400_000;
  * Returns the progress reports that get a log entry, for a feed that reports every minute for 3
  * days.
  */
-function logged(beforeMsAt: (nowMs: number, minute: number) => number): FeedMark[] {
-  const marks: FeedMark[] = [];
+function logged(beforeMsAt: (nowMs: number, minute: number) => number): FeedProgress[] {
+  const marks: FeedProgress[] = [];
   for (let minute = 0; minute < 3 * 1_440; minute += 1) {
     const atMs = 1_000 * DAY_MS + minute * 60_000;
     const mark = { name: 'lake', beforeMs: Math.min(beforeMsAt(atMs, minute), atMs), atMs };

@@ -6,7 +6,7 @@ import type { ClusterHorizon, HorizonRefusal } from './horizon.ts';
  * How far a change feed has delivered events to its target. The cluster registry stores it, so that
  * archiving doesn't delete rows that the feed still needs.
  */
-export interface FeedMark {
+export interface FeedProgress {
   /** The feed's name, which begins with the `feedPrefix` of the caller that reported it. */
   readonly name: string;
   /** The time before which the feed's target has all events, in ms since 1970. */
@@ -16,7 +16,7 @@ export interface FeedMark {
 }
 
 export interface FeedReport {
-  readonly mark: FeedMark;
+  readonly mark: FeedProgress;
   /** The least progress, in ms, that is worth an entry in the registry's log. */
   readonly stepMs: number;
 }
@@ -50,7 +50,7 @@ export function feedOwners(grants: readonly Pick<Grant, 'name'>[]): (feed: strin
  */
 export function feedRefusal(
   name: string,
-  marks: readonly FeedMark[],
+  marks: readonly FeedProgress[],
   grants: readonly Pick<Grant, 'name'>[],
 ): HorizonRefusal | null {
   if (name === BACKUP_FEED || marks.some((mark) => mark.name === name)) return null;
@@ -67,7 +67,7 @@ export function feedRefusal(
  * Whether the archive horizon has passed a feed's progress. It compares with the horizon's time and
  * not its last rows, because note erasures after those rows are archived too.
  */
-export function isBehind({ beforeMs }: FeedMark, horizon: ClusterHorizon | null): boolean {
+export function isBehind({ beforeMs }: FeedProgress, horizon: ClusterHorizon | null): boolean {
   return horizon !== null && BigInt(horizon.time) >= BigInt(beforeMs) * 1_000_000n;
 }
 
@@ -76,11 +76,14 @@ export function isBehind({ beforeMs }: FeedMark, horizon: ClusterHorizon | null)
  * log is never compacted. So a feed that keeps up gets an entry every `stepMs`, and one that
  * catches up gets one whenever it has halved its lag.
  */
-export function isWorthAnEntry({ mark, stepMs }: FeedReport, known: FeedMark | undefined): boolean {
-  if (known === undefined) return true;
-  const gainMs = mark.beforeMs - known.beforeMs;
+export function isWorthAnEntry(
+  { mark, stepMs }: FeedReport,
+  existing: FeedProgress | undefined,
+): boolean {
+  if (existing === undefined) return true;
+  const gainMs = mark.beforeMs - existing.beforeMs;
   if (gainMs > 0) return gainMs >= Math.max(stepMs, mark.atMs - mark.beforeMs);
-  return gainMs < -stepMs && mark.atMs - known.atMs >= stepMs / 24;
+  return gainMs < -stepMs && mark.atMs - existing.atMs >= stepMs / 24;
 }
 
 /**

@@ -98,16 +98,16 @@ export function horizonProblem(horizon: ClusterHorizon): string | null {
  */
 export function horizonRefusal(
   horizon: ClusterHorizon,
-  former: ClusterHorizon | null,
+  previous: ClusterHorizon | null,
   units: number,
 ): HorizonRefusal | null {
   if (horizon.units.length !== units) {
     const message = `the base has ${horizon.units.length} units, and this cluster ${units}; give this cluster's backup`;
     return { code: 'backup_foreign', message };
   }
-  if (former === null) return null;
+  if (previous === null) return null;
   for (let unit = 1; unit <= units; unit += 1) {
-    const refusal = unitRefusal(horizonOfUnit(horizon, unit), horizonOfUnit(former, unit));
+    const refusal = unitRefusal(horizonOfUnit(horizon, unit), horizonOfUnit(previous, unit));
     if (refusal !== null) return refusal;
   }
   return null;
@@ -121,13 +121,13 @@ export function tooNearRefusal(ms: number, nowMs: number, days: number): Horizon
 }
 
 /** Returns why a unit would not adopt this archive horizon after `previous`, or null. */
-export function unitRefusal(horizon: Horizon, former: Horizon | null): HorizonRefusal | null {
-  if (former === null || horizon.follows(former)) return null;
-  if (horizon.words.join() === former.words.join()) return null;
+export function unitRefusal(horizon: Horizon, previous: Horizon | null): HorizonRefusal | null {
+  if (previous === null || horizon.follows(previous)) return null;
+  if (horizon.words.join() === previous.words.join()) return null;
   const why =
-    horizon.epoch <= former.epoch
+    horizon.epoch <= previous.epoch
       ? 'a horizon only moves forward; give a later date'
       : "this base drops or widens one of its keep rules, or frees ids that it has retired; make a base that builds on the horizon's";
-  const message = `the horizon is at epoch ${former.epoch} (${timeText(former.time)}), and ${why}`;
+  const message = `the horizon is at epoch ${previous.epoch} (${timeText(previous.time)}), and ${why}`;
   return { code: 'horizon_goes_back', message };
 }

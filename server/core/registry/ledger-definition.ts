@@ -46,9 +46,9 @@ function codeProblem({ currency, scale, currencyCode }: LedgerDefinition): strin
     return 'currency_code: must be a currency of ISO 4217 in capitals, such as CNY; leave it out for anything else';
   if (standard !== scale)
     return `currency_code: ${currencyCode} has ${standard} decimal places by ISO 4217, and the scale is ${scale}; correct one of them`;
-  const told = isoScale(currency) === undefined ? currencyCodeOf({ currency, scale }) : currency;
-  if (told === null || told.toUpperCase() === currencyCode) return null;
-  return `currency_code: ${currencyCode}, but the name ${currency} stands for ${told}; correct one of them`;
+  const implied = isoScale(currency) === undefined ? currencyCodeOf({ currency, scale }) : currency;
+  if (implied === null || implied.toUpperCase() === currencyCode) return null;
+  return `currency_code: ${currencyCode}, but the name ${currency} stands for ${implied}; correct one of them`;
 }
 
 /**

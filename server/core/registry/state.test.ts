@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { LEDGERS_MAX } from '../limits.ts';
-import type { Revision } from '../placement/revision.ts';
+import type { LayoutRevision } from '../placement/revision.ts';
 import type { LedgerDefinition, Topology } from '../topology.ts';
 import { decodeRegistryEntry, encodeRegistryEntry, type RegistryEntry } from './entry.ts';
 import { checkConfigured, LedgerOutcome, missingLedgers, RegistryState } from './state.ts';
@@ -159,7 +159,7 @@ describe('a configuration held against the registry', () => {
 });
 
 describe("the registry's layout", () => {
-  const layout = (revision: Revision): RegistryEntry => ({ entry: 'layout', revision });
+  const layout = (revision: LayoutRevision): RegistryEntry => ({ entry: 'layout', revision });
 
   it('names for each unit the last entry that affects its members', () => {
     const { state } = registry(

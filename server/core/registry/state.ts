@@ -2,7 +2,7 @@ import type { ServerId } from '../../../consensus/types.ts';
 import { EvenkeelError } from '../error.ts';
 import { LAYOUT_REQUESTS_KEPT, LEDGERS_MAX } from '../limits.ts';
 import { isSameSet } from '../placement/lists.ts';
-import { type Revision, revised } from '../placement/revision.ts';
+import { type LayoutRevision, revised } from '../placement/revision.ts';
 import {
   type LedgerDefinition,
   placementOf,
@@ -21,15 +21,15 @@ import {
   closeArchiveRequests,
   closeLayoutRequest,
   closeRequestsFor,
-  UNTOUCHED,
+  INITIAL_ACCESS,
 } from './access-state.ts';
 import { refusalByState } from './change-refusal.ts';
 import { type ClusterChange, changedTopology } from './cluster-change.ts';
 import { plainTopology, type RegistryEntry } from './entry.ts';
-import { type FeedMark, isBehind } from './feeds.ts';
-import type { Former } from './former.ts';
+import { type FeedProgress, isBehind } from './feeds.ts';
 import { type ClusterHorizon, horizonRefusal } from './horizon.ts';
 import { comparableName, isNumberText, isSameLedger } from './ledger-definition.ts';
+import type { Predecessor } from './predecessor.ts';
 
 /** The outcomes of a request to add a ledger. */
 export const LedgerOutcome = {
@@ -68,10 +68,10 @@ export class RegistryState {
    * groups have dropped them.
    */
   readonly #sites = new Map<ServerId, Site>();
-  #access = UNTOUCHED;
-  #formers: readonly Former[] = [];
+  #access = INITIAL_ACCESS;
+  #formers: readonly Predecessor[] = [];
   #horizon: ClusterHorizon | null = null;
-  #feeds: readonly FeedMark[] = [];
+  #feeds: readonly FeedProgress[] = [];
   /** The log index of the last entry that changed the servers or the commit rule. */
   #serversIndex = 0;
   /**
@@ -87,7 +87,7 @@ export class RegistryState {
   }
 
   /** The predecessor clusters that this one replaced by disaster promotions, oldest first. */
-  get formers(): readonly Former[] {
+  get formers(): readonly Predecessor[] {
     return this.#formers;
   }
 
@@ -100,7 +100,7 @@ export class RegistryState {
    * The reported progress of change feeds. A feed is forgotten once the archive horizon has passed
    * it.
    */
-  get feeds(): readonly FeedMark[] {
+  get feeds(): readonly FeedProgress[] {
     return this.#feeds;
   }
 
@@ -150,12 +150,12 @@ export class RegistryState {
     return this.#layoutRequests.includes(layoutRequest);
   }
 
-  #noteServers(topology: Topology, index: number): void {
+  #recordServers(topology: Topology, index: number): void {
     for (const { id } of topology.servers) this.#sites.set(id, sitesOf(topology)(id)!);
     this.#serversIndex = index;
   }
 
-  #revise(before: Topology, revision: Revision, index: number): void {
+  #revise(before: Topology, revision: LayoutRevision, index: number): void {
     const topology = revised(before, revision);
     const { survives, keepers, placements } = topology.layout!;
     const hasNewRule = survives !== (before.layout?.survives ?? 'zone');
@@ -199,10 +199,10 @@ export class RegistryState {
    * leader checks this, before it proposes. `apply` accepts whatever the log holds, because older
    * releases allowed more names, and an existing ledger must never disappear.
    */
-  ledgerNamedLike(asked: LedgerDefinition): LedgerDefinition | undefined {
-    const { ledger, currency } = asked;
+  ledgerNamedLike(wanted: LedgerDefinition): LedgerDefinition | undefined {
+    const { ledger, currency } = wanted;
     if (isNumberText(currency) && currency !== `${ledger}`) {
-      return this.#ledgers.get(Number(currency)) ?? asked;
+      return this.#ledgers.get(Number(currency)) ?? wanted;
     }
     const name = comparableName(currency);
     return this.topology?.ledgers.find(
@@ -216,7 +216,7 @@ export class RegistryState {
   #change(topology: Topology, change: ClusterChange, index: number): number {
     if (refusalByState(topology, change) !== null) return LedgerOutcome.differs;
     this.#topology = changedTopology(topology, change);
-    if (this.#topology.servers !== topology.servers) this.#noteServers(this.#topology, index);
+    if (this.#topology.servers !== topology.servers) this.#recordServers(this.#topology, index);
     this.#access = closeRequestsFor(this.#access, change);
     return LedgerOutcome.created;
   }
@@ -237,12 +237,13 @@ export class RegistryState {
     if ('topology' in entry) {
       if (this.#topology !== null) return LedgerOutcome.exists;
       this.#topology = entry.topology;
-      if (entry.entry === 'topologyWithRights') this.#access = { ...UNTOUCHED, isInForce: true };
+      if (entry.entry === 'topologyWithRights')
+        this.#access = { ...INITIAL_ACCESS, isInForce: true };
       if (entry.entry === 'succession') {
         [this.#access, this.#formers] = [entry.access, entry.formers];
         [this.#horizon, this.#feeds] = [entry.horizon ?? null, entry.feeds ?? []];
       }
-      this.#noteServers(entry.topology, index);
+      this.#recordServers(entry.topology, index);
       this.#isSpreadDue =
         entry.topology.servers.length > (entry.topology.copies ?? Number.POSITIVE_INFINITY);
       this.#slotOwners = slotOwners(entry.topology.units, entry.topology.spareUnits);
@@ -285,16 +286,16 @@ export class RegistryState {
 export function checkConfigured(state: RegistryState, configured: Topology): void {
   const { topology } = state;
   if (topology === null) return;
-  const told = plainTopology(configured);
-  if (topology.units !== told.units) throw differs(`units ${topology.units}`, `${told.units}`);
-  const [spare, toldSpare] = [topology.spareUnits ?? 0, told.spareUnits ?? 0];
-  if (spare !== toldSpare) throw differs(`spareUnits ${spare}`, `${toldSpare}`);
-  for (const server of told.servers) {
+  const config = plainTopology(configured);
+  if (topology.units !== config.units) throw differs(`units ${topology.units}`, `${config.units}`);
+  const [spare, configSpare] = [topology.spareUnits ?? 0, config.spareUnits ?? 0];
+  if (spare !== configSpare) throw differs(`spareUnits ${spare}`, `${configSpare}`);
+  for (const server of config.servers) {
     const known = topology.servers.find(({ id }) => id === server.id);
     if (known === undefined || known.zone === server.zone) continue;
     throw differs(`server ${known.id} in ${known.zone}`, server.zone);
   }
-  for (const ledger of told.ledgers) {
+  for (const ledger of config.ledgers) {
     const known = state.ledger(ledger.ledger);
     if (known === undefined || isSameLedger(known, ledger)) continue;
     throw differs(`ledger ${JSON.stringify(known)}`, JSON.stringify(ledger));

@@ -14,8 +14,8 @@ export function setAdaptiveTimeout(
     if (leader !== self) raft.setAdaptiveTimeout(leader === 0 ? 0 : adaptiveTicksOf(leader));
     else {
       const others = raft.membership.voters.filter((server) => server !== self);
-      const patience = others.map(adaptiveTicksOf).sort((a, b) => a - b);
-      raft.setAdaptiveTimeout(patience[(patience.length - 1) >> 1] ?? 0);
+      const ticks = others.map(adaptiveTicksOf).sort((a, b) => a - b);
+      raft.setAdaptiveTimeout(ticks[(ticks.length - 1) >> 1] ?? 0);
     }
   }
 }

@@ -20,18 +20,18 @@ export function isWaiverDue({ waiver = 0 }: CommitRule, wanted: CommitRule): boo
  */
 export function nextRule(
   { layout }: Topology,
-  present: CommitRule,
+  current: CommitRule,
   wanted: CommitRule,
-  isLevel: () => boolean,
+  isCaughtUp: () => boolean,
 ): { readonly inTwoCities: boolean; readonly waiver: number } | null {
   const { waiver = 0 } = wanted;
   // A leader with a stale registry must not undo what a better informed one has done.
-  if (waiver < (present.waiver ?? 0)) return null;
+  if (waiver < (current.waiver ?? 0)) return null;
   // The remote server never waives. It leaves the waiver to a leader that can, unless the arbiter
   // is being removed.
-  if (isWaiverDue(present, wanted) && layout?.arbiter?.next === undefined) return null;
-  const has = present.inTwoCities === true;
+  if (isWaiverDue(current, wanted) && layout?.arbiter?.next === undefined) return null;
+  const has = current.inTwoCities === true;
   const mayTakeUp = layout?.arbiter === undefined || wanted.inTwoCities === true;
-  const inTwoCities = layout?.survives === 'city' && (has || (mayTakeUp && isLevel()));
-  return inTwoCities === has && waiver === (present.waiver ?? 0) ? null : { inTwoCities, waiver };
+  const inTwoCities = layout?.survives === 'city' && (has || (mayTakeUp && isCaughtUp()));
+  return inTwoCities === has && waiver === (current.waiver ?? 0) ? null : { inTwoCities, waiver };
 }

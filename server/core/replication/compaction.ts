@@ -4,7 +4,7 @@ import type { Log } from '../log/log.ts';
 import type { Group } from './group.ts';
 
 /** How much of one unit's log is retained by compaction. */
-export interface KeptSizes {
+export interface LogRetention {
   /** Bytes of the unit's entries that the log normally keeps, for peers that come back. */
   readonly keepBytes: number;
   /**
@@ -23,7 +23,7 @@ export interface CompactionOptions {
   readonly unit: number;
   readonly books: Books;
   /** Returns the unit's current share of the log, which may change. */
-  readonly sizes: () => KeptSizes;
+  readonly sizes: () => LogRetention;
   /** Returns the index after which a snapshot's receiver needs the entries, or null. */
   pinnedAt(): number | null;
   fatal(error: Error): void;
@@ -34,7 +34,7 @@ export interface CompactionOptions {
  * (openraft#437), and keeps those that a reachable peer or a snapshot's receiver still needs
  * (braft, typesense#2859). That retention is bounded: a peer that lags further gets a snapshot.
  */
-export class Compaction {
+export class LogCompactor {
   readonly #options: CompactionOptions;
   readonly #log: Log;
   readonly #group: Group;

@@ -3,7 +3,7 @@
  * this folder explains the design.
  */
 import { decodeMembership, votersOnly } from '../../../consensus/membership.ts';
-import { type Output, Raft, type Refusal } from '../../../consensus/raft.ts';
+import { Raft, type RaftOutput, type RaftRefusal } from '../../../consensus/raft.ts';
 import {
   type Entry,
   EntryKind,
@@ -11,7 +11,7 @@ import {
   type Membership,
   type Message,
   type ServerId,
-  type SnapshotMark,
+  type SnapshotMeta,
 } from '../../../consensus/types.ts';
 import type { Log, UnitLog } from '../log/log.ts';
 
@@ -39,7 +39,7 @@ export interface StateMachine {
    * Replaces the state with the snapshot at `mark`, which was prepared beforehand. `done` is called
    * asynchronously, once the snapshot is durable and in use.
    */
-  install(mark: SnapshotMark, done: () => void): void;
+  install(mark: SnapshotMeta, done: () => void): void;
 }
 
 export interface GroupOptions {
@@ -91,7 +91,7 @@ export interface GroupEvents {
   onReadDropped(context: number): void;
 }
 
-interface Passing {
+interface PendingRepair {
   readonly index: number;
   readonly done: () => void;
 }
@@ -108,7 +108,7 @@ export interface AfterFlush {
    * The Raft output with a snapshot that the flush announces in the log, and that may be installed
    * afterwards. Usually null.
    */
-  readonly install: Output | null;
+  readonly install: RaftOutput | null;
 }
 
 /**
@@ -131,20 +131,20 @@ export class Group {
   #reads: { context: number; index: number }[] = [];
   #lastContext = 0;
   /** The callbacks of `askCommit`, by ReadIndex context. */
-  readonly #commitAskers = new Map<number, (index: number | null) => void>();
+  readonly #commitWaiters = new Map<number, (index: number | null) => void>();
   #serving = false;
   /**
    * 'yes' while a snapshot is being announced in the log or installed. An Output here has a
    * snapshot that is installed, but to which the log is not yet reset.
    */
-  #installing: 'no' | 'yes' | Output = 'no';
+  #installing: 'no' | 'yes' | RaftOutput = 'no';
   /**
    * Number of deferred actions that wait for a flush. While there are any, later messages wait too,
    * to keep their order.
    */
   #unflushed = 0;
   /** A pending `replaceState`: the entries up to its index are skipped instead of applied. */
-  #passing: Passing | null = null;
+  #repair: PendingRepair | null = null;
 
   constructor(options: GroupOptions, log: Log, machine: StateMachine, events: GroupEvents) {
     this.unit = options.unit;
@@ -182,7 +182,7 @@ export class Group {
       stored,
       hardStateToStartFrom(stored, machine.index),
       machine.index,
-      stored.mayLack ? { held: stored.held, isInDoubt: !stored.recovering } : null,
+      stored.mayLack ? { held: stored.held, isUnconfirmed: !stored.recovering } : null,
     );
   }
 
@@ -221,7 +221,7 @@ export class Group {
     return hearsLeader || !membership.learners.includes(this.#self) ? leader : 0;
   }
 
-  propose(payload: Uint8Array): { index: number; term: number } | Refusal {
+  propose(payload: Uint8Array): { index: number; term: number } | RaftRefusal {
     return this.raft.propose(payload);
   }
 
@@ -241,7 +241,7 @@ export class Group {
   askCommit(answered: (index: number | null) => void): void {
     const context = this.requestRead();
     if (context === null) answered(null);
-    else this.#commitAskers.set(context, answered);
+    else this.#commitWaiters.set(context, answered);
   }
 
   /** Whether Raft has accepted a snapshot that is not yet durably installed. */
@@ -271,7 +271,7 @@ export class Group {
    * Processes Raft's output: appends to the log, sends messages, and queues committed entries.
    * Actions that must wait for a flush are passed to `defer`. Returns a FlushNeed.
    */
-  collect(defer: (promised: AfterFlush) => void): number {
+  collect(defer: (deferred: AfterFlush) => void): number {
     let need: number = FlushNeed.none;
     // A leader may have stepped down without any output.
     this.#roleChange();
@@ -288,10 +288,10 @@ export class Group {
       this.#runOrDefer(output.mustSync, output.durable, output.sendAfterDurable, defer);
       for (const entry of output.committed) this.#committed.push(entry);
       for (const context of output.readsDropped) {
-        if (!this.#tellCommit(context, null)) this.#events.onReadDropped(context);
+        if (!this.#reportCommit(context, null)) this.#events.onReadDropped(context);
       }
       for (const read of output.reads) {
-        if (!this.#tellCommit(read.context, read.index)) this.#reads.push(read);
+        if (!this.#reportCommit(read.context, read.index)) this.#reads.push(read);
       }
       this.#roleChange();
       // Nobody waits for a follower to apply, so it does that only after its flush has started
@@ -306,7 +306,7 @@ export class Group {
    * city than the leader, which has committed all earlier entries of its term, the latest without
    * this replica. The append must also be small.
    */
-  #isUnawaited({ entries }: Output): boolean {
+  #isUnawaited({ entries }: RaftOutput): boolean {
     const { commit, durableCommit, leader, term } = this.raft;
     const before = (entries[0]?.index ?? Number.POSITIVE_INFINITY) - 1;
     if (commit < before || commit === durableCommit || leader === 0) return false;
@@ -323,7 +323,7 @@ export class Group {
    * otherwise not be told from a log restored from an older copy (start-log.ts). The log may be
    * reset only once the new books are durable, so all later outputs wait.
    */
-  #nextOutput(defer: (promised: AfterFlush) => void): Output | null {
+  #nextOutput(defer: (deferred: AfterFlush) => void): RaftOutput | null {
     if (this.#installing !== 'no' && this.#installing !== 'yes') {
       const restored = this.#installing;
       this.#installing = 'no';
@@ -347,12 +347,12 @@ export class Group {
    * Completes the `askCommit` with this context. Returns false if the context belongs to an
    * ordinary read.
    */
-  #tellCommit(context: number, index: number | null): boolean {
-    this.#commitAskers.get(context)?.(index);
-    return this.#commitAskers.delete(context);
+  #reportCommit(context: number, index: number | null): boolean {
+    this.#commitWaiters.get(context)?.(index);
+    return this.#commitWaiters.delete(context);
   }
 
-  #install(output: Output): void {
+  #install(output: RaftOutput): void {
     this.#machine.install(output.snapshot!, () => {
       this.#installing = output;
       this.#events.onInstalled();
@@ -365,7 +365,7 @@ export class Group {
    * is not changed.
    */
   replaceState(index: number, done: () => void): void {
-    this.#passing = { index, done };
+    this.#repair = { index, done };
     this.advance();
   }
 
@@ -373,13 +373,13 @@ export class Group {
    * Skips the entries that a repair's snapshot covers, and then installs it. Raft must count them
    * as applied before the new books allow the log to drop them.
    */
-  #passOver({ index, done }: Passing): void {
-    const passed = this.#committed.filter((entry) => entry.index <= index);
-    this.#committed.splice(0, passed.length);
-    const last = passed.at(-1)?.index ?? this.#machine.index;
-    if (passed.length > 0) this.raft.appliedTo(last);
+  #skipForRepair({ index, done }: PendingRepair): void {
+    const skipped = this.#committed.filter((entry) => entry.index <= index);
+    this.#committed.splice(0, skipped.length);
+    const last = skipped.at(-1)?.index ?? this.#machine.index;
+    if (skipped.length > 0) this.raft.appliedTo(last);
     if (last < index) return;
-    this.#passing = null;
+    this.#repair = null;
     this.#membership = this.membershipAt(index);
     const term = this.#log.unit(this.unit).term(index);
     this.#machine.install({ index, term, membership: this.#membership }, done);
@@ -390,7 +390,7 @@ export class Group {
    * this allows.
    */
   advance(): void {
-    if (this.#passing !== null) this.#passOver(this.#passing);
+    if (this.#repair !== null) this.#skipForRepair(this.#repair);
     let applied = 0;
     for (const entry of this.#committed) {
       if (!this.#machine.ready) break;
@@ -422,17 +422,17 @@ export class Group {
   }
 
   /** Runs a deferred action. Call it once the flush that covers it is durable. */
-  flushed(promised: AfterFlush): void {
+  flushed(deferred: AfterFlush): void {
     this.#unflushed -= 1;
-    this.#deliver(promised.durable, promised.messages);
-    if (promised.install !== null) this.#install(promised.install);
+    this.#deliver(deferred.durable, deferred.messages);
+    if (deferred.install !== null) this.#install(deferred.install);
   }
 
   #runOrDefer(
     mustSync: boolean,
     durable: AfterFlush['durable'],
     messages: readonly Message[],
-    defer: (promised: AfterFlush) => void,
+    defer: (deferred: AfterFlush) => void,
   ): void {
     if (!mustSync && durable === null && messages.length === 0) return;
     // An output with only `mustSync` is deferred too, because a new term must be durable before any

@@ -28,7 +28,7 @@ export function reportMembers({ raft }: Group): Uint32Array {
 /**
  * Requests Raft memberships from the leaders of units, with at most one request in flight per unit.
  */
-export class MembersQuestions {
+export class MembersRequests {
   readonly #router: Router;
   readonly #open = new Map<number, SentRequest>();
 

@@ -9,10 +9,10 @@ import {
 import type { Membership } from '../../../consensus/types.ts';
 import { type MembersView, nextMembers } from './next-members.ts';
 import { survivesAnyZone } from './voters.fixture.ts';
-import { type Candidate, zoneSafeVoters } from './voters.ts';
+import { type VoterCandidate, zoneSafeVoters } from './voters.ts';
 
 const at = (voters: number[], learners: number[] = []) => ({ ...NO_MEMBERS, voters, learners });
-const place = (id: number, zone: string): Candidate => ({ id, zone });
+const place = (id: number, zone: string): VoterCandidate => ({ id, zone });
 
 interface Seen {
   readonly close?: readonly number[];
@@ -21,7 +21,7 @@ interface Seen {
   readonly preferred?: number;
 }
 
-function next(membership: Membership, wanted: readonly Candidate[], seen: Seen = {}) {
+function next(membership: Membership, wanted: readonly VoterCandidate[], seen: Seen = {}) {
   const { close = [], away = [], silent = away, preferred = 0 } = seen;
   const view: MembersView = {
     wanted,
@@ -37,13 +37,13 @@ function next(membership: Membership, wanted: readonly Candidate[], seen: Seen =
 
 describe('the next step towards the members that the registry names', () => {
   const inZones = (text: string) => Array.from(text, (zone, i) => place(i + 1, zone));
-  const without = (wanted: readonly Candidate[], ...ids: number[]) =>
+  const without = (wanted: readonly VoterCandidate[], ...ids: number[]) =>
     wanted.filter(({ id }) => !ids.includes(id));
   const [three, four, five, six] = ['abc', 'abca', 'aabbc', 'aabbcc'].map(inZones) as [
-    Candidate[],
-    Candidate[],
-    Candidate[],
-    Candidate[],
+    VoterCandidate[],
+    VoterCandidate[],
+    VoterCandidate[],
+    VoterCandidate[],
   ];
 
   it.each([
@@ -128,7 +128,7 @@ describe('the next step towards the members that the registry names', () => {
 interface Moment {
   readonly membership: Membership;
   /** Removed servers are listed too. */
-  readonly servers: readonly Candidate[];
+  readonly servers: readonly VoterCandidate[];
   readonly wanted: readonly number[];
   readonly close: readonly number[];
   readonly preferred: number;

@@ -25,8 +25,8 @@ export function nextPlacedMembers(
 ): Pick<Membership, 'voters' | 'learners'> | null {
   const { voters, learners } = membership;
   const areLearning = view.holders.every((id) => isMember(membership, id));
-  const areLevel = areLearning && without(view.voters, voters).every(view.isCaughtUp);
-  const next = areLevel && view.canAgree(view.voters) ? view.voters : voters;
+  const areCaughtUp = areLearning && without(view.voters, voters).every(view.isCaughtUp);
+  const next = areCaughtUp && view.canAgree(view.voters) ? view.voters : voters;
   const others = without(view.holders, next);
   return isSameSet(next, voters) && isSameSet(others, learners)
     ? null

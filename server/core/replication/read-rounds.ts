@@ -7,7 +7,7 @@ import type { Group } from './group.ts';
 export class ReadRounds<Read> {
   readonly #drop: (read: Read) => void;
   #waiting: Read[] = [];
-  readonly #asked = new Map<number, readonly Read[]>();
+  readonly #rounds = new Map<number, readonly Read[]>();
 
   /**
    * `drop` is called for each read that can't be served because this server no longer leads the
@@ -36,14 +36,14 @@ export class ReadRounds<Read> {
   /** Starts a ReadIndex round for these reads only. Queued reads keep waiting. */
   askFor(group: Group, reads: readonly Read[]): void {
     const context = group.requestRead();
-    if (context !== null) this.#asked.set(context, reads);
+    if (context !== null) this.#rounds.set(context, reads);
     else reads.forEach(this.#drop);
   }
 
   /** Ends a confirmed round, and returns its reads, which may now be served. */
   confirmed(context: number): readonly Read[] {
-    const reads = this.#asked.get(context) ?? [];
-    this.#asked.delete(context);
+    const reads = this.#rounds.get(context) ?? [];
+    this.#rounds.delete(context);
     return reads;
   }
 
@@ -64,6 +64,6 @@ export class ReadRounds<Read> {
    */
   dropAll(): void {
     this.dropWaiting();
-    for (const context of [...this.#asked.keys()]) this.dropped(context);
+    for (const context of [...this.#rounds.keys()]) this.dropped(context);
   }
 }

@@ -6,7 +6,7 @@ import type { Group } from './group.ts';
  * Tracks this server's replicas that lost entries to log corruption. It logs a periodic warning for
  * each, and a message when it has recovered.
  */
-export class Recoveries {
+export class RecoveryReporter {
   readonly #log: LogLine;
   #groups: readonly Group[];
   #dueMs = 0;
@@ -15,8 +15,8 @@ export class Recoveries {
    * `corrupt` lists the affected groups. Corruption is found only at startup, so none is added
    * later.
    */
-  constructor(damaged: readonly Group[], log: LogLine) {
-    this.#groups = damaged;
+  constructor(corrupt: readonly Group[], log: LogLine) {
+    this.#groups = corrupt;
     this.#log = log;
   }
 

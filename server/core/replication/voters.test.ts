@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { votersOnly } from '../../../consensus/membership.ts';
 import { survivesAnyZone } from './voters.fixture.ts';
-import { type Candidate, zoneSafeVoters } from './voters.ts';
+import { type VoterCandidate, zoneSafeVoters } from './voters.ts';
 
 /** Each size is the number of servers in a zone; they are numbered zone by zone. */
-function servers(...sizes: number[]): Candidate[] {
+function servers(...sizes: number[]): VoterCandidate[] {
   return sizes
     .flatMap((size, zone) => new Array<string>(size).fill(`z${zone}`))
     .map((zone, i) => ({ id: i + 1, zone }));

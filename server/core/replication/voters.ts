@@ -1,6 +1,6 @@
 import type { ServerId } from '../../../consensus/types.ts';
 
-export interface Candidate {
+export interface VoterCandidate {
   readonly id: ServerId;
   readonly zone: string;
 }
@@ -22,7 +22,7 @@ export interface VoterRules {
  * Their number is odd, because one more would tolerate no further failure and slow each commit.
  */
 export function zoneSafeVoters(
-  candidates: readonly Candidate[],
+  candidates: readonly VoterCandidate[],
   rules: VoterRules = {},
 ): readonly ServerId[] | null {
   const { votersMax = candidates.length, perZoneMax = votersMax, cityOf } = rules;
@@ -30,13 +30,13 @@ export function zoneSafeVoters(
   // If no choice survives the loss of every city, one city may have all voters but one.
   for (const cityShare of cityOf === undefined ? [1] : [1, 2]) {
     for (let most = Math.floor((countMax - 1) / 2); most > 0; most -= 1) {
-      const chosen: Candidate[] = [];
-      const hasRoom = ({ id, zone }: Candidate) =>
+      const chosen: VoterCandidate[] = [];
+      const fits = ({ id, zone }: VoterCandidate) =>
         chosen.length <= 2 * most &&
         chosen.filter((one) => one.zone === zone).length < Math.min(most, perZoneMax) &&
         (cityOf === undefined ||
           chosen.filter((one) => cityOf(one.id) === cityOf(id)).length < cityShare * most);
-      for (const candidate of candidates) if (hasRoom(candidate)) chosen.push(candidate);
+      for (const candidate of candidates) if (fits(candidate)) chosen.push(candidate);
       if (chosen.length === 2 * most + 1) return chosen.map(({ id }) => id);
     }
   }
@@ -44,11 +44,11 @@ export function zoneSafeVoters(
 }
 
 /** Takes up to `count` candidates, round robin across zones, preferring earlier ones. */
-export function inTurnsByZone<One extends Candidate>(
+export function roundRobinByZone<One extends VoterCandidate>(
   candidates: readonly One[],
   count: number,
 ): readonly One[] {
   if (candidates.length <= count) return candidates;
-  const turnOf = (one: One) => candidates.filter(({ zone }) => zone === one.zone).indexOf(one);
-  return candidates.toSorted((a, b) => turnOf(a) - turnOf(b)).slice(0, count);
+  const rankOf = (one: One) => candidates.filter(({ zone }) => zone === one.zone).indexOf(one);
+  return candidates.toSorted((a, b) => rankOf(a) - rankOf(b)).slice(0, count);
 }

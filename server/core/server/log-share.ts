@@ -1,5 +1,5 @@
 import { LOG_KEEP_TIMES_MAX, LOG_NEEDED_BYTES_MIN, LOG_PURGE_KEEP_BYTES } from '../limits.ts';
-import type { KeptSizes } from '../replication/compaction.ts';
+import type { LogRetention } from '../replication/compaction.ts';
 import type { UnitCounts } from '../topology.ts';
 
 /**
@@ -23,7 +23,7 @@ export function logShareOf(
   unit: number,
   { units, spareUnits = 0 }: UnitCounts,
   replicas: readonly Replica[],
-): KeptSizes {
+): LogRetention {
   const all = replicas.reduce((sum, { machine }) => sum + machine.accountCount, 0);
   const own = replicas.find((replica) => replica.unit === unit)?.machine.accountCount ?? 0;
   const weight =

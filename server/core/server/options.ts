@@ -2,7 +2,7 @@ import type { ServerId } from '../../../consensus/types.ts';
 import type { ArbiterTimes } from '../arbiter/arbiter.ts';
 import type { Release } from '../release.ts';
 import type { Topology } from '../topology.ts';
-import type { ErasureTimes } from './erasures.ts';
+import type { ErasureTimes } from './note-scrubber.ts';
 
 export interface ServerOptions {
   readonly self: ServerId;

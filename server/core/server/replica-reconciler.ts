@@ -2,9 +2,9 @@ import { isUpToDate } from '../../../consensus/log.ts';
 import { isMember } from '../../../consensus/membership.ts';
 import { DEPARTURE_ASK_MS } from '../limits.ts';
 import type { RegistryUnit } from '../registry/unit.ts';
-import { MembersQuestions, type MembersReport } from '../replication/members-report.ts';
+import { type MembersReport, MembersRequests } from '../replication/members-report.ts';
 import { holdersOf, placementOf, type Topology } from '../topology.ts';
-import { openUnit, type SharedParts } from './parts.ts';
+import { openUnit, type ServerComponents } from './components.ts';
 
 /**
  * Opens a replica of each unit that the cluster registry assigns to this server, and deletes the
@@ -15,9 +15,9 @@ import { openUnit, type SharedParts } from './parts.ts';
  * votes only for logs that reach that far, like one that has lost entries (consensus/recover.ts).
  */
 export class ReplicaReconciler {
-  readonly #shared: SharedParts;
+  readonly #shared: ServerComponents;
   readonly #registry: RegistryUnit;
-  readonly #questions: MembersQuestions;
+  readonly #requests: MembersRequests;
   /** Units whose replica is being deleted. A new replica of them must wait. */
   readonly #deleting = new Set<number>();
   /** The last topology for which all wanted replicas were open. */
@@ -27,11 +27,11 @@ export class ReplicaReconciler {
   /**
    * Opens the replicas that are on disk, and those that this server already knows it should have.
    */
-  constructor(shared: SharedParts, registry: RegistryUnit) {
+  constructor(shared: ServerComponents, registry: RegistryUnit) {
     const { options, env, log } = shared;
     this.#shared = shared;
     this.#registry = registry;
-    this.#questions = new MembersQuestions(shared.router);
+    this.#requests = new MembersRequests(shared.router);
     const known =
       registry.topologyAtStart ?? (options.founders.length > 0 ? options.topology : null);
     const units = Array.from({ length: options.topology.units }, (_, i) => i + 1);
@@ -62,7 +62,7 @@ export class ReplicaReconciler {
     this.#askDueMs = nowMs + DEPARTURE_ASK_MS;
     for (const { unit } of this.#shared.replicas.units) {
       if (this.#isUnwanted(unit))
-        this.#questions.ask(unit, (report) => this.#reported(unit, report));
+        this.#requests.ask(unit, (report) => this.#reported(unit, report));
     }
   }
 
@@ -78,20 +78,20 @@ export class ReplicaReconciler {
     );
     if (missing.length === 0) this.#completeFor = topology;
     const unit = missing.find((one) => !this.#deleting.has(one));
-    if (unit === undefined || this.#shared.room.isLow) return;
+    if (unit === undefined || this.#shared.space.isLow) return;
     if (log.unit(unit).copy === 'deleted') {
-      log.noteReturn(unit);
+      log.recordReturn(unit);
       flushes.request();
     }
     this.#open(unit);
   }
 
   #open(unit: number): void {
-    const { replicas, copies, room } = this.#shared;
+    const { replicas, snapshots, space } = this.#shared;
     const replica = openUnit(this.#shared, this.#registry, unit);
-    replica.diskFull = room.isLow;
+    replica.diskFull = space.isLow;
     replicas.add(replica);
-    copies.opened(replica);
+    snapshots.opened(replica);
   }
 
   /**
@@ -99,13 +99,13 @@ export class ReplicaReconciler {
    * may be stale, so it counts only if the local log has nothing newer.
    */
   #reported(unit: number, { term, index, membership }: MembersReport): void {
-    const { options, log, replicas, copies, env } = this.#shared;
+    const { options, log, replicas, snapshots, env } = this.#shared;
     const replica = replicas.unit(unit);
     if (replica?.isAtRest !== true || !this.#isUnwanted(unit)) return;
     const { end } = log.unit(unit);
     if (isMember(membership, options.self) || !isUpToDate(term, index, end.term, end.index)) return;
     env.log('info', `unit ${unit}: this server's replica was deleted`, { lastIndex: end.index });
-    copies.forget(replica);
+    snapshots.forget(replica);
     replicas.remove(replica);
     replica.close();
     this.#delete(unit);
@@ -118,7 +118,7 @@ export class ReplicaReconciler {
   #delete(unit: number): void {
     const { log, flushes, env } = this.#shared;
     this.#deleting.add(unit);
-    log.noteDeletion(unit);
+    log.recordDeletion(unit);
     flushes.requestAndThen(() => {
       log.empty(unit);
       flushes.requestAndThen(() =>

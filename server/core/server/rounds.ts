@@ -1,14 +1,14 @@
 import type { RegistryUnit } from '../registry/unit.ts';
 import type { Group } from '../replication/group.ts';
 import type { LedgerUnit } from '../unit/unit.ts';
-import type { Flushes } from './flushes.ts';
+import type { LogFlusher } from './log-flusher.ts';
 import type { Replicas } from './replicas.ts';
 import { WorkList } from './work-list.ts';
 
 export interface RoundsOptions {
   readonly registry: RegistryUnit;
   readonly replicas: Replicas;
-  readonly flushes: Flushes;
+  readonly flushes: LogFlusher;
   /** Sends the messages that the rounds have produced, and starts the log flush. */
   readonly release: () => void;
   readonly gateway: { runDue(): void };
@@ -23,7 +23,7 @@ const ROUNDS_MAX = 8;
  * allow more proposals, and their results cause requests to other units. Only units that were
  * marked as having work are visited.
  */
-export class Rounds {
+export class WorkRounds {
   readonly #work: WorkList;
   readonly #touched: WorkList;
 
@@ -61,7 +61,7 @@ export class Rounds {
     for (const unit of touched) {
       const group = replicas.group(unit);
       group?.advance();
-      replicas.unit(unit)?.endTurn();
+      replicas.unit(unit)?.endIteration();
       if (group?.hasOutput === true) this.#work.mark(unit);
     }
     return touched;
@@ -80,7 +80,7 @@ export class Rounds {
     for (const unit of marked) {
       const group = replicas.group(unit);
       if (group === undefined) continue;
-      flushes.request(group.collect((promised) => flushes.runAfter(promised)));
+      flushes.request(group.collect((deferred) => flushes.runAfter(deferred)));
       if (hasMore(group, replicas.unit(unit))) this.#work.mark(unit);
       this.#touched.mark(unit);
     }

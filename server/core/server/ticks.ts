@@ -7,7 +7,7 @@ const EARLY_MS = 1;
  * skipped ones whenever it wakes. A tick has work if a group's timer expires in it, or if it runs
  * the server's maintenance step.
  */
-export class Ticks {
+export class TickScheduler {
   readonly #tickMs: number;
   readonly #heartbeatTicks: number;
   #count = 0;

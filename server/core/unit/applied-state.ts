@@ -4,10 +4,14 @@ import {
   type Entry,
   EntryKind,
   type Membership,
-  type SnapshotMark,
+  type SnapshotMeta,
 } from '../../../consensus/types.ts';
 import type { LookUpResult } from '../../../ledger/ids/look-up.ts';
-import { Machine, type MachineOptions, type Results } from '../../../ledger/machine/machine.ts';
+import {
+  type EntryResults,
+  Machine,
+  type MachineOptions,
+} from '../../../ledger/machine/machine.ts';
 import type { EntryUnpacker } from '../../../ledger/packed-entry.ts';
 import { type BooksImage, emptyImage, type WriteBatch } from '../../../ledger/write-batch.ts';
 import type { Books } from '../books/books.ts';
@@ -51,7 +55,7 @@ export interface AppliedStateOptions {
   readonly journal: CrossingJournal;
   readonly gate: WriteBackGate;
   /** Called after the state machine has applied a command entry, with its results. */
-  applied(entry: Entry, results: Results): void;
+  applied(entry: Entry, results: EntryResults): void;
   /**
    * Called when a write-back to the SQLite books has ended, so the state machine may be ready for
    * more entries.
@@ -74,7 +78,7 @@ export function applyToMachine(
   books: Books,
   { index, term }: Entry,
   words: Uint32Array,
-): Results {
+): EntryResults {
   const { ids, timestamps } = machine.missing(words);
   const found = ids.length === 0 ? NONE_FOUND : books.lookUp(ids);
   const rows = timestamps.length === 0 ? NO_ROWS : books.rowsAt(timestamps);
@@ -107,7 +111,7 @@ export class AppliedState implements StateMachine {
    * The books of a received snapshot, from when they are complete until they are installed.
    * Otherwise null.
    */
-  #copied: { readonly index: number; readonly build: BooksBuild } | null = null;
+  #snapshot: { readonly index: number; readonly build: BooksBuild } | null = null;
   #afterWriteBack: (() => void) | null = null;
 
   /**
@@ -151,7 +155,7 @@ export class AppliedState implements StateMachine {
   /** Halts the state machine if the error reports corrupt books. Rethrows any other error. */
   halt(cause: unknown): void {
     if (!isCorruptBooks(cause)) throw cause;
-    this.books.noteCorruption(cause.message);
+    this.books.recordCorruption(cause.message);
     this.#halt ??= { index: this.index, cause };
     this.#options.halted(cause);
   }
@@ -167,12 +171,12 @@ export class AppliedState implements StateMachine {
 
   /** Whether a snapshot has been passed to `prepare` and is not yet installed. */
   get isInstalling(): boolean {
-    return this.#copied !== null;
+    return this.#snapshot !== null;
   }
 
   /** Whether no write-back is in progress and no snapshot waits to be installed. */
   get isAtRest(): boolean {
-    return !this.#isWritingBack && this.#copied === null;
+    return !this.#isWritingBack && this.#snapshot === null;
   }
 
   get #unit(): number {
@@ -213,16 +217,16 @@ export class AppliedState implements StateMachine {
    * group will make.
    */
   prepare(index: number, build: BooksBuild): void {
-    this.#copied = { index, build };
+    this.#snapshot = { index, build };
   }
 
   /**
    * Installs the prepared snapshot: waits for a running write-back, switches to the snapshot's
    * books, and loads a new state machine from them.
    */
-  install(mark: SnapshotMark, done: () => void): void {
-    const copied = this.#copied;
-    if (copied?.index !== mark.index) {
+  install(mark: SnapshotMeta, done: () => void): void {
+    const snapshot = this.#snapshot;
+    if (snapshot?.index !== mark.index) {
       throw new Error(`unit ${this.#unit}: no books are prepared for the state at ${mark.index}`);
     }
     this.#options.gate.bypass(this.#unit);
@@ -230,13 +234,13 @@ export class AppliedState implements StateMachine {
       this.#afterWriteBack = () => this.install(mark, done);
       return;
     }
-    copied.build.install((error) => {
+    snapshot.build.install((error) => {
       if (error !== null) {
         this.#env.fatal(error);
         return;
       }
       invariant(!this.#isWritingBack, 'a write batch is in flight while a snapshot is installed');
-      this.#copied = null;
+      this.#snapshot = null;
       this.#machine = this.#load(mark.index, ({ index, term }) => {
         if (index !== mark.index || term !== mark.term)
           throw corruptBooks(
@@ -254,7 +258,7 @@ export class AppliedState implements StateMachine {
    * Records in the log which entry the SQLite books have reached. That state is the snapshot
    * offered to a peer whose next entry has been compacted.
    */
-  markBooks(mark: SnapshotMark): void {
+  markBooks(mark: SnapshotMeta): void {
     this.#log.unit(this.#unit).setBooksMark(mark);
   }
 
@@ -286,7 +290,7 @@ export class AppliedState implements StateMachine {
   }
 
   #isWriteBackDue(nowMs: number): boolean {
-    if (this.#isWritingBack || this.#copied !== null || this.isHalted) return false;
+    if (this.#isWritingBack || this.#snapshot !== null || this.isHalted) return false;
     return this.#writeBackTimer.isDue(this.#machine.dirtyBytes, nowMs);
   }
 
@@ -296,9 +300,9 @@ export class AppliedState implements StateMachine {
    */
   writeBatch(membership: Membership): boolean {
     if (this.#isWritingBack) return true;
-    if (this.#copied !== null || this.isHalted) return false;
+    if (this.#snapshot !== null || this.isHalted) return false;
     const machine = this.#machine;
-    const writeBatch = machine.takeWriteBatch((words) => this.books.roomForRows(words));
+    const writeBatch = machine.takeWriteBatch((words) => this.books.allocateRows(words));
     if (writeBatch === null) return false;
     invariant(writeBatch.throughIndex <= machine.index, 'a write batch has unapplied entries');
     invariant(writeBatch.afterIndex <= writeBatch.throughIndex, 'a write batch goes backwards');
@@ -350,7 +354,7 @@ export class AppliedState implements StateMachine {
       return { image, machine };
     } catch (cause) {
       if (!isCorruptBooks(cause) && !isBooksBehind(cause)) throw cause;
-      this.books.noteCorruption(cause.message);
+      this.books.recordCorruption(cause.message);
       this.#halt = { index, cause };
       const image = emptyImage(this.#unit);
       return { image, machine: Machine.load(this.#options.machine, image) };

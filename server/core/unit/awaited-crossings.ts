@@ -32,7 +32,7 @@ interface PartialResults {
    * Whether the proposer wants partial results and is up to date, so that the next change must be
    * reported.
    */
-  awaitsNews: boolean;
+  isUpToDate: boolean;
 }
 
 /**
@@ -79,7 +79,7 @@ export class AwaitedCrossings {
       if (results[at + ResultWord.status] !== InternalStatus.crossing_opened) continue;
       // Copy the results: they may wait for hours, and must not keep the whole entry's results in
       // memory.
-      partial ??= { words: results.slice(), stride, done, missing: 0, awaitsNews: wantsPartial };
+      partial ??= { words: results.slice(), stride, done, missing: 0, isUpToDate: wantsPartial };
       partial.missing += 1;
       const unit = results[at + ResultWord.unit]!;
       const sequence = safeIntegerAt(results, at + ResultWord.sequence);
@@ -89,7 +89,7 @@ export class AwaitedCrossings {
       } else growing[unit] = this.#insert(unit, { first: sequence, offsets: [at], partial });
     }
     if (partial === null) done(ReplyOutcome.done, results);
-    else if (partial.missing * stride < results.length) this.#noteNews(partial);
+    else if (partial.missing * stride < results.length) this.#markChanged(partial);
   }
 
   /**
@@ -98,14 +98,14 @@ export class AwaitedCrossings {
    */
   reportPartial(): void {
     for (const partial of this.#toReport.splice(0)) {
-      partial.awaitsNews = true;
+      partial.isUpToDate = true;
       if (partial.missing > 0) partial.done(ReplyOutcome.partial, partial.words.slice());
     }
   }
 
-  #noteNews(partial: PartialResults): void {
-    if (partial.awaitsNews) this.#toReport.push(partial);
-    partial.awaitsNews = false;
+  #markChanged(partial: PartialResults): void {
+    if (partial.isUpToDate) this.#toReport.push(partial);
+    partial.isUpToDate = false;
   }
 
   /**
@@ -124,7 +124,7 @@ export class AwaitedCrossings {
       if (sequence - first >= offsets.length) break;
       putOutcome(partial, offsets[sequence - first]!, results, at, stride, far);
       partial.missing -= 1;
-      this.#noteNews(partial);
+      this.#markChanged(partial);
       if (partial.missing > 0) continue;
       this.#removeAnswered();
       partial.done(ReplyOutcome.done, partial.words);
@@ -189,14 +189,14 @@ function putOutcome(
 ): void {
   copyWords(complete, at, words, to, Math.min(stride, completeStride));
   if (far === null) return;
-  const told = far[ResultWord.flags]!;
-  if (stride === RESULT_WITH_BALANCES_WORDS && (told & ResultFlag.creditBalances) !== 0) {
+  const farFlags = far[ResultWord.flags]!;
+  if (stride === RESULT_WITH_BALANCES_WORDS && (farFlags & ResultFlag.creditBalances) !== 0) {
     const credit = RESULT_WORDS + BALANCES_WORDS;
     copyWords(far, credit, words, to + credit, BALANCES_WORDS);
     words[to + ResultWord.flags]! |= ResultFlag.creditBalances;
   }
-  if ((told & ResultFlag.amount) !== 0 && complete[at + ResultWord.status] !== CREATED) {
+  if ((farFlags & ResultFlag.amount) !== 0 && complete[at + ResultWord.status] !== CREATED) {
     copyWords(far, ResultWord.amount, words, to + ResultWord.amount, 4);
-    words[to + ResultWord.flags] = told;
+    words[to + ResultWord.flags] = farFlags;
   }
 }

@@ -109,7 +109,7 @@ export class ReplicaComparison {
     const [index, fingerprint] = new Float64Array(new Uint8Array(body).buffer);
     if (kind === SnapshotKind.compare) this.#answer(from, index!);
     else if (fingerprint === NONE) this.#agreeing.delete(from);
-    else if (index === this.#round?.index) this.#judge(this.#round!, from, fingerprint!);
+    else if (index === this.#round?.index) this.#tally(this.#round!, from, fingerprint!);
   }
 
   /**
@@ -124,7 +124,7 @@ export class ReplicaComparison {
       this.#send(to, SnapshotKind.compared, index, this.#recent[index % COMPARE_ENTRIES]!);
   }
 
-  #judge({ index, fingerprints }: Round, from: ServerId, fingerprint: number): void {
+  #tally({ index, fingerprints }: Round, from: ServerId, fingerprint: number): void {
     fingerprints.set(from, fingerprint);
     const voters = this.#options.voters();
     const alike = voters.filter((voter) => fingerprints.get(voter) === fingerprint).length;

@@ -1,12 +1,12 @@
-import { kindOf, openFlagsOf } from '../../../ledger/crossing-kind.ts';
+import { crossingKindOf, openFlagsOf } from '../../../ledger/crossing-kind.ts';
 import {
   COMPLETE_EPOCH_WORD,
   COMPLETE_ITEM_WORDS,
   CrossingKind,
-  DECIDE_DOUBT_WORD,
   DECIDE_EPOCH_WORD,
   DECIDE_HEADER_WORDS,
   DECIDE_ITEM_WORDS,
+  DECIDE_PROVISIONAL_WORD,
   DecideItemWord,
   HintWord,
   OPEN_ROW_WORDS,
@@ -21,7 +21,7 @@ import {
   SubBatchWord,
 } from '../../../ledger/layout.ts';
 import type { Machine } from '../../../ledger/machine/machine.ts';
-import { balances } from '../../../ledger/row-kind.ts';
+import { isBalancing } from '../../../ledger/row-kind.ts';
 import { CREATED, InternalStatus } from '../../../ledger/status.ts';
 import { copy } from '../../../ledger/u128.ts';
 import { copyRecord, writeSafeU64 } from '../../../ledger/words.ts';
@@ -46,19 +46,20 @@ export function decideOf(
     const rows = openRows.pageOf(place);
     const row = openRows.offsetOf(place);
     const hints = row + OPEN_ROW_WORDS;
-    const kind = kindOf(rows, row);
+    const kind = crossingKindOf(rows, row);
     const openFlags = openFlagsOf(rows, row);
     if ((openFlags & OpenFlag.balances) !== 0) flags |= SubBatchFlag.balances;
     if (kind === CrossingKind.chain) {
-      if (balances(rows, row + OpenRowWord.record)) flags |= SubBatchFlag.amounts;
+      if (isBalancing(rows, row + OpenRowWord.record)) flags |= SubBatchFlag.amounts;
       copy(rows, row + OpenRowWord.requested, all, amounts + i * 4);
     }
-    if (i === 0) all[SUB_BATCH_HEADER_WORDS + DECIDE_DOUBT_WORD] = rows[hints + HintWord.doubt]!;
+    if (i === 0)
+      all[SUB_BATCH_HEADER_WORDS + DECIDE_PROVISIONAL_WORD] = rows[hints + HintWord.provisional]!;
     all[at + DecideItemWord.sequence] = rows[row + OpenRowWord.sequence]!;
     all[at + DecideItemWord.sequence + 1] = rows[row + OpenRowWord.sequence + 1]!;
     const hinted = (openFlags << 8) | (rows[hints + HintWord.ticket]! << 16);
     all[at + DecideItemWord.kind] = kind | hinted;
-    all[at + DecideItemWord.earlier] = rows[hints + HintWord.earlier]!;
+    all[at + DecideItemWord.dependencies] = rows[hints + HintWord.dependencies]!;
     copyRecord(rows, row + OpenRowWord.record, all, at + DecideItemWord.record);
   }
   all.set(machine.finishedThrough(farUnit), SUB_BATCH_HEADER_WORDS);

@@ -1,5 +1,5 @@
 import { invariant } from '../../../consensus/invariant.ts';
-import { isMember, kindOf, openFlagsOf } from '../../../ledger/crossing-kind.ts';
+import { crossingKindOf, isChainMember, openFlagsOf } from '../../../ledger/crossing-kind.ts';
 import {
   CrossingKind,
   OPEN_ROW_WORDS,
@@ -12,7 +12,7 @@ import {
   TransferFlag,
   TransferWord,
 } from '../../../ledger/layout.ts';
-import type { Machine, Results } from '../../../ledger/machine/machine.ts';
+import type { EntryResults, Machine } from '../../../ledger/machine/machine.ts';
 import { resolves } from '../../../ledger/row-kind.ts';
 import { finishedThrough } from '../../../ledger/state/channels.ts';
 import { CREATED, InternalStatus } from '../../../ledger/status.ts';
@@ -80,8 +80,8 @@ export class Crossings {
    * Cross-unit transfers to send again later, because the deciding unit must first get a response
    * from this unit.
    */
-  #askAgain: [farUnit: number, sequence: number][] = [];
-  #askAgainMs = 0;
+  #retries: [farUnit: number, sequence: number][] = [];
+  #retryMs = 0;
   readonly #onDecided: () => void;
 
   /**
@@ -124,7 +124,7 @@ export class Crossings {
       for (const sent of channel.sent) sent.cancel();
     }
     this.#channels = [];
-    this.#askAgain = [];
+    this.#retries = [];
     this.#farResults = new Map();
   }
 
@@ -134,26 +134,26 @@ export class Crossings {
    * on every server step.
    */
   tick(nowMs: number): void {
-    if (this.#askAgain.length === 0 || nowMs < this.#askAgainMs) return;
-    this.#askAgainMs = nowMs + IN_FLIGHT_MS_MAX;
-    for (const [farUnit, sequence] of this.#askAgain.splice(0)) {
+    if (this.#retries.length === 0 || nowMs < this.#retryMs) return;
+    this.#retryMs = nowMs + IN_FLIGHT_MS_MAX;
+    for (const [farUnit, sequence] of this.#retries.splice(0)) {
       if (this.#state.machine.findOpen(farUnit, sequence) >= 0) this.#queue(farUnit, sequence);
     }
   }
 
-  get hasToAskAgain(): boolean {
-    return this.#askAgain.length > 0;
+  get hasRetries(): boolean {
+    return this.#retries.length > 0;
   }
 
   /**
    * Scans an applied entry's results: queues the cross-unit transfers that it opened, and reports
    * those that it completed.
    */
-  applied(results: Results): void {
+  applied(results: EntryResults): void {
     if (!this.#driving) return;
     for (const { kind, offset, count, stride } of results.subBatches) {
       for (let i = 0, at = offset; i < count; i += 1, at += stride) {
-        if (kind === SubBatchKind.decide) this.#askedOn(results.words, at);
+        if (kind === SubBatchKind.decide) this.#passedOn(results.words, at);
         else if (kind === SubBatchKind.complete) this.#completed(results.words, at, stride);
         else this.#opened(results.words, at);
       }
@@ -202,7 +202,7 @@ export class Crossings {
    * Queues a chain that another unit has sent here and that continues to a further unit. A repeated
    * Decide has the same result, and the chain is not queued again.
    */
-  #askedOn(words: Uint32Array, at: number): void {
+  #passedOn(words: Uint32Array, at: number): void {
     if (words[at + ResultWord.status] !== InternalStatus.crossing_opened) return;
     const channel = this.#channelOf(words[at + ResultWord.unit]!, true);
     if (safeIntegerAt(words, at + ResultWord.sequence) > channel.openedThrough)
@@ -226,7 +226,7 @@ export class Crossings {
     if (place < 0) throw new Error(`unit ${this.#unit}: a crossing was opened but is not open`);
     const rows = machine.openRows.pageOf(place);
     const row = machine.openRows.offsetOf(place);
-    const isChains = isMember(kindOf(rows, row)) && !this.#isLoneResolution(rows, row);
+    const isChains = isChainMember(crossingKindOf(rows, row)) && !this.#isLoneResolution(rows, row);
     const channel = this.#channelOf(farUnit, isChains);
     const last = channel.toSend.at(-1);
     if (last !== undefined && (isChains ? channel.isLinked : last.length < DECIDE_ITEMS_MAX)) {
@@ -241,10 +241,10 @@ export class Crossings {
    * once, so it may share a sub-batch with single transfers.
    */
   #isLoneResolution(rows: Uint32Array, row: number): boolean {
-    const isChain = kindOf(rows, row) === CrossingKind.chain;
+    const isChain = crossingKindOf(rows, row) === CrossingKind.chain;
     const isLast = isChain && (rows[row + CODE_AND_FLAGS]! & LINKED) === 0;
     if (!isLast || !resolves(rows, row + OpenRowWord.record)) return false;
-    if ((openFlagsOf(rows, row) & OpenFlag.doomed) !== 0) return false;
+    if ((openFlagsOf(rows, row) & OpenFlag.confirming) !== 0) return false;
     return !this.#channelOf(rows[row + OpenRowWord.farUnit]!, true).isLinked;
   }
 
@@ -287,11 +287,11 @@ export class Crossings {
     const stride = results.length / sequences.length;
     for (let i = 0, at = 0; i < sequences.length; i += 1, at += stride) {
       const status = results[at + ResultWord.status]!;
-      if (status === InternalStatus.in_flight) this.#askAgain.push([farUnit, sequences[i]!]);
+      if (status === InternalStatus.in_flight) this.#retries.push([farUnit, sequences[i]!]);
       else if (status !== InternalStatus.decision_forgotten) {
-        const told = results[at + ResultWord.flags]!;
-        const isGuess = (told & ResultFlag.amount) !== 0 && status !== CREATED;
-        if ((told & ResultFlag.creditBalances) === 0 && !isGuess) continue;
+        const flags = results[at + ResultWord.flags]!;
+        const isGuess = (flags & ResultFlag.amount) !== 0 && status !== CREATED;
+        if ((flags & ResultFlag.creditBalances) === 0 && !isGuess) continue;
         this.#farResults.set(`${farUnit} ${sequences[i]}`, results.slice(at, at + stride));
       }
     }

@@ -1,5 +1,5 @@
 import type { Entry } from '../../../consensus/types.ts';
-import type { Results } from '../../../ledger/machine/machine.ts';
+import type { EntryResults } from '../../../ledger/machine/machine.ts';
 import type { Books } from '../books/books.ts';
 import type { Clock } from '../clock.ts';
 import type { LogLine } from '../log-line.ts';
@@ -21,7 +21,7 @@ export interface UnitEnvironment {
    * Observes each applied entry, for the simulator's checkers. `results` is null if the entry is no
    * command, and is valid only during the call.
    */
-  applied?(unit: number, entry: Entry, results: Results | null): void;
+  applied?(unit: number, entry: Entry, results: EntryResults | null): void;
   /** Reports the time from proposing to applying an entry that this server proposed as leader. */
   committed?(tookMs: number): void;
   /**

@@ -14,7 +14,7 @@ export class HorizonProposer {
   readonly #state: { readonly machine: Machine };
   readonly #proposals: Proposals;
   readonly #wanted: () => ClusterHorizon | null;
-  #known: ClusterHorizon | null = null;
+  #cached: ClusterHorizon | null = null;
   #part: Horizon | null = null;
   #isUnderWay = false;
 
@@ -34,8 +34,8 @@ export class HorizonProposer {
     const wanted = this.#wanted();
     const { epoch, horizon } = this.#state.machine;
     if (wanted === null || this.#isUnderWay || wanted.epoch <= (horizon?.epoch ?? 0)) return false;
-    if (wanted !== this.#known)
-      [this.#known, this.#part] = [wanted, horizonOfUnit(wanted, this.#unit)];
+    if (wanted !== this.#cached)
+      [this.#cached, this.#part] = [wanted, horizonOfUnit(wanted, this.#unit)];
     return wanted.epoch <= epoch && this.#part!.follows(horizon);
   }
 

@@ -15,7 +15,7 @@ function proposedRules(ruleVersion: number, current: number): number[] {
   const machine: Partial<Machine> = {
     ...{ ruleVersion, initialised: true, lastTimestamp: 1n, nextDeadline: null, dirtyBytes: 0 },
     index: 0,
-    marked: { index: 0, a: 0, b: 0 },
+    digestSample: { index: 0, a: 0, b: 0 },
     openCrossings: () => new Uint32Array(0),
     progress: { lastSequences: () => new Map() } as unknown as Machine['progress'],
   };

@@ -2,15 +2,20 @@ import { prioritiesSubBatch } from '../../../ledger/entry-builder.ts';
 import { OPEN_ROW_WORDS, OpenRowWord } from '../../../ledger/layout.ts';
 import type { Machine } from '../../../ledger/machine/machine.ts';
 import { EXCLUSIVE, olderBy, TICKET_NS, ticketAt } from '../../../ledger/state/priorities.ts';
-import { TURN_MS_MAX, TURN_MS_MIN, TURNS_MAX, TURNS_STALLED_MS } from '../limits.ts';
+import {
+  PRIORITIES_MAX,
+  PRIORITY_MS_MAX,
+  PRIORITY_MS_MIN,
+  PRIORITY_STALLED_MS,
+} from '../limits.ts';
 import { safeIntegerAt, u64At } from '../words.ts';
 
 const NS_PER_MS = 1_000_000;
-const STALLED_NS = BigInt(TURNS_STALLED_MS * NS_PER_MS);
+const STALLED_NS = BigInt(PRIORITY_STALLED_MS * NS_PER_MS);
 
-interface Given {
+interface Grant {
   /** The request's ticket (its age), possibly with the bit EXCLUSIVE. */
-  readonly turn: number;
+  readonly priority: number;
   /** Time (ns) at which the priority lapses, unless its request claims it again. */
   readonly untilNs: bigint;
 }
@@ -22,11 +27,11 @@ interface Given {
  */
 export class PriorityGrants {
   /** The priorities in force, by account handle. */
-  readonly #given = new Map<number, Given>();
+  readonly #grants = new Map<number, Grant>();
   readonly #stalled = new StalledAccounts();
 
   clear(): void {
-    this.#given.clear();
+    this.#grants.clear();
     this.#stalled.clear();
   }
 
@@ -35,18 +40,22 @@ export class PriorityGrants {
    * gives each claimed account to its oldest claimant.
    */
   applied({ priorities: { served, claims }, lastTimestamp }: Machine): void {
-    for (const account of served) this.#given.delete(account);
-    for (const [account, turn] of claims) {
-      const held = this.#given.get(account)?.turn;
-      if (held === undefined ? this.#given.size >= TURNS_MAX : olderBy(held, turn) > 0) continue;
+    for (const account of served) this.#grants.delete(account);
+    for (const [account, priority] of claims) {
+      const held = this.#grants.get(account)?.priority;
+      if (held === undefined ? this.#grants.size >= PRIORITIES_MAX : olderBy(held, priority) > 0)
+        continue;
       const now = ticketAt(Number(lastTimestamp & 0xffff_ffffn), Number(lastTimestamp >> 32n));
-      const waitedNs = olderBy(turn, now) * TICKET_NS;
+      const waitedNs = olderBy(priority, now) * TICKET_NS;
       const lastsNs = Math.min(
-        Math.max(waitedNs, TURN_MS_MIN * NS_PER_MS),
-        TURN_MS_MAX * NS_PER_MS,
+        Math.max(waitedNs, PRIORITY_MS_MIN * NS_PER_MS),
+        PRIORITY_MS_MAX * NS_PER_MS,
       );
-      const kept = held !== undefined && olderBy(held, turn) === 0 ? held & EXCLUSIVE : 0;
-      this.#given.set(account, { turn: turn | kept, untilNs: lastTimestamp + BigInt(lastsNs) });
+      const kept = held !== undefined && olderBy(held, priority) === 0 ? held & EXCLUSIVE : 0;
+      this.#grants.set(account, {
+        priority: priority | kept,
+        untilNs: lastTimestamp + BigInt(lastsNs),
+      });
     }
   }
 
@@ -55,12 +64,12 @@ export class PriorityGrants {
    * null if none is in force. Drops lapsed grants.
    */
   subBatch(machine: Machine, nowNs: bigint): Uint32Array | null {
-    if (this.#given.size === 0 && this.#stalled.isEmpty) return null;
+    if (this.#grants.size === 0 && this.#stalled.isEmpty) return null;
     this.#stalled.update(machine, nowNs);
     const items: number[] = [];
-    for (const [account, { turn, untilNs }] of this.#given) {
-      if (untilNs < nowNs || this.#stalled.has(account)) this.#given.delete(account);
-      else items.push(account, turn);
+    for (const [account, { priority, untilNs }] of this.#grants) {
+      if (untilNs < nowNs || this.#stalled.has(account)) this.#grants.delete(account);
+      else items.push(account, priority);
     }
     return items.length === 0 ? null : prioritiesSubBatch(items);
   }

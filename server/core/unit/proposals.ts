@@ -7,7 +7,7 @@ import {
   SubBatchWord,
   WORD_BYTES,
 } from '../../../ledger/layout.ts';
-import type { Results } from '../../../ledger/machine/machine.ts';
+import type { EntryResults } from '../../../ledger/machine/machine.ts';
 import { ReplyOutcome } from '../peers/messages.ts';
 import { AwaitedCrossings, NO_RESULTS, type ProposalDone } from './awaited-crossings.ts';
 import type { UnansweredRequest } from './unanswered-requests.ts';
@@ -149,7 +149,7 @@ export class Proposals {
    * or when its cross-unit transfers are complete, and returns the monotonic time of the proposal.
    * Otherwise returns null.
    */
-  applied(index: number, term: number, results: Results): number | null {
+  applied(index: number, term: number, results: EntryResults): number | null {
     const entry = this.#entries[0];
     if (entry === undefined || entry.index > index) return null;
     if (entry.index !== index || entry.term !== term) {
@@ -199,7 +199,7 @@ export class Proposals {
  * Returns the number of words that an entry's results use. They are contiguous, so that is the end
  * of the last sub-batch.
  */
-function endOf({ subBatches }: Results): number {
+function endOf({ subBatches }: EntryResults): number {
   const last = subBatches.at(-1);
   return last === undefined ? 0 : last.offset + last.count * last.stride;
 }

@@ -10,7 +10,7 @@ import {
 import { KEYS_WORDS, RECORD_WORDS, SLOT_COUNT, SubBatchWord } from '../../../ledger/layout.ts';
 import { READ_ROWS_MAX } from '../limits.ts';
 import { RequestKind, type RequestMessage } from '../peers/messages.ts';
-import { ConsistentStep, headOf } from '../reads/consistent-reads.ts';
+import { ConsistentStep, headerOf } from '../reads/consistent-reads.ts';
 import { packAccountQuery } from '../reads/filter.ts';
 import { ALL } from '../reads/testing/query.ts';
 import { joinWords } from '../words.ts';
@@ -85,12 +85,12 @@ describe('requestProblem', () => {
       problem(RequestKind.consistent, new Uint8Array(Uint32Array.from(words).buffer));
     const { check, mark, read } = ConsistentStep;
     const readOf = (kind: number, runsWords: number) => [read, 0, 0, 0, 0, 0, kind, runsWords];
-    expect(step(...headOf(mark))).toBeNull();
-    expect(step(...headOf(check), 1, 0, 0, 0)).toBeNull();
+    expect(step(...headerOf(mark))).toBeNull();
+    expect(step(...headerOf(check), 1, 0, 0, 0)).toBeNull();
     expect(step(...readOf(RequestKind.lookupAccounts, 1), 9, 1, 0, 0, 0)).toBeNull();
     expect(step(mark)).toContain('no step');
-    expect(step(...headOf(9))).toContain('unknown');
-    expect(step(...headOf(check), 1)).toContain('no list of ids');
+    expect(step(...headerOf(9))).toContain('unknown');
+    expect(step(...headerOf(check), 1)).toContain('no list of ids');
     expect(step(...readOf(RequestKind.accountTransfers, 0xffff_ffff))).toContain('no filter');
     expect(step(...readOf(RequestKind.propose, 0))).toContain('no kind');
   });

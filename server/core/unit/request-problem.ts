@@ -63,27 +63,27 @@ export function requestProblem(unit: number, { kind, body }: RequestMessage): st
   }
 }
 
-function proposalProblem(unit: number, words: Uint32Array, isBundle: boolean): string | null {
+function proposalProblem(unit: number, words: Uint32Array, isCoalesced: boolean): string | null {
   let subBatches: Uint32Array[];
   try {
     subBatches = splitSubBatches(words);
   } catch (error) {
     return (error as RangeError).message;
   }
-  if (isBundle && subBatches.length > 1) return 'a bundle has several sub-batches';
+  if (isCoalesced && subBatches.length > 1) return 'a bundle has several sub-batches';
   for (const subBatch of subBatches) {
     const problem = subBatchProblem(subBatch);
     if (problem !== null) return problem;
     const kind = subBatch[SubBatchWord.kindAndFlags]! & 0xffff;
     // Only the unit's own leader may propose the other kinds.
-    const isAsked =
+    const isAllowed =
       kind === SubBatchKind.createAccounts ||
       kind === SubBatchKind.createTransfers ||
       kind === SubBatchKind.seal ||
       kind === SubBatchKind.keys ||
       kind === SubBatchKind.eraseNotes ||
       (kind === SubBatchKind.decide && subBatch[SubBatchWord.unit] !== unit);
-    if (!isAsked) return `a sub-batch of kind ${kind} is not a peer's to propose`;
+    if (!isAllowed) return `a sub-batch of kind ${kind} is not a peer's to propose`;
   }
   return null;
 }

@@ -15,15 +15,15 @@ import {
   Body,
   BYTES,
   BYTES_FIELDS,
-  ENTRY_NUMBERS,
   ENTRY_PAYLOAD,
+  ENTRY_VARINTS,
   ENVELOPE_BEATS,
   ENVELOPE_MEMORY,
   ENVELOPE_RULES,
   FRAME_MESSAGES,
   Memory,
-  NUMBERS,
   VARINT,
+  VARINT_COUNTS,
 } from './frame-fields.ts';
 import { MESSAGE_BYTES_MAX } from './limits.ts';
 
@@ -97,7 +97,7 @@ export class FrameDecoder {
     }
     if (body === Body.envelope) return this.#envelope(reader, end);
     if (body === Body.relay) return this.#relay(reader, end, unit);
-    const f = this.#fields(reader, end, NUMBERS[body]!, BYTES_FIELDS[body] ?? 0);
+    const f = this.#fields(reader, end, VARINT_COUNTS[body]!, BYTES_FIELDS[body] ?? 0);
     if (body === Body.request) {
       return { type: 'request', unit, kind: f[1]!, epoch: f[2]!, ref: f[3]!, body: this.#bytes };
     }
@@ -188,7 +188,7 @@ export class FrameDecoder {
 
   #envelope(reader: Reader, end: number): EnvelopeMessage {
     const lists: [number[], number[]] = [[], []];
-    const f = this.#fields(reader, end, NUMBERS[Body.envelope]!, 0, undefined, lists);
+    const f = this.#fields(reader, end, VARINT_COUNTS[Body.envelope]!, 0, undefined, lists);
     const [, epoch, sentUs, echoUs, wallMs, logEnd, isUnhealthy, stoodMs] = f as [
       0,
       number,
@@ -222,7 +222,7 @@ export class FrameDecoder {
 
   #append(reader: Reader, end: number, term: number): Append {
     const entries: Entry[] = [];
-    const f = this.#fields(reader, end, NUMBERS[Body.append]!, 0, entries);
+    const f = this.#fields(reader, end, VARINT_COUNTS[Body.append]!, 0, entries);
     const [, prevIndex, prevTerm, commit] = f as [0, number, number, number];
     const from = this.#from;
     const to = this.#to;
@@ -257,7 +257,7 @@ export class FrameDecoder {
         this.#bytes = this.#arena.copy(frameOf(reader), reader.pos, bytesEnd);
         reader.pos = bytesEnd;
       } else if (tag === ((APPEND_ENTRIES << 3) | BYTES) && entries !== undefined) {
-        const f = this.#fields(reader, endOf(reader, end), ENTRY_NUMBERS, ENTRY_PAYLOAD);
+        const f = this.#fields(reader, endOf(reader, end), ENTRY_VARINTS, ENTRY_PAYLOAD);
         entries.push({ term: f[1]!, index: f[2]!, kind: f[3]!, payload: this.#bytes });
       } else if (lists !== undefined && (tag & 7) === BYTES && field >= ENVELOPE_BEATS) {
         const list = lists[field - ENVELOPE_BEATS];

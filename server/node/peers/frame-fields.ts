@@ -29,10 +29,10 @@ export const Body = {
  * How many leading fields of each message type are varints, indexed by the type's field number in
  * `PeerMessage`.
  */
-export const NUMBERS: readonly number[] = [
+export const VARINT_COUNTS: readonly number[] = [
   0, 0, 0, 3, 2, 1, 3, 1, 3, 4, 7, 0, 0, 1, 2, 5, 2, 2, 2, 5,
 ];
-export const ENTRY_NUMBERS = 3;
+export const ENTRY_VARINTS = 3;
 
 export const VARINT = 0;
 export const BYTES = 2;

@@ -29,7 +29,7 @@ it.each([
 
 function readCompressed(bytes: Uint8Array): string | Uint8Array[] {
   const reader = new MessageReader();
-  reader.takesCompressed = true;
+  reader.acceptsCompressed = true;
   const read: Uint8Array[] = [];
   return reader.push(Buffer.from(bytes), (message) => read.push(Uint8Array.from(message))) ?? read;
 }

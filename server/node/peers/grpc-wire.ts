@@ -13,7 +13,7 @@ export const PREFIX_BYTES = 5;
 const COMPRESSED = 1;
 
 /** The gRPC status with which a peer stream ended. */
-export interface LaneEnd {
+export interface StreamEnd {
   readonly code: number;
   readonly details: string;
   /**
@@ -41,10 +41,10 @@ export function prefixed(message: Uint8Array): Uint8Array {
  * Compresses a length-prefixed message with LZ4. Returns it unchanged if that wouldn't make it
  * shorter.
  */
-export function compressed(plain: Uint8Array): Uint8Array {
-  const message = Buffer.from(plain.buffer, plain.byteOffset, plain.length).subarray(PREFIX_BYTES);
+export function compressed(raw: Uint8Array): Uint8Array {
+  const message = Buffer.from(raw.buffer, raw.byteOffset, raw.length).subarray(PREFIX_BYTES);
   const block = compressSync(message);
-  if (block.length >= message.length) return plain;
+  if (block.length >= message.length) return raw;
   const bytes = prefixed(block);
   bytes[0] = COMPRESSED;
   return bytes;
@@ -64,11 +64,11 @@ export class MessageReader {
    * Whether compressed messages are accepted. `bytesMax` then limits both the compressed and the
    * uncompressed size.
    */
-  takesCompressed = false;
+  acceptsCompressed = false;
   readonly #prefix = Buffer.alloc(PREFIX_BYTES);
   #prefixBytes = 0;
-  #parts = Buffer.alloc(0);
-  #partsBytes = 0;
+  #partial = Buffer.alloc(0);
+  #partialBytes = 0;
 
   /**
    * Consumes a chunk, and calls `take` for each message that it completes. Returns null, or the
@@ -81,26 +81,26 @@ export class MessageReader {
         if (at === chunk.length) return null;
         this.#prefix[this.#prefixBytes++] = chunk[at++]!;
       }
-      const isCompressed = this.takesCompressed && this.#prefix[0] === COMPRESSED;
+      const isCompressed = this.acceptsCompressed && this.#prefix[0] === COMPRESSED;
       if (this.#prefix[0] !== 0 && !isCompressed) return 'a message is compressed';
       const length = this.#prefix.readUInt32BE(1);
       if (length > this.bytesMax) return `a message of ${length} bytes: at most ${this.bytesMax}`;
-      const part = chunk.subarray(at, at + length - this.#partsBytes);
+      const part = chunk.subarray(at, at + length - this.#partialBytes);
       at += part.length;
       const message = part.length === length ? part : this.#gather(part, length);
       if (message === null) return null;
       this.#prefixBytes = 0;
-      this.#partsBytes = 0;
-      const plain = isCompressed ? decompress(message, this.bytesMax) : message;
-      if (plain === null) return `a message is not an lz4 block of at most ${this.bytesMax} bytes`;
-      take(plain);
+      this.#partialBytes = 0;
+      const raw = isCompressed ? decompress(message, this.bytesMax) : message;
+      if (raw === null) return `a message is not an lz4 block of at most ${this.bytesMax} bytes`;
+      take(raw);
     }
     return null;
   }
 
   #gather(part: Buffer, length: number): Buffer | null {
-    if (this.#parts.length < length) this.#parts = Buffer.allocUnsafeSlow(length);
-    this.#partsBytes += part.copy(this.#parts, this.#partsBytes);
-    return this.#partsBytes < length ? null : this.#parts.subarray(0, length);
+    if (this.#partial.length < length) this.#partial = Buffer.allocUnsafeSlow(length);
+    this.#partialBytes += part.copy(this.#partial, this.#partialBytes);
+    return this.#partialBytes < length ? null : this.#partial.subarray(0, length);
   }
 }

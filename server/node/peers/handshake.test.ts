@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { laneEndOf } from './grpc-carrier.ts';
+import { streamEndOf } from './grpc-transport.ts';
 import {
   commonVersion,
   decodeHello,
-  decodeLaneEnd,
+  decodeStreamEnd,
   encodeHello,
-  encodeLaneEnd,
+  encodeStreamEnd,
   encodeWelcome,
   type Hello,
   saysOtherDisk,
@@ -24,7 +24,7 @@ describe('two servers speak', () => {
 
 describe('a server exits if a peer knows it with another disk', () => {
   const saying = (details: string, trailers: Record<string, string> = {}) =>
-    laneEndOf({ 'grpc-status': '9', 'grpc-message': encodeURI(details), ...trailers })!;
+    streamEndOf({ 'grpc-status': '9', 'grpc-message': encodeURI(details), ...trailers })!;
 
   it.each([
     ['and says so by its trailer', saying('why', { 'evenkeel-other-disk': '1' }), true],
@@ -57,11 +57,13 @@ describe('the final status of the bare transport', () => {
   const end = { code: 9, details: 'größer', isOtherDisk: true };
 
   it('is read as it was written', () => {
-    expect(decodeLaneEnd(encodeLaneEnd(end))).toEqual(end);
+    expect(decodeStreamEnd(encodeStreamEnd(end))).toEqual(end);
   });
 
   it('is not seen in a welcome, nor in a reply that is cut short', () => {
-    expect(decodeLaneEnd(encodeWelcome({ serverId: 1, epoch: 2, protocolVersion: 3 }))).toBe(null);
-    expect(decodeLaneEnd(encodeLaneEnd(end).subarray(0, -1))).toBe(null);
+    expect(decodeStreamEnd(encodeWelcome({ serverId: 1, epoch: 2, protocolVersion: 3 }))).toBe(
+      null,
+    );
+    expect(decodeStreamEnd(encodeStreamEnd(end).subarray(0, -1))).toBe(null);
   });
 });

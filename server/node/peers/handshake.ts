@@ -2,10 +2,10 @@ import protobuf, { type Reader } from 'protobufjs/minimal.js';
 import type { ServerId } from '../../../consensus/types.ts';
 import type { Lane } from '../../core/peers/messages.ts';
 import type { VersionRange } from '../../core/release.ts';
-import type { Place } from '../../system/net/emulation.ts';
-import { DETAILS_CHARS_MAX } from '../../system/net/plain-statuses.ts';
+import type { LinkServer } from '../../system/net/emulation.ts';
+import { DETAILS_CHARS_MAX } from '../../system/net/sanitize-statuses.ts';
 import { shortLine } from '../../system/text/plain-text.ts';
-import type { LaneEnd } from './grpc-wire.ts';
+import type { StreamEnd } from './grpc-wire.ts';
 
 /** The first frame of a peer stream, in which the connecting server identifies itself. */
 export interface Hello {
@@ -55,7 +55,7 @@ export interface HelloRules {
    */
   readonly founders: readonly ServerId[];
   /** Returns a known peer's id and zone, or undefined for an unknown id. */
-  peerOf(id: ServerId): Place | undefined;
+  peerOf(id: ServerId): LinkServer | undefined;
   /**
    * Returns a refusal if the peer comes with another disk or a shorter log than before, or its disk
    * can't be recorded. Null means accepted.
@@ -78,12 +78,12 @@ export interface HelloRefusal {
  */
 const OTHER_DISK = 'other disk';
 
-export function otherDisk(text: string): HelloRefusal {
+export function otherDiskRefusal(text: string): HelloRefusal {
   return { text: `${OTHER_DISK}: ${text}`, isOtherDisk: true };
 }
 
 /** Whether a stream ended because the peer knows this server with another disk or a longer log. */
-export function saysOtherDisk({ isOtherDisk, details }: LaneEnd): boolean {
+export function saysOtherDisk({ isOtherDisk, details }: StreamEnd): boolean {
   return isOtherDisk === true || details.startsWith(OTHER_DISK);
 }
 
@@ -102,8 +102,8 @@ function rangeText({ min, max }: VersionRange): string {
 }
 
 /** Validates a peer's handshake. Returns why it is refused, or null if it is accepted. */
-export function refusalOf(hello: Hello, rules: HelloRules): HelloRefusal | null {
-  const text = placeRefusal(hello, rules);
+export function helloRefusal(hello: Hello, rules: HelloRules): HelloRefusal | null {
+  const text = identityRefusal(hello, rules);
   // The disk is checked last, because that check records the disk of a new peer.
   return text === null ? rules.diskRefusal(hello) : { text };
 }
@@ -112,7 +112,7 @@ export function refusalOf(hello: Hello, rules: HelloRules): HelloRefusal | null 
  * Checks the handshake's cluster id, protocol versions, server id, founders and zone. Returns why
  * it is refused, or null.
  */
-function placeRefusal(hello: Hello, rules: HelloRules): string | null {
+function identityRefusal(hello: Hello, rules: HelloRules): string | null {
   if (hello.clusterId !== rules.clusterId) {
     return `other cluster: this is ${rules.clusterId}, the caller belongs to ${hello.clusterId}`;
   }
@@ -182,7 +182,7 @@ export function decodeHello(frame: Uint8Array): Hello {
   let min = 0;
   let max = 0;
   const optional: { notice?: string; ruleVersion?: number } = {};
-  readOnly(frame, (field, reader) => {
+  readSoleMessage(frame, (field, reader) => {
     if (field === 10) hello.clusterId = reader.string();
     else if (field === 16) hello.serverId = reader.uint32();
     else if (field === 26) hello.zone = reader.string();
@@ -214,7 +214,7 @@ export function encodeWelcome(welcome: Welcome): Uint8Array {
 
 export function decodeWelcome(frame: Uint8Array): Welcome {
   const welcome = { serverId: 0, epoch: 0, protocolVersion: 0 };
-  readOnly(frame, (field, reader) => {
+  readSoleMessage(frame, (field, reader) => {
     if (field === 8) welcome.serverId = reader.uint32();
     else if (field === 16) welcome.epoch = Number(reader.uint64());
     else if (field === 24) welcome.protocolVersion = reader.uint32();
@@ -225,7 +225,7 @@ export function decodeWelcome(frame: Uint8Array): Welcome {
 
 const END_TAG = 18;
 
-export function encodeLaneEnd({ code, details, isOtherDisk }: LaneEnd): Uint8Array {
+export function encodeStreamEnd({ code, details, isOtherDisk }: StreamEnd): Uint8Array {
   const writer = protobuf.Writer.create();
   writer.uint32(END_TAG).fork();
   writer.uint32(8).uint32(code);
@@ -238,7 +238,7 @@ export function encodeLaneEnd({ code, details, isOtherDisk }: LaneEnd): Uint8Arr
  * Decodes the final status that the bare TLS transport sends in place of gRPC trailers. Returns
  * null if the frame is anything else.
  */
-export function decodeLaneEnd(frame: Uint8Array): LaneEnd | null {
+export function decodeStreamEnd(frame: Uint8Array): StreamEnd | null {
   const end = { code: 0, details: '', isOtherDisk: false };
   const read = (field: number, reader: Reader) => {
     if (field === 8) end.code = reader.uint32();
@@ -247,7 +247,7 @@ export function decodeLaneEnd(frame: Uint8Array): LaneEnd | null {
     else reader.skipType(field & 7);
   };
   try {
-    readOnly(frame, read, END_TAG);
+    readSoleMessage(frame, read, END_TAG);
   } catch {
     return null;
   }
@@ -258,7 +258,11 @@ export function decodeLaneEnd(frame: Uint8Array): LaneEnd | null {
  * Reads a frame that consists of one embedded message with this `tag` (by default field 1). Calls
  * `read` with the tag of each of its fields. Throws for any other frame.
  */
-function readOnly(frame: Uint8Array, read: (tag: number, reader: Reader) => void, tag = 10): void {
+function readSoleMessage(
+  frame: Uint8Array,
+  read: (tag: number, reader: Reader) => void,
+  tag = 10,
+): void {
   const reader = protobuf.Reader.create(frame);
   if (reader.pos >= reader.len || reader.uint32() !== tag) throw new Error('no handshake');
   const length = reader.uint32();

@@ -1,10 +1,10 @@
 import { status } from '@grpc/grpc-js';
-import type { AnsweringCarrier } from './carrier.ts';
-import { type LaneEnd, MessageReader, prefixed } from './grpc-wire.ts';
+import { MessageReader, prefixed, type StreamEnd } from './grpc-wire.ts';
 import { GRPC_MESSAGE_BYTES_MAX } from './limits.ts';
+import type { ReceiverTransport } from './transport.ts';
 
 /** The remote end of a connection to the peer port. */
-export interface Caller {
+export interface RemoteEnd {
   readonly address: string;
   /**
    * Returns why the remote end may not act as the server with this certificate name, or null if it
@@ -20,24 +20,24 @@ export interface Caller {
 
 /** The receiving end of a peer stream, from its handshake until it ends. */
 export class IncomingCall {
-  readonly caller: Caller;
+  readonly caller: RemoteEnd;
   /**
    * Called for each message until the call ends. It must not retain the message, whose buffer is
    * reused.
    */
   onMessage: (message: Uint8Array) => void = () => {};
-  readonly #carrier: AnsweringCarrier;
+  readonly #transport: ReceiverTransport;
   readonly #reader = new MessageReader();
   #release = () => {};
   #isOver = false;
 
-  constructor(carrier: AnsweringCarrier, caller: Caller) {
+  constructor(transport: ReceiverTransport, caller: RemoteEnd) {
     this.caller = caller;
-    this.#carrier = carrier;
+    this.#transport = transport;
     const take = (message: Uint8Array) => {
       if (!this.#isOver) this.onMessage(message);
     };
-    carrier.listen({
+    transport.listen({
       onData: (chunk) => {
         const details = this.#isOver ? null : this.#reader.push(chunk, take);
         if (details !== null) this.end({ code: status.INVALID_ARGUMENT, details });
@@ -58,14 +58,14 @@ export class IncomingCall {
     if (this.#isOver) return;
     this.#release = this.caller.keep();
     this.#reader.bytesMax = GRPC_MESSAGE_BYTES_MAX;
-    this.#reader.takesCompressed = true;
-    this.#carrier.welcome(prefixed(reply));
+    this.#reader.acceptsCompressed = true;
+    this.#transport.welcome(prefixed(reply));
   }
 
-  end(end: LaneEnd): void {
+  end(end: StreamEnd): void {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#release();
-    this.#carrier.end(end);
+    this.#transport.end(end);
   }
 }

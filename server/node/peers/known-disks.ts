@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import type { ServerId } from '../../../consensus/types.ts';
 import type { LogLine } from '../../core/log-line.ts';
-import { writeWhole } from '../../system/files/whole-file.ts';
-import { type HelloRefusal, otherDisk } from './handshake.ts';
-import { readPeerNotes, withChecksum } from './peer-notes.ts';
+import { writeAtomic } from '../../system/files/atomic-file.ts';
+import { type HelloRefusal, otherDiskRefusal } from './handshake.ts';
+import { readPeerRecords, withChecksum } from './peer-records.ts';
 
 const FILE = 'peer-disks.json';
 
@@ -35,7 +35,7 @@ export class KnownDisks {
    */
   constructor(folder: string, log: LogLine) {
     this.#folder = folder;
-    this.#disks = readPeerNotes(join(folder, FILE), DISK, log);
+    this.#disks = readPeerRecords(join(folder, FILE), DISK, log);
     try {
       // Rewrite the file, because an earlier release wrote it without a checksum.
       if (this.#disks.size > 0) this.#write(Object.fromEntries(this.#disks));
@@ -49,11 +49,11 @@ export class KnownDisks {
    * is durably recorded first, and the peer is refused if that fails.
    */
   refusalOf(peer: ServerId, disk: string): HelloRefusal | null {
-    const known = this.#disks.get(`${peer}`);
-    if (known === disk) return null;
-    if (known !== undefined)
-      return otherDisk(
-        `server ${peer} came with disk ${known} before and has ${disk} now; its votes and acknowledged entries are lost. Run 'evenkeel member replace ${peer}' on its machine to add it under a new id`,
+    const recorded = this.#disks.get(`${peer}`);
+    if (recorded === disk) return null;
+    if (recorded !== undefined)
+      return otherDiskRefusal(
+        `server ${peer} came with disk ${recorded} before and has ${disk} now; its votes and acknowledged entries are lost. Run 'evenkeel member replace ${peer}' on its machine to add it under a new id`,
       );
     if (disk === '') return { text: `no disk: server ${peer} does not say which one it has` };
     try {
@@ -70,6 +70,6 @@ export class KnownDisks {
 
   #write(disks: Record<string, string>): void {
     const asDisk = (checksum: number): string => `${checksum}`.padStart(32, '0');
-    writeWhole(this.#folder, FILE, withChecksum(disks, asDisk));
+    writeAtomic(this.#folder, FILE, withChecksum(disks, asDisk));
   }
 }

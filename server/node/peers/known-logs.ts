@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import type { ServerId } from '../../../consensus/types.ts';
 import type { LogLine } from '../../core/log-line.ts';
-import { readPeerNotes, withChecksum } from './peer-notes.ts';
+import { readPeerRecords, withChecksum } from './peer-records.ts';
 
 const FILE = 'peer-logs.json';
 
@@ -23,7 +23,7 @@ export class KnownLogs {
   /** Loads the recorded log positions. Throws `data_folder_foreign` if the file is unreadable. */
   constructor(folder: string, log: LogLine) {
     this.#folder = folder;
-    this.#ends = readPeerNotes(join(folder, FILE), z.int().min(0), log);
+    this.#ends = readPeerRecords(join(folder, FILE), z.int().min(0), log);
   }
 
   /**
@@ -39,7 +39,7 @@ export class KnownLogs {
    * Records the log positions that peers have reported, and writes the file in the background,
    * because the sync is slow. A failed write is retried by the next call.
    */
-  note(peers: readonly { readonly server: ServerId; readonly logEnd: number }[]): Promise<void> {
+  record(peers: readonly { readonly server: ServerId; readonly logEnd: number }[]): Promise<void> {
     for (const { server, logEnd } of peers) this.#ends.set(`${server}`, logEnd);
     this.#writing = this.#writing.then(() => this.#write()).catch(() => {});
     return this.#writing;

@@ -20,9 +20,9 @@ export const HELLO_BYTES_MAX = 16 << 10;
 /**
  * Maximum connections to the peer port that carry no accepted stream. One more closes the oldest.
  */
-export const STRANGERS_MAX = 256;
+export const UNIDENTIFIED_MAX = 256;
 /** How long a connection to the peer port may stay open without an accepted stream. */
-export const STRANGER_MS_MAX = 5_000;
+export const UNIDENTIFIED_MS_MAX = 5_000;
 /** Maximum concurrent HTTP/2 streams on one connection to the peer port. A server needs only 1. */
 export const CALLS_PER_CONNECTION_MAX = 4;
 /**
@@ -83,7 +83,7 @@ export const WELCOME_MS_MAX = 2_000;
  */
 export const KEEPALIVE_MS = 5_000;
 /** Interval of the keepalive messages that each end sends on the bare TLS transport. */
-export const BEAT_MS = 2_500;
+export const KEEPALIVE_BEAT_MS = 2_500;
 /**
  * Keepalive intervals without incoming data that the bare TLS transport tolerates. It closes the
  * connection at the next.
@@ -107,4 +107,4 @@ export const ARENA_SHARED_BYTES_MAX = 32 << 10;
 export const ARENA_CHUNK_BYTES = 64 << 10;
 
 /** Maximum open incoming calls per peer and traffic class. One more ends the oldest. */
-export const LANE_CALLS_MAX = 4;
+export const STREAM_CALLS_MAX = 4;

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { type Link, PLAIN_LINK } from '../../system/net/emulation.ts';
+import { type EmulatedLink, PERFECT_LINK } from '../../system/net/emulation.ts';
 import { LinkQueue } from './link-queue.ts';
 
 const ALL = Number.POSITIVE_INFINITY;
-const link = (changes: Partial<Link>): Link => ({ ...PLAIN_LINK, ...changes });
+const link = (changes: Partial<EmulatedLink>): EmulatedLink => ({ ...PERFECT_LINK, ...changes });
 const queue = (bytesMax = ALL, random = () => 0) => new LinkQueue<string>({ bytesMax, random });
 
 describe('a delayed link', () => {
@@ -73,8 +73,8 @@ describe('a cut link', () => {
     q.push('a', 1, 0, link({ delayMs: 10 }));
     q.push('b', 1, 0, cut);
     expect(q.take(5, cut, ALL)).toEqual([]);
-    q.push('c', 1, 6, PLAIN_LINK);
-    expect(q.take(20, PLAIN_LINK, ALL)).toEqual(['c']);
+    q.push('c', 1, 6, PERFECT_LINK);
+    expect(q.take(20, PERFECT_LINK, ALL)).toEqual(['c']);
     expect(q.vanished).toBe(2);
     expect(q.bytes).toBe(0);
   });
@@ -85,11 +85,11 @@ describe('a black hole', () => {
 
   test('passes nothing while it lasts and everything, in order, when it ends', () => {
     const q = queue();
-    q.push('a', 1, 0, PLAIN_LINK);
+    q.push('a', 1, 0, PERFECT_LINK);
     q.push('b', 1, 1, hole);
     expect(q.take(1_000, hole, ALL)).toEqual([]);
     expect(q.nextDueMs(hole)).toBeNull();
-    expect(q.take(1_000, PLAIN_LINK, ALL)).toEqual(['a', 'b']);
+    expect(q.take(1_000, PERFECT_LINK, ALL)).toEqual(['a', 'b']);
     expect(q.vanished).toBe(0);
   });
 
@@ -97,7 +97,7 @@ describe('a black hole', () => {
     const q = queue(10);
     for (let i = 0; i < 1_000; i += 1) q.push(`${i}`, 3, i, hole);
     expect(q.bytes).toBeLessThanOrEqual(10);
-    expect(q.take(ALL, PLAIN_LINK, ALL)).toEqual(['997', '998', '999']);
+    expect(q.take(ALL, PERFECT_LINK, ALL)).toEqual(['997', '998', '999']);
     expect(q.dropped).toBe(997);
   });
 });
@@ -105,11 +105,11 @@ describe('a black hole', () => {
 describe('the bounds', () => {
   test('drop the oldest first, but keep the newest however large', () => {
     const q = queue(100);
-    q.push('a', 60, 0, PLAIN_LINK);
-    q.push('b', 60, 0, PLAIN_LINK);
+    q.push('a', 60, 0, PERFECT_LINK);
+    q.push('b', 60, 0, PERFECT_LINK);
     expect([q.dropped, q.bytes]).toEqual([1, 60]);
-    q.push('c', 500, 0, PLAIN_LINK);
-    expect(q.take(0, PLAIN_LINK, ALL)).toEqual(['c']);
+    q.push('c', 500, 0, PERFECT_LINK);
+    expect(q.take(0, PERFECT_LINK, ALL)).toEqual(['c']);
     expect([q.dropped, q.bytes, q.size]).toEqual([2, 0, 0]);
   });
 
@@ -122,20 +122,20 @@ describe('the bounds', () => {
       ['d', 99],
       ['e', 1],
     ] as const) {
-      q.push(item, bytes, 0, PLAIN_LINK);
+      q.push(item, bytes, 0, PERFECT_LINK);
     }
-    expect(q.take(0, PLAIN_LINK, 10)).toEqual(['a', 'b']);
-    expect(q.take(0, PLAIN_LINK, 10)).toEqual(['c']);
-    expect(q.take(0, PLAIN_LINK, 10)).toEqual(['d']);
-    expect(q.take(0, PLAIN_LINK, 10)).toEqual(['e']);
+    expect(q.take(0, PERFECT_LINK, 10)).toEqual(['a', 'b']);
+    expect(q.take(0, PERFECT_LINK, 10)).toEqual(['c']);
+    expect(q.take(0, PERFECT_LINK, 10)).toEqual(['d']);
+    expect(q.take(0, PERFECT_LINK, 10)).toEqual(['e']);
   });
 
   test('of age drop what was pushed before', () => {
     const q = queue();
-    q.push('a', 1, 0, PLAIN_LINK);
-    q.push('b', 1, 10, PLAIN_LINK);
+    q.push('a', 1, 0, PERFECT_LINK);
+    q.push('b', 1, 10, PERFECT_LINK);
     q.dropBefore(10);
-    expect(q.take(10, PLAIN_LINK, ALL)).toEqual(['b']);
+    expect(q.take(10, PERFECT_LINK, ALL)).toEqual(['b']);
     expect(q.dropped).toBe(1);
   });
 });
@@ -164,7 +164,7 @@ test('whatever the links do, items come in order, none early, none twice, and no
         const earliestMs: number[] = [];
         const out: number[] = [];
         let nowMs = 0;
-        let current: Link = PLAIN_LINK;
+        let current: EmulatedLink = PERFECT_LINK;
         for (const { advanceMs, bytes, take, link: next, relink } of steps) {
           nowMs += advanceMs;
           if (relink) {

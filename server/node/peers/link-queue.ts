@@ -1,6 +1,6 @@
-import type { Link } from '../../system/net/emulation.ts';
+import type { EmulatedLink } from '../../system/net/emulation.ts';
 
-interface Waiting<T> {
+interface QueuedItem<T> {
   readonly item: T;
   readonly bytes: number;
   readonly pushedMs: number;
@@ -14,8 +14,8 @@ const PACKET_BYTES = 1_400;
  * Emulated TCP retransmission timeout. A lost packet is first resent after 2 round trips. If that
  * is lost too, the next try follows after this time, which doubles each time.
  */
-const REPEAT_MS_MIN = 200;
-const REPEATS_MAX = 6;
+const RETRANSMIT_MS_MIN = 200;
+const RETRANSMITS_MAX = 6;
 
 export interface LinkQueueOptions {
   /**
@@ -34,7 +34,7 @@ export interface LinkQueueOptions {
  */
 export class LinkQueue<T> {
   readonly #options: LinkQueueOptions;
-  #items: Waiting<T>[] = [];
+  #items: QueuedItem<T>[] = [];
   /**
    * Index of the first item still queued. The consumed items before it are removed once they fill
    * more than half of the array.
@@ -85,7 +85,7 @@ export class LinkQueue<T> {
     return this.#vanished;
   }
 
-  push(item: T, bytes: number, nowMs: number, link: Link): void {
+  push(item: T, bytes: number, nowMs: number, link: EmulatedLink): void {
     if (link.cut) {
       this.#vanished += 1;
       return;
@@ -96,7 +96,7 @@ export class LinkQueue<T> {
       this.#freeMs = sentMs;
     }
     const jitterMs = link.jitterMs > 0 ? link.jitterMs * this.#options.random() : 0;
-    const dueMs = sentMs + link.delayMs + jitterMs + this.#repeatMs(bytes, link);
+    const dueMs = sentMs + link.delayMs + jitterMs + this.#retransmitMs(bytes, link);
     this.#pushed += 1;
     this.#items.push({ item, bytes, pushedMs: nowMs, dueMs });
     this.#bytes += bytes;
@@ -110,15 +110,15 @@ export class LinkQueue<T> {
    * Draws whether an item loses a packet on the emulated link, and returns the retransmission delay
    * in ms, or 0.
    */
-  #repeatMs(bytes: number, { lossShare, delayMs }: Link): number {
+  #retransmitMs(bytes: number, { lossShare, delayMs }: EmulatedLink): number {
     if (lossShare === 0) return 0;
     const { random } = this.#options;
     const packets = Math.ceil(bytes / PACKET_BYTES);
     if (random() >= 1 - (1 - lossShare) ** packets) return 0;
     this.#repeated += 1;
     let waitMs = 4 * delayMs;
-    for (let repeats = 0; repeats < REPEATS_MAX && random() < lossShare; repeats += 1) {
-      waitMs += REPEAT_MS_MIN * 2 ** repeats;
+    for (let repeats = 0; repeats < RETRANSMITS_MAX && random() < lossShare; repeats += 1) {
+      waitMs += RETRANSMIT_MS_MIN * 2 ** repeats;
     }
     return waitMs;
   }
@@ -127,7 +127,7 @@ export class LinkQueue<T> {
    * Returns the time at which the next item may be sent. Null if the queue is empty, or the
    * emulated link holds everything back.
    */
-  nextDueMs(link: Link): number | null {
+  nextDueMs(link: EmulatedLink): number | null {
     if (this.size === 0 || link.blackHole) return null;
     return this.#items[this.#head]!.dueMs;
   }
@@ -136,7 +136,7 @@ export class LinkQueue<T> {
    * Removes and returns the items that are due, in order, up to `bytesMax` in total. A larger item
    * is returned alone.
    */
-  take(nowMs: number, link: Link, bytesMax: number): T[] {
+  take(nowMs: number, link: EmulatedLink, bytesMax: number): T[] {
     const taken: T[] = [];
     if (link.cut) {
       this.#vanished += this.size;
@@ -168,7 +168,7 @@ export class LinkQueue<T> {
    * Applies new emulated link conditions. Queued items get the new delay if it is shorter, and stay
    * in order.
    */
-  relink(nowMs: number, link: Link): void {
+  relink(nowMs: number, link: EmulatedLink): void {
     const latestMs = nowMs + link.delayMs + link.jitterMs;
     this.#items = this.#items
       .slice(this.#head)

@@ -17,22 +17,22 @@ import type { PeerMessage } from '../../core/peers/messages.ts';
 import { CLUSTER_VERSION_MIN, RELEASE } from '../../core/release.ts';
 import { bind } from '../../system/net/bind.ts';
 import { cityLinks, type LinkRule } from '../../system/net/emulation.ts';
-import { type Pair, Use } from '../../system/tls/certificate.ts';
-import { issue, issueCa, issueClient, issueServer, validFor } from '../../system/tls/issue.ts';
+import { type CertPair, KeyUse } from '../../system/tls/certificate.ts';
+import { issueCa, issueCert, issueClient, issueServer, validFor } from '../../system/tls/issue.ts';
 import { DAY_MS } from '../../system/tls/limits.ts';
 import { pemOf } from '../../system/tls/pem.ts';
 import { FUTURE, PAST, TestPki } from '../../system/tls/testing/test-pki.ts';
 import { encodeFrame } from './encode-frame.ts';
 import { MessageReader, prefixed } from './grpc-wire.ts';
 import {
-  decodeLaneEnd,
+  decodeStreamEnd,
   decodeWelcome,
   encodeHello,
   encodeWelcome,
   type Hello,
-  otherDisk,
+  otherDiskRefusal,
 } from './handshake.ts';
-import { BACKOFF_MS_MAX, HELD_UNCONNECTED_MS, STRANGERS_MAX } from './limits.ts';
+import { BACKOFF_MS_MAX, HELD_UNCONNECTED_MS, UNIDENTIFIED_MAX } from './limits.ts';
 import { PeerLinks, type PeerLinksOptions } from './links.ts';
 import { LANE_METHOD } from './testing/lane-method.ts';
 
@@ -84,7 +84,8 @@ async function startNode(
     ruleVersion: RELEASE.ruleVersion,
     disk: diskOf(id),
     founders: [1, 2, 3],
-    diskRefusal: ({ serverId, disk }) => (disk === diskOf(serverId) ? null : otherDisk(disk)),
+    diskRefusal: ({ serverId, disk }) =>
+      disk === diskOf(serverId) ? null : otherDiskRefusal(disk),
     logEnd: () => 0,
     peers,
     tls: null,
@@ -644,14 +645,22 @@ describe('with TLS', () => {
     closers.push(() => pki.remove());
   });
   const refusalAt = (node: Node) => node.links.stats()[0]!.refusal;
-  const named = (commonName: string, hosts: string[], uses: Use[], ca: Pair | null = pki.ca) =>
-    issue({ commonNames: [commonName], hosts, uses }, ca, validFor(1));
-  const BOTH = [Use.server, Use.client];
+  const named = (
+    commonName: string,
+    hosts: string[],
+    uses: KeyUse[],
+    ca: CertPair | null = pki.ca,
+  ) => issueCert({ commonNames: [commonName], hosts, uses }, ca, validFor(1));
+  const BOTH = [KeyUse.server, KeyUse.client];
   const TWO = 'two.bank.example';
 
-  test.each<[string, () => Pair, RegExp]>([
+  test.each<[string, () => CertPair, RegExp]>([
     ['of an application', () => issueClient(pki.ca, TWO), /does not have the name/],
-    ['of an application with its name', () => named('a', [TWO], [Use.client]), /not for servers/],
+    [
+      'of an application with its name',
+      () => named('a', [TWO], [KeyUse.client]),
+      /not for servers/,
+    ],
     ['of the CA for clients', () => issueServer(apps, [TWO]), /not signed by a CA in tls.caFile/],
     ['of another server', () => issueServer(pki.ca, ['server-3']), /does not have the name/],
     ['with a wildcard', () => issueServer(pki.ca, ['*.bank.example']), /does not have the name/],
@@ -748,7 +757,7 @@ describe('with TLS', () => {
     const said = [encodeHello(hello), beat, first!, beat, second!, garbage, third!];
     const [welcome, end] = await sayBare(ports[1]!, ...said);
     expect(decodeWelcome(welcome!)).toMatchObject({ serverId: 2 });
-    expect(decodeLaneEnd(end!)).toMatchObject({ code: status.INVALID_ARGUMENT });
+    expect(decodeStreamEnd(end!)).toMatchObject({ code: status.INVALID_ARGUMENT });
     expect(refsOf(two)).toEqual([1, 2]);
   });
 
@@ -757,7 +766,7 @@ describe('with TLS', () => {
     const two = await startNode(2, ports, { tls: await pki.open(2) });
     const third = encodeHello({ ...hello, serverId: 3, zone: 'sh1', disk: diskOf(3) });
     const replies = await sayBare(ports[1]!, third, encodeFrame([request(1)]));
-    expect(replies.map((reply) => decodeLaneEnd(reply)?.details)).toEqual([
+    expect(replies.map((reply) => decodeStreamEnd(reply)?.details)).toEqual([
       expect.stringMatching(/^not proved to be server 3/),
     ]);
     expect(two.received).toEqual([]);
@@ -822,15 +831,15 @@ describe('with TLS', () => {
     const preface = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n';
     const garbage = ['GET /\r\n\r\n', '\x16'.repeat(6e3), preface + 'x'.repeat(99)].map(say);
     await until(() => garbage.every(({ destroyed }) => destroyed));
-    const strangers = Array.from({ length: STRANGERS_MAX + 20 }, () => say(preface));
+    const strangers = Array.from({ length: UNIDENTIFIED_MAX + 20 }, () => say(preface));
     await until(() => strangers.filter(({ destroyed }) => destroyed).length >= 20);
     const one = await startNode(1, ports, { tls: await pki.open(1) });
     await until(() => isConnected(one));
   });
 
   test('servers may have certificates from intermediate CAs', async () => {
-    const upper = issue({ commonNames: ['upper'], hosts: [], uses: 'ca' }, pki.ca, validFor(1));
-    const lower = issue({ commonNames: ['lower'], hosts: [], uses: 'ca' }, upper, validFor(1));
+    const upper = issueCert({ commonNames: ['upper'], hosts: [], uses: 'ca' }, pki.ca, validFor(1));
+    const lower = issueCert({ commonNames: ['lower'], hosts: [], uses: 'ca' }, upper, validFor(1));
     const files = pki.writePair('deep', issueServer(lower, ['server-2']));
     const nodes = await startBoth(await pki.open(1), await pki.open(2, files));
     await until(() => nodes.every(isConnected));

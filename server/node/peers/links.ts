@@ -4,17 +4,17 @@ import type { LogLine } from '../../core/log-line.ts';
 import { type Lane, laneOf, type PeerMessage } from '../../core/peers/messages.ts';
 import type { VersionRange } from '../../core/release.ts';
 import type { Callee } from '../../system/net/dial.ts';
-import { isSilent, type LinkRule, linkOf, type Place } from '../../system/net/emulation.ts';
+import { isSilent, type LinkRule, type LinkServer, linkOf } from '../../system/net/emulation.ts';
 import type { ServerTls } from '../../system/tls/server-tls.ts';
 import { DueTimer } from './due-timer.ts';
 import { encodeHello, type Hello, type HelloRefusal } from './handshake.ts';
-import { IncomingLanes } from './incoming-lanes.ts';
+import { IncomingStreams } from './incoming-streams.ts';
 import { BULK_QUEUE_BYTES_MAX, CONTROL_QUEUE_BYTES_MAX } from './limits.ts';
-import { type LaneStats, OutgoingLane } from './outgoing-lane.ts';
+import { OutgoingStream, type StreamStats } from './outgoing-stream.ts';
 import { PeerListener } from './peer-listener.ts';
 import { PeerVersions } from './peer-versions.ts';
 
-export type PeerPlace = Place & Callee;
+export type PeerEndpoint = LinkServer & Callee;
 
 export interface PeerLinksOptions {
   readonly self: ServerId;
@@ -40,7 +40,7 @@ export interface PeerLinksOptions {
   /** Returns the position up to which this server's write-ahead log is durable. */
   logEnd(): number;
   /** All servers of the cluster except this one. */
-  readonly peers: readonly PeerPlace[];
+  readonly peers: readonly PeerEndpoint[];
   /** This server's TLS credentials, or null if it runs without TLS. */
   readonly tls: ServerTls | null;
   /**
@@ -74,14 +74,17 @@ export interface PeerLinksOptions {
    * Fencing after a disaster promotion (`PromotionFence`). It sees each incoming handshake, and
    * each refusal by a peer, because either may carry the notice that a cluster is superseded.
    */
-  readonly fence?: { answer(hello: Hello): string | null; hear(refusal: string): boolean };
+  readonly fence?: {
+    responseTo(hello: Hello): string | null;
+    checkNotice(refusal: string): boolean;
+  };
   readonly log: LogLine;
 }
 
-interface Peer extends Place {
+interface Peer extends LinkServer {
   readonly address: string;
   readonly certName: string;
-  readonly lanes: Readonly<Record<Lane, OutgoingLane>>;
+  readonly lanes: Readonly<Record<Lane, OutgoingStream>>;
   /**
    * `up` while the control stream is open, and `down` once a TCP connection was refused. `unknown`
    * before the first contact, and after a lost connection, which proves nothing.
@@ -105,13 +108,13 @@ interface Peer extends Place {
  */
 export class PeerLinks {
   readonly #options: PeerLinksOptions;
-  readonly #self: Place;
+  readonly #self: LinkServer;
   readonly #peers = new Map<ServerId, Peer>();
   #started = false;
   /** Whether messages were queued since the last flush, or are still waiting for their due time. */
   #hasQueued = false;
   readonly #versions = new PeerVersions();
-  readonly #incoming: IncomingLanes;
+  readonly #incoming: IncomingStreams;
   readonly #listener: PeerListener;
   readonly #timer = new DueTimer(nowMs, () => this.flush());
   #rules: readonly LinkRule[] = [];
@@ -119,7 +122,7 @@ export class PeerLinks {
   constructor(options: PeerLinksOptions) {
     this.#options = options;
     this.#self = { id: options.self, zone: options.zone };
-    this.#incoming = new IncomingLanes({
+    this.#incoming = new IncomingStreams({
       ...options,
       peerOf: (id) => this.#peers.get(id),
       diskRefusal: (hello) => options.diskRefusal(hello),
@@ -139,11 +142,12 @@ export class PeerLinks {
    * Adds a peer, and connects to it if `start` was called. Does nothing for a peer that is already
    * known.
    */
-  add(place: PeerPlace): void {
-    if (place.id === this.#self.id) throw new Error(`server ${place.id} is listed as its own peer`);
-    if (this.#peers.has(place.id)) return;
-    const peer = this.#peer(place);
-    this.#peers.set(place.id, peer);
+  add(endpoint: PeerEndpoint): void {
+    if (endpoint.id === this.#self.id)
+      throw new Error(`server ${endpoint.id} is listed as its own peer`);
+    if (this.#peers.has(endpoint.id)) return;
+    const peer = this.#peer(endpoint);
+    this.#peers.set(endpoint.id, peer);
     this.#applyRules(peer);
     if (this.#started) this.#startPeer(peer);
   }
@@ -202,10 +206,10 @@ export class PeerLinks {
     this.#hasQueued = false;
     const now = nowMs();
     for (const { lanes } of this.#peers.values()) {
-      lanes.control.release(now);
-      lanes.bulk.release(now);
+      lanes.control.flush(now);
+      lanes.bulk.flush(now);
     }
-    this.#arm();
+    this.#scheduleFlush();
   }
 
   /**
@@ -215,7 +219,7 @@ export class PeerLinks {
   setLinks(rules: readonly LinkRule[]): void {
     this.#rules = rules;
     for (const peer of this.#peers.values()) this.#applyRules(peer);
-    this.#arm();
+    this.#scheduleFlush();
   }
 
   #applyRules(peer: Peer): void {
@@ -256,12 +260,12 @@ export class PeerLinks {
     }
   }
 
-  #peer({ id, zone, address, certName }: PeerPlace): Peer {
+  #peer({ id, zone, address, certName }: PeerEndpoint): Peer {
     const lane = (lane: Lane) => {
       const { self: serverId, zone: ownZone, ...own } = this.#options;
       const { clusterId, protocol, ruleVersion, epoch, disk, founders } = own;
       const bulkBytesMax = this.#options.bulkQueueBytesMax ?? BULK_QUEUE_BYTES_MAX;
-      return new OutgoingLane({
+      return new OutgoingStream({
         lane,
         peer: { id, address, certName },
         tls: own.tls,
@@ -288,8 +292,8 @@ export class PeerLinks {
         onLost: () => this.#lost(id, lane),
         onRefused: () => this.#refused(id),
         onDisowned: (reason) => this.#options.onDisowned?.(id, reason),
-        isSupersededBy: (refusal) => own.fence?.hear(refusal) ?? false,
-        onProgress: () => this.#arm(),
+        isSupersededBy: (refusal) => own.fence?.checkNotice(refusal) ?? false,
+        onProgress: () => this.#scheduleFlush(),
       });
     };
     const lanes = { control: lane('control'), bulk: lane('bulk') };
@@ -330,7 +334,7 @@ export class PeerLinks {
     this.#options.onPeerDown?.(id);
   }
 
-  #arm(): void {
+  #scheduleFlush(): void {
     let dueMs = Number.POSITIVE_INFINITY;
     for (const { lanes } of this.#peers.values()) {
       dueMs = Math.min(dueMs, lanes.control.nextDueMs() ?? dueMs, lanes.bulk.nextDueMs() ?? dueMs);
@@ -341,14 +345,14 @@ export class PeerLinks {
   }
 }
 
-export interface PeerStats extends Place {
+export interface PeerStats extends LinkServer {
   readonly state: Peer['state'];
   /**
    * The reason for the last refused handshake with this peer, whichever side refused. Empty if
    * there was none, or one has succeeded since.
    */
   readonly refusal: string;
-  readonly lanes: readonly LaneStats[];
+  readonly lanes: readonly StreamStats[];
 }
 
 function nowMs(): number {

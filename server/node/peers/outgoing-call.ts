@@ -1,13 +1,13 @@
 import type { Socket } from 'node:net';
 import { status } from '@grpc/grpc-js';
-import { type Callee, secured, WrongCallee } from '../../system/net/dial.ts';
+import { type Callee, securePeer, WrongCallee } from '../../system/net/dial.ts';
 import type { ServerTls } from '../../system/tls/server-tls.ts';
-import { callBare, isBare, LANE_PROTOCOLS } from './bare-carrier.ts';
-import type { CallingCarrier, CarrierEvents } from './carrier.ts';
-import { callByGrpc } from './grpc-carrier.ts';
-import { type LaneEnd, MessageReader, prefixed } from './grpc-wire.ts';
-import { decodeLaneEnd } from './handshake.ts';
+import { dialBare, isBare, PEER_ALPN } from './bare-transport.ts';
+import { dialGrpc } from './grpc-transport.ts';
+import { MessageReader, prefixed, type StreamEnd } from './grpc-wire.ts';
+import { decodeStreamEnd } from './handshake.ts';
 import { WELCOME_MS_MAX } from './limits.ts';
+import type { SenderTransport, TransportEvents } from './transport.ts';
 
 export interface OutgoingCallOptions {
   readonly callee: Callee;
@@ -16,7 +16,7 @@ export interface OutgoingCallOptions {
   /** Called with the peer's response to the handshake, unless that is a refusal. */
   onWelcome(reply: Uint8Array): void;
   /** Called once when the call ends or is refused, and never after `close`. */
-  onEnd(end: LaneEnd): void;
+  onEnd(end: StreamEnd): void;
 }
 
 /**
@@ -26,17 +26,17 @@ export interface OutgoingCallOptions {
 export class OutgoingCall {
   readonly #options: OutgoingCallOptions;
   readonly #tcp: Socket;
-  #carrier: CallingCarrier | null = null;
+  #transport: SenderTransport | null = null;
   #welcomeTimer: NodeJS.Timeout | undefined;
   #isOver = false;
 
   constructor(tcp: Socket, options: OutgoingCallOptions) {
     this.#options = options;
     this.#tcp = tcp;
-    secured(tcp, options.callee, options.tls, LANE_PROTOCOLS)
+    securePeer(tcp, options.callee, options.tls, PEER_ALPN)
       .then((socket) => {
         if (this.#isOver) socket.destroy();
-        else this.#greet(socket);
+        else this.#handshake(socket);
       })
       .catch((error: Error) => {
         const code = error instanceof WrongCallee ? status.FAILED_PRECONDITION : status.UNAVAILABLE;
@@ -49,36 +49,36 @@ export class OutgoingCall {
    * accepted it.
    */
   write(bytes: Uint8Array, onWritten: () => void): void {
-    this.#carrier!.write(bytes, onWritten);
+    this.#transport!.write(bytes, onWritten);
   }
 
   close(): void {
     this.#isOver = true;
     clearTimeout(this.#welcomeTimer);
-    if (this.#carrier === null) this.#tcp.destroy();
-    else this.#carrier.close();
+    if (this.#transport === null) this.#tcp.destroy();
+    else this.#transport.close();
   }
 
-  #greet(socket: Socket): void {
+  #handshake(socket: Socket): void {
     const lost = (details: string) => this.#end({ code: status.UNAVAILABLE, details });
     const reader = new MessageReader();
-    const events: CarrierEvents = {
+    const events: TransportEvents = {
       onData: (chunk) => {
         const problem = reader.push(chunk, (reply) => this.#replied(reply));
         if (problem !== null) lost(problem);
       },
       onEnd: (end) => this.#end(end),
     };
-    this.#carrier = isBare(socket)
-      ? callBare(socket, events)
-      : callByGrpc(socket, this.#options.callee.address, events);
+    this.#transport = isBare(socket)
+      ? dialBare(socket, events)
+      : dialGrpc(socket, this.#options.callee.address, events);
     this.#welcomeTimer = setTimeout(() => lost('no welcome'), WELCOME_MS_MAX);
-    this.#carrier.write(prefixed(this.#options.hello()), () => {});
+    this.#transport.write(prefixed(this.#options.hello()), () => {});
   }
 
   #replied(reply: Uint8Array): void {
     if (this.#isOver || reply.length === 0) return;
-    const end = decodeLaneEnd(reply);
+    const end = decodeStreamEnd(reply);
     if (end !== null) this.#end(end);
     else if (this.#welcomeTimer !== undefined) {
       clearTimeout(this.#welcomeTimer);
@@ -87,7 +87,7 @@ export class OutgoingCall {
     }
   }
 
-  #end(end: LaneEnd): void {
+  #end(end: StreamEnd): void {
     if (this.#isOver) return;
     this.close();
     this.#options.onEnd(end);

@@ -1,16 +1,16 @@
 import type { Server, Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { Acceptor } from '../../system/net/acceptor.ts';
+import { TlsAcceptor } from '../../system/net/acceptor.ts';
 import { listenOnAll } from '../../system/net/bind.ts';
 import { addressOf } from '../../system/net/connection-info.ts';
-import { holdToName } from '../../system/net/dial.ts';
+import { verifyPeer } from '../../system/net/dial.ts';
+import { PeerCertificate } from '../../system/tls/peer-certificate.ts';
 import { peersMaySpeakPlaintext, type ServerTls } from '../../system/tls/server-tls.ts';
-import { ShownCertificate } from '../../system/tls/shown-certificate.ts';
-import { answerBare, isBare, LANE_PROTOCOLS } from './bare-carrier.ts';
-import type { AnsweringCarrier } from './carrier.ts';
-import { answerByGrpc } from './grpc-carrier.ts';
-import { type Caller, IncomingCall } from './incoming-call.ts';
-import { STRANGER_MS_MAX, STRANGERS_MAX } from './limits.ts';
+import { acceptBare, isBare, PEER_ALPN } from './bare-transport.ts';
+import { acceptGrpc } from './grpc-transport.ts';
+import { IncomingCall, type RemoteEnd } from './incoming-call.ts';
+import { UNIDENTIFIED_MAX, UNIDENTIFIED_MS_MAX } from './limits.ts';
+import type { ReceiverTransport } from './transport.ts';
 
 const NO_PLAINTEXT =
   "this server does not accept plaintext from servers: give the caller tls, or this one tls.plaintext 'all' until it has";
@@ -22,19 +22,19 @@ const NO_PLAINTEXT =
 export class PeerListener {
   readonly #tls: ServerTls | null;
   readonly #onCall: (call: IncomingCall) => void;
-  readonly #acceptor: Acceptor | null;
+  readonly #acceptor: TlsAcceptor | null;
   readonly #sockets = new Set<Socket>();
   /**
    * The connections without an accepted stream, oldest first, each with the timer that will close
    * it.
    */
-  readonly #strangers = new Map<Socket, NodeJS.Timeout>();
+  readonly #unidentified = new Map<Socket, NodeJS.Timeout>();
   #servers: readonly Server[] = [];
 
   constructor(tls: ServerTls | null, onCall: (call: IncomingCall) => void) {
     this.#tls = tls;
     this.#onCall = onCall;
-    this.#acceptor = tls === null ? null : new Acceptor(tls, 'peers', LANE_PROTOCOLS);
+    this.#acceptor = tls === null ? null : new TlsAcceptor(tls, 'peers', PEER_ALPN);
   }
 
   /** Starts listening at this host:port. Throws `port_in_use`. */
@@ -57,50 +57,51 @@ export class PeerListener {
 
   #serve(socket: Socket): void {
     this.#sockets.add(socket);
-    this.#addStranger(socket);
+    this.#addUnidentified(socket);
     socket.once('close', () => {
       this.#sockets.delete(socket);
-      this.#removeStranger(socket);
+      this.#removeUnidentified(socket);
     });
     const caller = this.#callerOf(socket);
-    const take = (carrier: AnsweringCarrier) => this.#onCall(new IncomingCall(carrier, caller));
-    if (isBare(socket)) take(answerBare(socket));
-    else answerByGrpc(socket, take);
+    const take = (transport: ReceiverTransport) =>
+      this.#onCall(new IncomingCall(transport, caller));
+    if (isBare(socket)) take(acceptBare(socket));
+    else acceptGrpc(socket, take);
   }
 
-  #callerOf(socket: Socket): Caller {
+  #callerOf(socket: Socket): RemoteEnd {
     const tls = this.#tls;
     const isEncrypted = socket instanceof TLSSocket;
-    const shown = isEncrypted ? ShownCertificate.of(socket) : null;
-    let lanes = 0;
+    const shown = isEncrypted ? PeerCertificate.of(socket) : null;
+    let streams = 0;
     return {
       address: addressOf(socket),
       refusalAs: (certName) => {
-        if (tls !== null && isEncrypted) return holdToName(socket, shown, certName, tls);
+        if (tls !== null && isEncrypted) return verifyPeer(socket, shown, certName, tls);
         return peersMaySpeakPlaintext(tls) ? null : NO_PLAINTEXT;
       },
       keep: () => {
-        lanes += 1;
-        this.#removeStranger(socket);
+        streams += 1;
+        this.#removeUnidentified(socket);
         return () => {
-          lanes -= 1;
-          if (lanes === 0 && !socket.destroyed) this.#addStranger(socket);
+          streams -= 1;
+          if (streams === 0 && !socket.destroyed) this.#addUnidentified(socket);
         };
       },
     };
   }
 
-  #addStranger(socket: Socket): void {
-    const timer = setTimeout(() => socket.destroy(), STRANGER_MS_MAX);
-    this.#strangers.set(socket, timer);
-    if (this.#strangers.size <= STRANGERS_MAX) return;
-    const oldest = this.#strangers.keys().next().value!;
-    this.#removeStranger(oldest);
+  #addUnidentified(socket: Socket): void {
+    const timer = setTimeout(() => socket.destroy(), UNIDENTIFIED_MS_MAX);
+    this.#unidentified.set(socket, timer);
+    if (this.#unidentified.size <= UNIDENTIFIED_MAX) return;
+    const oldest = this.#unidentified.keys().next().value!;
+    this.#removeUnidentified(oldest);
     oldest.destroy();
   }
 
-  #removeStranger(socket: Socket): void {
-    clearTimeout(this.#strangers.get(socket));
-    this.#strangers.delete(socket);
+  #removeUnidentified(socket: Socket): void {
+    clearTimeout(this.#unidentified.get(socket));
+    this.#unidentified.delete(socket);
   }
 }

@@ -17,7 +17,7 @@ export interface PeerProcess {
 export class PeerVersions {
   readonly #known = new Map<ServerId, { readonly epoch: number; readonly version: number }>();
 
-  note({ serverId, epoch }: PeerProcess, version: number): void {
+  record({ serverId, epoch }: PeerProcess, version: number): void {
     this.#known.set(serverId, { epoch, version });
   }
 

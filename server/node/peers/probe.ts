@@ -14,7 +14,7 @@ export type ProbeResult = Socket | 'refused' | 'silent';
  * Opens a TCP connection with a timeout, and calls `done` once, unless cancelled. The caller must
  * close the socket.
  */
-export function probe(
+export function probeTcp(
   address: string,
   done: (result: ProbeResult) => void,
 ): { readonly cancel: () => void } {

@@ -13,7 +13,7 @@ import { HORIZON_DAYS_MIN } from '../../core/limits.ts';
 import type { ArchiveOperation } from '../../core/registry/access-change.ts';
 import {
   BACKUP_FEED,
-  type FeedMark,
+  type FeedProgress,
   feedOwners,
   feedPrefix,
   isBehind,
@@ -28,7 +28,7 @@ import {
 import type { Server } from '../../core/server/server.ts';
 import type { LedgerUnit } from '../../core/unit/unit.ts';
 import { wallMs } from '../../system/wall-clock.ts';
-import { assertBooksAllow } from './horizon-books.ts';
+import { assertBooksAllow } from './horizon-checks.ts';
 
 const DAY_MS = 86_400_000;
 /** Maximum lagging change feeds to name in an error message. */
@@ -107,7 +107,7 @@ export class Archiving {
     await assertSealed(this.#audit, horizon);
     // Before that cluster version, the backup may have been served by an older server, which
     // doesn't report its progress.
-    if (version.supports(RuleVersion.backupMarks)) assertBackedUp(registry.feeds, horizon);
+    if (version.supports(RuleVersion.backupProgress)) assertBackedUp(registry.feeds, horizon);
     assertFeedsPassed(registry.feeds, horizon, ignoredFeeds);
     await assertBooksAllow(operation, registry.horizon, read);
     return true;
@@ -117,11 +117,11 @@ export class Archiving {
    * Stores an archive horizon that has passed `check` in the cluster registry. `signal` cancels the
    * request.
    */
-  store({ horizon }: ArchiveOperation, left: AbortSignal): Promise<void> {
-    return asked((done) => this.#core.changes.changeHorizon(horizon, done), left);
+  store({ horizon }: ArchiveOperation, signal: AbortSignal): Promise<void> {
+    return awaitChange((done) => this.#core.changes.changeHorizon(horizon, done), signal);
   }
 
-  reportFeed(caller: string, feed: string, beforeMs: number, left: AbortSignal): Promise<void> {
+  reportFeed(caller: string, feed: string, beforeMs: number, signal: AbortSignal): Promise<void> {
     const prefix = feedPrefix(caller);
     const name = `${prefix}${feed}`;
     const { grants, isInForce } = this.#core.registry.access;
@@ -136,7 +136,7 @@ export class Archiving {
     if (owner.length > prefix.length)
       throw denial('permission_denied', `'${name}' names a feed of another caller: rename yours`);
     const atMs = wallMs();
-    return this.#report({ name, beforeMs: Math.min(beforeMs, atMs), atMs }, left);
+    return this.#report({ name, beforeMs: Math.min(beforeMs, atMs), atMs }, signal);
   }
 
   /**
@@ -144,22 +144,22 @@ export class Archiving {
    * archiving up to then. Rejects with `unavailable` on a timeout.
    */
   async reportBackup(timeMs: number): Promise<void> {
-    if (!this.#core.version.supports(RuleVersion.backupMarks)) return;
-    const late = AbortSignal.timeout(REPORT_BACKUP_MS);
+    if (!this.#core.version.supports(RuleVersion.backupProgress)) return;
+    const timeout = AbortSignal.timeout(REPORT_BACKUP_MS);
     // Dating the report by the backup's cut keeps a slow run from moving the recorded progress
     // back.
     const mark = { name: BACKUP_FEED, beforeMs: timeMs + 1, atMs: timeMs };
-    await Promise.race([this.#report(mark, late), once(late, 'abort')]);
-    if (late.aborted) throw new EvenkeelError('unavailable', 'the registry does not answer');
+    await Promise.race([this.#report(mark, timeout), once(timeout, 'abort')]);
+    if (timeout.aborted) throw new EvenkeelError('unavailable', 'the registry does not answer');
   }
 
   /**
    * Reports a change feed's progress to the cluster registry, which tracks it in steps of 1 day, or
    * of 1/35 of the horizon's minimum age if that is less.
    */
-  #report(mark: FeedMark, left: AbortSignal): Promise<void> {
+  #report(mark: FeedProgress, signal: AbortSignal): Promise<void> {
     const stepMs = Math.round(Math.min(this.#minimumDays / HORIZON_DAYS_MIN, 1) * DAY_MS);
-    return asked((done) => this.#core.changes.reportFeed({ mark, stepMs }, done), left);
+    return awaitChange((done) => this.#core.changes.reportFeed({ mark, stepMs }, done), signal);
   }
 }
 
@@ -195,7 +195,7 @@ async function assertSealed(audit: Audit, { epoch, time, units }: ClusterHorizon
  * Throws `horizon_beyond_backup` unless a backup has reported all records up to the archive
  * horizon. Unlike a change feed, the backup must exist, and can't be ignored.
  */
-function assertBackedUp(feeds: readonly FeedMark[], horizon: ClusterHorizon): void {
+function assertBackedUp(feeds: readonly FeedProgress[], horizon: ClusterHorizon): void {
   if (feeds.some((mark) => mark.name === BACKUP_FEED && !isBehind(mark, horizon))) return;
   const text = `the cluster knows of no backup with the records up to ${timeText(horizon.time)}; run 'evenkeel backup' first`;
   throw refused('horizon_beyond_backup', text);
@@ -206,7 +206,7 @@ function assertBackedUp(feeds: readonly FeedMark[], horizon: ClusterHorizon): vo
  * `ignored`. There, `CALLER/*` matches all names that begin with `CALLER/`.
  */
 function assertFeedsPassed(
-  feeds: readonly FeedMark[],
+  feeds: readonly FeedProgress[],
   horizon: ClusterHorizon,
   ignored: readonly string[],
 ): void {
@@ -226,11 +226,11 @@ function assertFeedsPassed(
   throw refused('feed_behind', text);
 }
 
-function asked(ask: (done: Done) => RequestHandle, left: AbortSignal): Promise<void> {
+function awaitChange(send: (done: Done) => RequestHandle, signal: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
-    left.throwIfAborted();
-    const handle = ask((error) => (error === null ? resolve() : reject(error)));
-    left.addEventListener('abort', () => handle.cancel());
+    signal.throwIfAborted();
+    const handle = send((error) => (error === null ? resolve() : reject(error)));
+    signal.addEventListener('abort', () => handle.cancel());
   });
 }
 

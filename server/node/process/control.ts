@@ -97,26 +97,26 @@ export async function startControl(port: number, hooks: ControlHooks): Promise<{
 }
 
 function serve(socket: Socket, hooks: ControlHooks): void {
-  let answered = Promise.resolve();
-  const inTurn = (step: () => unknown) => {
-    answered = answered.then(async () => void (socket.writableEnded || (await step())));
+  let queue = Promise.resolve();
+  const enqueue = (step: () => unknown) => {
+    queue = queue.then(async () => void (socket.writableEnded || (await step())));
   };
-  const leave = (error: string) => inTurn(() => socket.end(lineOf({ ok: false, error })));
+  const fail = (error: string) => enqueue(() => socket.end(lineOf({ ok: false, error })));
   // A client that has half-closed the connection, as `nc` does, still gets its responses.
-  socket.on('end', () => inTurn(() => socket.end()));
-  readLines(socket, leave, (line) => {
+  socket.on('end', () => enqueue(() => socket.end()));
+  readLines(socket, fail, (line) => {
     let value: unknown;
     try {
       value = JSON.parse(line);
     } catch {
-      leave('not a line of JSON');
+      fail('not a line of JSON');
       return;
     }
-    inTurn(async () => socket.write(lineOf(await answer(value, hooks))));
+    enqueue(async () => socket.write(lineOf(await execute(value, hooks))));
   });
 }
 
-async function answer(value: unknown, hooks: ControlHooks): Promise<ControlReply> {
+async function execute(value: unknown, hooks: ControlHooks): Promise<ControlReply> {
   const parsed = commandSchema.safeParse(value);
   if (!parsed.success) return { ok: false, error: z.prettifyError(parsed.error) };
   const command = parsed.data;

@@ -12,7 +12,7 @@ export interface EventLoopDriverOptions {
    * such as finished log flushes.
    */
   poll(): void;
-  turn(): void;
+  iterate(): void;
 }
 
 /**
@@ -25,19 +25,19 @@ export class EventLoopDriver {
   #armedForMs = Number.POSITIVE_INFINITY;
   #immediate: NodeJS.Immediate | null = null;
   #isStopped = false;
-  #turns = 0;
+  #iterations = 0;
 
   constructor(options: EventLoopDriverOptions) {
     this.#options = options;
   }
 
-  soon(): void {
-    this.#immediate ??= setImmediate(this.#turn);
+  schedule(): void {
+    this.#immediate ??= setImmediate(this.#iterate);
   }
 
   /** Number of iterations run since the start. */
-  get turns(): number {
-    return this.#turns;
+  get iterations(): number {
+    return this.#iterations;
   }
 
   stop(): void {
@@ -47,11 +47,11 @@ export class EventLoopDriver {
     this.#immediate = null;
   }
 
-  readonly #turn = (): void => {
+  readonly #iterate = (): void => {
     this.#options.poll();
     this.#immediate = null;
-    this.#turns += 1;
-    this.#options.turn();
+    this.#iterations += 1;
+    this.#options.iterate();
     const dueMs = this.#options.tickDueMs();
     if (dueMs === this.#armedForMs || this.#isStopped) return;
     this.#armedForMs = dueMs;
@@ -63,6 +63,6 @@ export class EventLoopDriver {
   readonly #tick = (): void => {
     this.#armedForMs = Number.POSITIVE_INFINITY;
     this.#options.tick();
-    this.soon();
+    this.schedule();
   };
 }

@@ -1,4 +1,4 @@
-import type { Feeds } from '../../api/services/watch.ts';
+import type { EventFeeds } from '../../api/services/watch.ts';
 import { isCorruptBooks } from '../../core/books/corruption.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { type LostEvents, lostEventsOf, positionAfter } from '../../core/feed/cursor.ts';
@@ -17,7 +17,11 @@ import { ElsewhereError } from '../../system/net/elsewhere.ts';
  * which names other servers. An unexpected error while reading events is a broken invariant, and
  * also goes to `fatal`.
  */
-export function feedsOf(config: ServerConfig, core: Server, fatal: (error: Error) => void): Feeds {
+export function feedsOf(
+  config: ServerConfig,
+  core: Server,
+  fatal: (error: Error) => void,
+): EventFeeds {
   const noCopy = (unit: number) => {
     const replica = core.unit(unit)?.books.corruption ? 'sound replica' : 'replica';
     const { topology } = core.registry;
@@ -67,8 +71,8 @@ export function feedsOf(config: ServerConfig, core: Server, fatal: (error: Error
       );
       const isGone = () => replica.isClosed || replica.group.isHalted;
       return {
-        get hasNews() {
-          return isGone() || feed.hasNews;
+        get hasEvents() {
+          return isGone() || feed.hasMore;
         },
         get cursor() {
           return feed.cursor;

@@ -4,21 +4,21 @@ import { join } from 'node:path';
 import { create } from '@bufbuild/protobuf';
 import { type Forecast, ForecastSchema } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import type { Audit } from '../../audit/audit.ts';
-import type { Pages } from '../../books/file/pages.ts';
+import type { PageUsage } from '../../books/file/pages.ts';
 import { SqliteBooks } from '../../books/storage/sqlite-books.ts';
 import { accountsIn, accountsMaxOf } from '../../core/server/memory.ts';
 import type { LedgerUnit } from '../../core/unit/unit.ts';
-import { Growth, type ReplicaSize } from './growth.ts';
+import { GrowthTracker, type ReplicaSize } from './growth.ts';
 
 const FILE = 'growth.json';
-const LOOK_MS = 5_000;
+const POLL_MS = 5_000;
 /**
  * The assumed speed of transferring a replica to a new server, until this server has measured one.
  */
 const REPLICA_BYTES_PER_SECOND = 10e6;
-const NO_PAGES: Pages = { usedBytes: 0, freeBytes: 0 };
+const NO_PAGES: PageUsage = { usedBytes: 0, freeBytes: 0 };
 
-interface Seen extends ReplicaSize, Pages {
+interface ReplicaSample extends ReplicaSize, PageUsage {
   readonly index: number;
   readonly booksFreeBytes: number;
 }
@@ -32,11 +32,11 @@ export class Forecaster {
   readonly #memoryBytes: number;
   readonly #units: readonly LedgerUnit[];
   readonly #audit: Audit | null;
-  readonly #growth: Growth;
-  readonly #timer = setInterval(() => this.#lookSoon(), LOOK_MS);
+  readonly #growth: GrowthTracker;
+  readonly #timer = setInterval(() => this.#startPoll(), POLL_MS);
   /** Each replica's size and applied index at the last poll, by unit. */
-  #seen = new Map<number, Seen>();
-  #isLooking = false;
+  #samples = new Map<number, ReplicaSample>();
+  #isPolling = false;
   #saving = Promise.resolve();
   #isClosed = false;
 
@@ -50,23 +50,24 @@ export class Forecaster {
     this.#memoryBytes = memoryBytes;
     this.#units = units;
     this.#audit = audit;
-    this.#growth = new Growth(readJson(this.#file));
-    this.#lookSoon();
+    this.#growth = new GrowthTracker(readJson(this.#file));
+    this.#startPoll();
   }
 
   /**
    * Returns the forecast of days until the disk and the memory are full. `spareBytes` is the disk's
    * free space beyond its reserve.
    */
-  forecast(roomBytes: number): Forecast {
+  forecast(spareBytes: number): Forecast {
     const { measuredMs, bytesPerDay, accountsPerDay } = this.#growth.rates;
     const { receivedBytesPerSecond } = this.#growth.record;
-    const sum = (key: keyof Pages) => this.#seen.values().reduce((all, one) => all + one[key], 0);
+    const sum = (key: keyof PageUsage) =>
+      this.#samples.values().reduce((all, one) => all + one[key], 0);
     const { accounts, accountsMax } = accountsIn(this.#units, accountsMaxOf(this.#memoryBytes));
-    const diskRoomBytes = roomBytes + sum('freeBytes');
+    const diskRoomBytes = spareBytes + sum('freeBytes');
     return create(ForecastSchema, {
       measuredMs,
-      diskDays: roomBytes === 0 ? 0 : daysOf(diskRoomBytes, bytesPerDay),
+      diskDays: spareBytes === 0 ? 0 : daysOf(diskRoomBytes, bytesPerDay),
       diskRoomBytes,
       diskBytesPerDay: Math.round(bytesPerDay),
       memoryDays: daysOf(accountsMax - accounts, accountsPerDay),
@@ -80,7 +81,7 @@ export class Forecaster {
   }
 
   freeBytesOfBooks(unit: number): number {
-    return this.#seen.get(unit)?.booksFreeBytes ?? 0;
+    return this.#samples.get(unit)?.booksFreeBytes ?? 0;
   }
 
   async close(): Promise<void> {
@@ -93,19 +94,19 @@ export class Forecaster {
    * Starts measuring the replicas, unless that is in progress. A failure keeps the last sizes, and
    * is ignored because other code reports problems with the files.
    */
-  #lookSoon(): void {
-    if (this.#isLooking) return;
-    this.#isLooking = true;
-    void this.#look()
+  #startPoll(): void {
+    if (this.#isPolling) return;
+    this.#isPolling = true;
+    void this.#poll()
       .catch(() => {})
-      .finally(() => (this.#isLooking = false));
+      .finally(() => (this.#isPolling = false));
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const logs = await this.#audit?.thread.ask('pages', null).catch(() => new Map());
     if (this.#isClosed) return;
     const sizes = this.#units.map((unit) => this.#sizeOf(unit, logs));
-    this.#seen = new Map(sizes.map((size) => [size.unit, size]));
+    this.#samples = new Map(sizes.map((size) => [size.unit, size]));
     if (!this.#growth.observe(Date.now(), sizes)) return;
     // No sync is needed, because a file corrupted by a power cut costs only the measurements.
     const draft = `${this.#file}.tmp`;
@@ -115,13 +116,16 @@ export class Forecaster {
     await this.#saving;
   }
 
-  #sizeOf({ unit, machine, books, group }: LedgerUnit, logs?: ReadonlyMap<number, Pages>): Seen {
+  #sizeOf(
+    { unit, machine, books, group }: LedgerUnit,
+    logs?: ReadonlyMap<number, PageUsage>,
+  ): ReplicaSample {
     const own = books instanceof SqliteBooks ? books.pages : NO_PAGES;
     const log = logs?.get(unit) ?? NO_PAGES;
     const { index, lastTimestamp, initialised, accountCount } = machine;
     // A replica that is catching up applies old entries, while an idle one applies none.
-    const isRecent = Number(lastTimestamp / 1_000_000n) > Date.now() - LOOK_MS;
-    const isIdle = group.leader !== 0 && index === this.#seen.get(unit)?.index;
+    const isRecent = Number(lastTimestamp / 1_000_000n) > Date.now() - POLL_MS;
+    const isIdle = group.leader !== 0 && index === this.#samples.get(unit)?.index;
     const isCurrent = (isRecent || isIdle) && (logs?.has(unit) ?? true);
     const state = !initialised ? 'empty' : isCurrent ? 'current' : 'behind';
     const [usedBytes, freeBytes] = [own.usedBytes + log.usedBytes, own.freeBytes + log.freeBytes];
@@ -140,9 +144,9 @@ export class Forecaster {
 /**
  * Returns the days until `headroom` is used up: 0 if it already is, and -1 if no growth is known.
  */
-function daysOf(room: number, perDay: number): number {
-  if (room <= 0) return 0;
-  return perDay > 0 ? room / perDay : -1;
+function daysOf(headroom: number, perDay: number): number {
+  if (headroom <= 0) return 0;
+  return perDay > 0 ? headroom / perDay : -1;
 }
 
 function readJson(file: string): unknown {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Growth, type ReplicaSize } from './growth.ts';
+import { GrowthTracker, type ReplicaSize } from './growth.ts';
 
 const HOUR_MS = 3_600_000;
 const UNKNOWN = { measuredMs: 0, bytesPerDay: 0, accountsPerDay: 0 };
@@ -9,15 +9,15 @@ function replica(unit: number, usedBytes: number, state: ReplicaSize['state'] = 
 }
 
 /** Observes one replica every hour, with the size that `sizeAt` returns for the hour. */
-function grown(hours: number, sizeAt: (hour: number) => number): Growth {
-  const growth = new Growth(null);
+function grown(hours: number, sizeAt: (hour: number) => number): GrowthTracker {
+  const growth = new GrowthTracker(null);
   for (let hour = 0; hour <= hours; hour += 1)
     growth.observe(hour * HOUR_MS, [replica(1, sizeAt(hour))]);
   return growth;
 }
 
 it('has no rates without replicas, before a minute has passed, or from a corrupt record', () => {
-  const growth = new Growth({ samples: { 1: [['a']] } });
+  const growth = new GrowthTracker({ samples: { 1: [['a']] } });
   expect(growth.rates).toEqual(UNKNOWN);
   expect(growth.observe(0, [replica(1, 0)])).toBe(true);
   expect(growth.observe(59_000, [replica(1, 100)])).toBe(false);
@@ -30,7 +30,7 @@ it('keeps a week, and knows it again after a restart', () => {
   const growth = grown(30 * 24, (hour) => 100 * hour);
   const rates = { measuredMs: 168 * HOUR_MS, bytesPerDay: 2_400, accountsPerDay: 24 };
   expect([growth.rates, growth.record.samples[1]!.length]).toEqual([rates, 169]);
-  expect(new Growth(JSON.parse(JSON.stringify(growth.record))).rates).toEqual(rates);
+  expect(new GrowthTracker(JSON.parse(JSON.stringify(growth.record))).rates).toEqual(rates);
 });
 
 it('is misled neither by a quiet day nor by rows that were deleted days ago', () => {

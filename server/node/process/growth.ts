@@ -54,7 +54,7 @@ export interface GrowthRates {
  * Measures how fast a server's replicas grow. Each is measured separately, so adding or removing
  * one doesn't count as growth.
  */
-export class Growth {
+export class GrowthTracker {
   /** The state to persist across restarts, as JSON. */
   readonly record: z.infer<typeof recordSchema>;
   readonly #latest = new Map<string, Sample>();

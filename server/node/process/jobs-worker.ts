@@ -5,6 +5,6 @@ import { workInBackground } from '../../system/priority.ts';
 
 workInBackground();
 serveJobs({
-  bank: async () => (await import('../../api/bank/job.ts')).answerBank,
+  bank: async () => (await import('../../api/bank/job.ts')).runBankJob,
   http: async () => (await import('../../api/http/translate.ts')).translate,
 });

@@ -5,7 +5,7 @@ import type { ServerConfig } from '../../system/config/config.ts';
 import { certNameOf, type ServerRow, serversOf } from '../../system/config/servers.ts';
 import { serverChannel } from '../../system/net/server-channel.ts';
 import { ServerTls } from '../../system/tls/server-tls.ts';
-import type { PeerPlace } from '../peers/links.ts';
+import type { PeerEndpoint } from '../peers/links.ts';
 
 /**
  * A member of the cluster, with `certName` (the name that its certificate must have) always set.
@@ -16,7 +16,7 @@ export function membersOf(config: ServerConfig, topology: Topology | null): Name
   return serversOf(config, topology).map((row) => ({ ...row, certName: certNameOf(row) }));
 }
 
-export function peersAmong(members: readonly NamedServer[], self: number): PeerPlace[] {
+export function peersAmong(members: readonly NamedServer[], self: number): PeerEndpoint[] {
   return members
     .filter(({ id }) => id !== self)
     .map(({ id, zone, peerAddress, certName }) => ({ id, zone, address: peerAddress, certName }));

@@ -1,8 +1,8 @@
-import type { Access } from '../../api/access/access.ts';
+import type { AccessControl } from '../../api/access/access.ts';
 import type { WriteTimes } from '../../api/console/write-times.ts';
 import type { Latency } from '../../api/latency/latency.ts';
+import type { Authorizer } from '../../api/services/authorizer.ts';
 import type { Lineage } from '../../api/services/cluster-check.ts';
-import type { Gate } from '../../api/services/gate.ts';
 import type { ServicesHandle } from '../../api/services/register.ts';
 import type { ArbiterCheck } from '../../arbiter/check.ts';
 import type { Audit } from '../../audit/audit.ts';
@@ -38,8 +38,8 @@ export interface ProcessParts {
   readonly log: LogLine;
   readonly core: Server;
   readonly links: PeerLinks;
-  readonly access: Access;
-  readonly gate: Gate;
+  readonly access: AccessControl;
+  readonly auth: Authorizer;
   readonly services: ServicesHandle;
   readonly audit: Audit | null;
   readonly archiving: Archiving;
@@ -47,7 +47,7 @@ export interface ProcessParts {
   readonly forecaster: Forecaster;
   readonly disk: NodeDisk;
   readonly storage: StorageThread;
-  readonly turns: EventLoopDriver;
+  readonly driver: EventLoopDriver;
   readonly calls: ServerCalls;
   readonly lineage: Lineage;
   readonly readiness: Readiness;

@@ -4,7 +4,7 @@ import { serveConsole } from '../../api/console/console.ts';
 import { type JsonPort, serveJson } from '../../api/http/port.ts';
 import { DayBacklog } from '../../api/metrics/day-backlog.ts';
 import { isGuarded, notReady, serveEndpoint } from '../../api/metrics/endpoint.ts';
-import type { Figures } from '../../api/metrics/metrics.ts';
+import type { MetricSources } from '../../api/metrics/metrics.ts';
 import { scrape } from '../../api/metrics/scrape.ts';
 import type { LogLine } from '../../core/log-line.ts';
 import { linkProblems } from '../../system/config/checks.ts';
@@ -12,11 +12,11 @@ import type { ServerConfig } from '../../system/config/config.ts';
 import { checkFree } from '../../system/net/bind.ts';
 import { startControl } from './control.ts';
 import type { ProcessParts } from './parts.ts';
-import { figuresOf, topologyOf, viewOf, workOf } from './status.ts';
+import { baseTopologyOf, metricSourcesOf, topologyOf, workOf } from './status.ts';
 import { advanceClock } from './test-clock.ts';
 import { VERSION } from './version.ts';
 
-export interface Port {
+export interface OpenPort {
   close(): void;
 }
 
@@ -29,7 +29,7 @@ export async function checkPortsFree(config: ServerConfig): Promise<void> {
     if (address !== undefined) await checkFree(address);
 }
 
-export async function openControl(parts: ProcessParts): Promise<Port | null> {
+export async function openControl(parts: ProcessParts): Promise<OpenPort | null> {
   const { config, core, links } = parts;
   if (!config.drill || config.controlPort === undefined) return null;
   return startControl(config.controlPort, {
@@ -44,39 +44,39 @@ export async function openControl(parts: ProcessParts): Promise<Port | null> {
   });
 }
 
-export async function openMetrics(parts: ProcessParts): Promise<Port | null> {
+export async function openMetrics(parts: ProcessParts): Promise<OpenPort | null> {
   const { config, tls, log, core, access, services, readiness, members, isStopping } = parts;
   const { metricsListen } = config;
   if (metricsListen === undefined) return null;
-  const gate = tls !== null && isGuarded(metricsListen) ? { access, tls, members } : null;
+  const auth = tls !== null && isGuarded(metricsListen) ? { access, tls, members } : null;
   const backlog = new DayBacklog(access, config.server, services, log);
-  const figures = (): Figures => ({
-    ...figuresOf(parts, topologyOf(parts)),
-    backlog: core.registry.group.serving ? backlog.look() : null,
+  const sources = (): MetricSources => ({
+    ...metricSourcesOf(parts, topologyOf(parts)),
+    backlog: core.registry.group.serving ? backlog.poll() : null,
   });
   return serveEndpoint(metricsListen, tls, {
     whyNotReady: () => (isStopping() ? STOPPING : readiness.whyNotReady(performance.now())),
-    scrape: async (request) => (isStopping() ? notReady(STOPPING) : scrape(request, gate, figures)),
+    scrape: async (request) => (isStopping() ? notReady(STOPPING) : scrape(request, auth, sources)),
     onDefect: logDefect(log, 'a scrape or probe'),
   });
 }
 
-export async function openConsole(parts: ProcessParts): Promise<Port | null> {
-  const { config, tls, log, core, gate, services, audit, calls, members } = parts;
+export async function openConsole(parts: ProcessParts): Promise<OpenPort | null> {
+  const { config, tls, log, core, auth, services, audit, calls, members } = parts;
   if (config.consoleListen === undefined) return null;
   return serveConsole(config.consoleListen, {
     config,
     tls,
     members,
     askTopology: (address) => calls.call(address, Cluster.method.getTopology, {}),
-    gate,
+    auth,
     services,
     audit,
     sources: () => ({
       // The console doesn't show the sizes of the books, so don't measure them.
-      ...figuresOf(
+      ...metricSourcesOf(
         parts,
-        viewOf(parts, () => 0),
+        baseTopologyOf(parts, () => 0),
       ),
       unitOf: (unit) => core.unit(unit),
       writeTimes: parts.writeTimes.counts,
@@ -86,13 +86,13 @@ export async function openConsole(parts: ProcessParts): Promise<Port | null> {
 }
 
 export async function openHttp(parts: ProcessParts): Promise<JsonPort | null> {
-  const { config, tls, log, gate, lineage, services, members } = parts;
+  const { config, tls, log, auth, lineage, services, members } = parts;
   if (config.httpListen === undefined) return null;
   return serveJson(config.httpListen, {
     config,
     version: VERSION,
-    lineRules: tls === null ? null : { tls, members },
-    gate,
+    connRules: tls === null ? null : { tls, members },
+    auth,
     lineage,
     services,
     onDefect: logDefect(log, 'an HTTP request'),

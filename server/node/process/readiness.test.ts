@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { LEVEL_ASK_MS, LEVEL_MS_MAX, Readiness, type ReadinessCore } from './readiness.ts';
+import { CAUGHT_UP_MS_MAX, CONFIRM_MS, Readiness, type ReadinessCore } from './readiness.ts';
 
 const SELF = 3;
 
@@ -39,31 +39,31 @@ function server() {
 
 it('a server that knows all leaders serves, but is ready only once it has caught up with them', () => {
   const { readiness, answer } = server();
-  readiness.askLeaders(0);
+  readiness.pollLeaders(0);
   answer(false);
   expect(readiness.whyNotServing()).toBeNull();
   expect(readiness.whyNotReady(0)).toBe('the registry has not caught up with its leader');
-  readiness.askLeaders(1);
+  readiness.pollLeaders(1);
   answer();
-  expect(readiness.whyNotReady(1 + LEVEL_MS_MAX)).toBeNull();
-  expect(readiness.whyNotReady(2 + LEVEL_MS_MAX)).toContain('has not caught up');
+  expect(readiness.whyNotReady(1 + CAUGHT_UP_MS_MAX)).toBeNull();
+  expect(readiness.whyNotReady(2 + CAUGHT_UP_MS_MAX)).toContain('has not caught up');
 });
 
 it('what was committed long ago makes no server ready, however late it is applied', () => {
   const { core, readiness, answer } = server();
-  const lateMs = 2 * LEVEL_MS_MAX;
-  readiness.askLeaders(0);
+  const lateMs = 2 * CAUGHT_UP_MS_MAX;
+  readiness.pollLeaders(0);
   const [slow] = core.units[1].asked.splice(0);
   answer();
-  readiness.askLeaders(lateMs);
+  readiness.pollLeaders(lateMs);
   expect(core.units[1].asked).toEqual([]);
   answer();
   slow!(true);
   expect(readiness.whyNotReady(lateMs)).toBe('unit 2 has not caught up with its leader');
-  readiness.askLeaders(lateMs + LEVEL_ASK_MS - 1);
+  readiness.pollLeaders(lateMs + CONFIRM_MS - 1);
   expect(core.units.map(({ asked }) => asked.length)).toEqual([0, 1]);
   answer();
-  expect(readiness.whyNotReady(lateMs + LEVEL_ASK_MS)).toBeNull();
+  expect(readiness.whyNotReady(lateMs + CONFIRM_MS)).toBeNull();
 });
 
 type Core = ReturnType<typeof server>['core'];
@@ -94,7 +94,7 @@ it.each<[string | null, (core: Core) => unknown]>([
   [null, (core) => learn(Object.assign(core, { standbysOf: () => [SELF] }))],
 ])('a server that is caught up reports: %s', (why, change) => {
   const { core, readiness, answer } = server();
-  readiness.askLeaders(0);
+  readiness.pollLeaders(0);
   answer();
   change(core);
   expect(readiness.whyNotReady(0)).toBe(why);
@@ -112,7 +112,7 @@ it.each([
     const { core, readiness, answer } = server();
     place(core, placement);
     core.units[0].group.raft.membership[role].push(SELF);
-    readiness.askLeaders(0);
+    readiness.pollLeaders(0);
     const [slow] = core.units[0].asked.splice(0);
     answer();
     expect(readiness.whyNotServing()).toBeNull();
@@ -126,14 +126,14 @@ it.each([
 
 it('asks less often while no log grows, but in time to stay ready', () => {
   const { core, readiness, answer } = server();
-  readiness.askLeaders(0);
+  readiness.pollLeaders(0);
   answer();
   const askedAt = (nowMs: number) => {
     core.stillUntilMs = () => nowMs;
-    readiness.askLeaders(nowMs);
+    readiness.pollLeaders(nowMs);
     return core.registry.asked.length;
   };
-  expect([LEVEL_ASK_MS, 3 * LEVEL_ASK_MS, LEVEL_MS_MAX - LEVEL_ASK_MS].map(askedAt)).toEqual([
+  expect([CONFIRM_MS, 3 * CONFIRM_MS, CAUGHT_UP_MS_MAX - CONFIRM_MS].map(askedAt)).toEqual([
     0, 0, 1,
   ]);
 });

@@ -8,11 +8,11 @@ import type { LedgerUnit } from '../../core/unit/unit.ts';
  * A replica counts as caught up if it has applied everything that its unit had committed this long
  * ago.
  */
-export const LEVEL_MS_MAX = 5_000;
+export const CAUGHT_UP_MS_MAX = 5_000;
 /** Interval at which a replica confirms with its leader (ReadIndex) that it is caught up. */
-export const LEVEL_ASK_MS = 1_000;
+export const CONFIRM_MS = 1_000;
 /** Maximum extra delay of a replica's catch-up check while no peer writes to its log. */
-export const LEVEL_STILL_MS = 2_500;
+export const IDLE_DEFER_MS = 2_500;
 
 export type ReadinessCore = Pick<
   Server,
@@ -35,8 +35,8 @@ export class Readiness {
    * For each replica, the latest time as of which it is confirmed to have applied everything
    * committed.
    */
-  readonly #levelAtMs = new WeakMap<object, number>();
-  readonly #asking = new WeakSet<object>();
+  readonly #caughtUpMs = new WeakMap<object, number>();
+  readonly #confirming = new WeakSet<object>();
 
   constructor(self: number, core: ReadinessCore, authority: Pick<Authority, 'isKnown'>) {
     this.#self = self;
@@ -58,10 +58,10 @@ export class Readiness {
     const { servers, units: count } = registry.topology;
     if (!registry.isRemoved && !servers.some(({ id }) => id === this.#self))
       return 'the registry does not name this server yet';
-    const units = this.#core.units.filter(({ unit }) => this.#counts(unit));
+    const units = this.#core.units.filter(({ unit }) => this.#isVoter(unit));
     const held = new Set(units.map(({ unit }) => unit));
     const missing = Array.from({ length: count }, (_, i) => i + 1).find(
-      (unit) => this.#counts(unit) && !held.has(unit),
+      (unit) => this.#isVoter(unit) && !held.has(unit),
     );
     if (missing !== undefined && !isDiskSpent && !registry.isRemoved)
       return `unit ${missing} has no replica here yet`;
@@ -79,12 +79,12 @@ export class Readiness {
     if (registry.isRemoved) return 'this server was removed from the cluster';
     if (isDiskSpent) return 'the disk is full, so this server accepts no log entries';
     if (isCutOff) return 'this server reaches no other zone';
-    const damaged = recovering.find(({ unit }) => this.#isReliedOn(unit));
-    if (damaged !== undefined)
-      return `${nameOf(damaged.unit)} lacks entries, because the log is corrupt`;
+    const corrupt = recovering.find(({ unit }) => this.#isReliedOn(unit));
+    if (corrupt !== undefined)
+      return `${nameOf(corrupt.unit)} lacks entries, because the log is corrupt`;
     const halted = this.#replicas.find(({ group }) => group.isHalted);
     if (halted !== undefined) return `the books of unit ${halted.unit} are corrupt`;
-    return this.whyNotServing() ?? this.#whyNotLevel(nowMs) ?? this.#whyNoVote();
+    return this.whyNotServing() ?? this.#whyBehind(nowMs) ?? this.#whyNoVote();
   }
 
   /**
@@ -92,15 +92,15 @@ export class Readiness {
    * regularly. Heartbeats can't show that, because they carry no commit index beyond what the
    * follower has.
    */
-  askLeaders(nowMs: number): void {
+  pollLeaders(nowMs: number): void {
     for (const replica of [this.#core.registry, ...this.#core.units]) {
-      const levelMs = this.#levelAtMs.get(replica) ?? Number.NEGATIVE_INFINITY;
-      const knownMs = Math.min(this.#core.stillUntilMs(levelMs), levelMs + LEVEL_STILL_MS);
-      if (this.#asking.has(replica) || nowMs - knownMs < LEVEL_ASK_MS) continue;
-      this.#asking.add(replica);
+      const lastMs = this.#caughtUpMs.get(replica) ?? Number.NEGATIVE_INFINITY;
+      const knownMs = Math.min(this.#core.stillUntilMs(lastMs), lastMs + IDLE_DEFER_MS);
+      if (this.#confirming.has(replica) || nowMs - knownMs < CONFIRM_MS) continue;
+      this.#confirming.add(replica);
       replica.confirmCurrent((isCurrent) => {
-        this.#asking.delete(replica);
-        if (isCurrent) this.#levelAtMs.set(replica, nowMs);
+        this.#confirming.delete(replica);
+        if (isCurrent) this.#caughtUpMs.set(replica, nowMs);
       });
     }
   }
@@ -110,14 +110,14 @@ export class Readiness {
   }
 
   #isReliedOn(unit: number): boolean {
-    if (this.#counts(unit)) return true;
+    if (this.#isVoter(unit)) return true;
     // A replica that has been moved away may never learn that it has lost its vote.
     if (placementOf(this.#core.registry.topology ?? {}, unit)?.before === undefined) return false;
     const replica = this.#core.units.find((one) => one.unit === unit);
     return replica !== undefined && votersOf(replica.group.raft.membership).includes(this.#self);
   }
 
-  #counts(unit: number): boolean {
+  #isVoter(unit: number): boolean {
     const placement = placementOf(this.#core.registry.topology ?? {}, unit);
     if (placement === undefined) return true;
     const { servers, before = servers } = placement;
@@ -125,11 +125,11 @@ export class Readiness {
   }
 
   #ageMs(replica: object, nowMs: number): number {
-    return nowMs - (this.#levelAtMs.get(replica) ?? Number.NEGATIVE_INFINITY);
+    return nowMs - (this.#caughtUpMs.get(replica) ?? Number.NEGATIVE_INFINITY);
   }
 
-  #whyNotLevel(nowMs: number): string | null {
-    const behind = this.#replicas.find((replica) => this.#ageMs(replica, nowMs) > LEVEL_MS_MAX);
+  #whyBehind(nowMs: number): string | null {
+    const behind = this.#replicas.find((replica) => this.#ageMs(replica, nowMs) > CAUGHT_UP_MS_MAX);
     return behind === undefined ? null : `${nameOf(behind.unit)} has not caught up with its leader`;
   }
 

@@ -9,15 +9,15 @@ import type { ServerConfig } from '../../system/config/config.ts';
 import type { DataFolder } from '../../system/files/data-folder.ts';
 import { isSilent, linkOf } from '../../system/net/emulation.ts';
 import type { ServerTls } from '../../system/tls/server-tls.ts';
-import { type Hello, type HelloRefusal, otherDisk } from '../peers/handshake.ts';
+import { type Hello, type HelloRefusal, otherDiskRefusal } from '../peers/handshake.ts';
 import { KnownDisks } from '../peers/known-disks.ts';
 import { KnownLogs } from '../peers/known-logs.ts';
 import { PeerLinks } from '../peers/links.ts';
-import { Fence, type FenceOptions } from '../promotion/fence.ts';
-import { Herald } from '../promotion/herald.ts';
-import { tell } from '../promotion/tell.ts';
-import { FormerMembers } from './former-members.ts';
+import { deliverNotice } from '../promotion/deliver-notice.ts';
+import { type FenceOptions, PromotionFence } from '../promotion/fence.ts';
+import { NoticeSender } from '../promotion/notice-sender.ts';
 import { membersOf, type NamedServer, peersAmong } from './members.ts';
+import { RemovedServers } from './removed-servers.ts';
 
 export interface ServerPeersOptions {
   readonly config: ServerConfig;
@@ -44,11 +44,11 @@ export interface ServerPeersOptions {
  */
 export class ServerPeers {
   readonly links: PeerLinks;
-  readonly fence: Fence;
+  readonly fence: PromotionFence;
   readonly #options: ServerPeersOptions;
-  readonly #former = new FormerMembers();
+  readonly #removed = new RemovedServers();
   readonly #knownLogs: KnownLogs;
-  readonly #herald: Herald;
+  readonly #notices: NoticeSender;
   #knownTopology: Topology | null = null;
   #members: readonly NamedServer[];
 
@@ -65,11 +65,14 @@ export class ServerPeers {
     this.#options = options;
     this.#members = membersOf(options.config, null);
     this.#knownLogs = new KnownLogs(options.folder.path, this.#logCorruption);
-    this.#herald = new Herald((address, notice) => tell(address, notice, options.tls), options.log);
+    this.#notices = new NoticeSender(
+      (address, notice) => deliverNotice(address, notice, options.tls),
+      options.log,
+    );
     const { config, core } = options;
-    this.fence = new Fence({
+    this.fence = new PromotionFence({
       ...options,
-      formers: () => core().registry.formers,
+      predecessors: () => core().registry.formers,
       // A replica whose books couldn't be loaded may have retired all keys but the newest.
       keyGeneration: () =>
         Math.max(
@@ -106,28 +109,28 @@ export class ServerPeers {
    * Periodic upkeep, to be called every few seconds: saves the peers' log positions, notifies the
    * servers of superseded clusters, and updates which removed servers are ignored.
    */
-  look(): void {
-    void this.noteLogs();
-    this.tellFormerServers();
+  poll(): void {
+    void this.recordLogs();
+    this.notifyPredecessors();
     // Without TLS, ignoring a removed server is pointless, because it could claim any other id.
     if (this.#options.tls === null) return;
     const { registry, units } = this.#options.core();
     const groups = [registry, ...units].map(({ group }) => group);
     const { removed = [], layout } = registry.topology ?? {};
-    this.#former.look(removed, groups, layout?.placements ?? []);
+    this.#removed.update(removed, groups, layout?.placements ?? []);
   }
 
-  tellFormerServers(): void {
+  notifyPredecessors(): void {
     // A predecessor cluster's servers are in no zone of this one, so only the emulated network's
     // `*` rules apply to them.
     const { server: id, zone } = this.#options.config;
     if (isSilent(linkOf(this.links.links, { id, zone }, { id: 0, zone: '' }))) return;
     const inUse = this.#members.map(({ peerAddress }) => peerAddress);
-    this.#herald.look(this.#options.core().registry.formers, inUse, Date.now());
+    this.#notices.poll(this.#options.core().registry.formers, inUse, Date.now());
   }
 
-  noteLogs(): Promise<void> {
-    return this.#knownLogs.note(this.#options.core().health.peers);
+  recordLogs(): Promise<void> {
+    return this.#knownLogs.record(this.#options.core().health.peers);
   }
 
   #createLinks(): PeerLinks {
@@ -153,7 +156,7 @@ export class ServerPeers {
       links,
       bulkQueueBytesMax: limits.peerQueueBytes,
       receive: (from, message) => {
-        if (!this.#former.has(from)) this.#options.receive(from, message);
+        if (!this.#removed.has(from)) this.#options.receive(from, message);
       },
       onPeerDown: (id) => input(() => core().serverDown(id)),
       onDisowned: (by, reason) =>
@@ -174,7 +177,7 @@ export class ServerPeers {
       this.#options.core().hasOlderLog(serverId, epoch, logEnd) ||
       this.#knownLogs.hasOlder(serverId, logEnd);
     if (!hasOlder) return null;
-    return otherDisk(
+    return otherDiskRefusal(
       `server ${serverId} has a shorter log than it reported before: its folder was restored from an older backup, and its later votes and acknowledged entries are lost. Move the folder's content elsewhere, and add it under a new id with 'evenkeel member replace ${serverId}'`,
     );
   }

@@ -6,21 +6,21 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Server as GrpcServer } from '@grpc/grpc-js';
 import { PROBE_MS_MAX } from '../../../proto/arbiter.ts';
 import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
-import { type Access, type AccessOptions, openAccess } from '../../api/access/access.ts';
+import { type AccessControl, type AccessOptions, openAccess } from '../../api/access/access.ts';
 import { Issuers } from '../../api/access/issuers.ts';
 import { WriteTimes } from '../../api/console/write-times.ts';
 import type { JsonPort } from '../../api/http/port.ts';
 import { Latency } from '../../api/latency/latency.ts';
+import { Authorizer } from '../../api/services/authorizer.ts';
 import type { Lineage } from '../../api/services/cluster-check.ts';
-import { Front } from '../../api/services/front.ts';
-import { Gate } from '../../api/services/gate.ts';
+import { ConnectionLimiter } from '../../api/services/connection-limiter.ts';
 import {
   createUserServer,
   registerServices,
   type ServicesHandle,
 } from '../../api/services/register.ts';
 import { ArbiterCheck } from '../../arbiter/check.ts';
-import { probe } from '../../arbiter/fitness.ts';
+import { probeBucket } from '../../arbiter/fitness.ts';
 import { arbiterHost, isPromotionDue } from '../../arbiter/host.ts';
 import { assertNoStopRequest } from '../../arbiter/stop-request.ts';
 import { ArbiterThread } from '../../arbiter/thread.ts';
@@ -31,7 +31,7 @@ import { AuditKeys, originOf } from '../../audit/signing/keys.ts';
 import { booksFile } from '../../books/file/connection.ts';
 import { waitForLocks } from '../../books/file/wait-for-locks.ts';
 import { Archiver } from '../../books/storage/archiver.ts';
-import { Checker } from '../../books/storage/checker.ts';
+import { BooksChecker } from '../../books/storage/checker.ts';
 import { openFeed } from '../../books/storage/commit-feed.ts';
 import { convertAtStart } from '../../books/storage/convert-at-start.ts';
 import { StorageThread, type StorageThreadOptions } from '../../books/storage/storage-thread.ts';
@@ -64,16 +64,16 @@ import type { ProcessParts } from './parts.ts';
 import {
   checkPortsFree,
   logDefect,
+  type OpenPort,
   openConsole,
   openControl,
   openHttp,
   openMetrics,
-  type Port,
 } from './ports.ts';
 import { Readiness } from './readiness.ts';
 import { assertRestoredBooks } from './restored-books.ts';
 import { ServerPeers } from './server-peers.ts';
-import { noteStart, refuseSkippedRelease } from './skipped-release.ts';
+import { recordStart, refuseSkippedRelease } from './skipped-release.ts';
 import { topologyOf } from './status.ts';
 import { clusterTimeMs } from './topology-view.ts';
 import { warmUp } from './warm-up.ts';
@@ -84,14 +84,14 @@ import { warmUp } from './warm-up.ts';
  */
 const HAND_OVER_MS_MAX = 1_000;
 /** How long a stopping server waits for requests in progress to be answered. */
-const ANSWER_MS_MAX = 300;
+const DRAIN_MS_MAX = 300;
 /** How long a stopping server waits for its applied state to be written back to SQLite. */
 const WRITE_BACK_MS_MAX = 3_000;
 /**
  * How long a starting server waits for its peers' handshakes, which reveal if a disaster promotion
  * has superseded its cluster.
  */
-const ASK_MS_MAX = 2_000;
+const HANDSHAKE_MS_MAX = 2_000;
 const POLL_MS = 10;
 const HEALTH_MS = 500;
 /**
@@ -99,7 +99,7 @@ const HEALTH_MS = 500;
  * because its own timer would wake an idle server more often.
  */
 const CUT_OFF_POLL_MS = 100;
-const PEERS_LOOK_MS = 5_000;
+const PEERS_POLL_MS = 5_000;
 
 /**
  * A running server. It hosts the deterministic core, and supplies it with files, sockets, threads
@@ -112,17 +112,17 @@ export class ServerProcess {
   readonly #folder: DataFolder;
   readonly #storage: StorageThread;
   readonly #core: Server;
-  readonly #turns: EventLoopDriver;
+  readonly #driver: EventLoopDriver;
   readonly #tls: ServerTls | null;
-  readonly #front: Front;
+  readonly #limiter: ConnectionLimiter;
   readonly #parts: ProcessParts;
   readonly #clientServer: GrpcServer;
   readonly #services: ServicesHandle;
-  readonly #access: Access;
+  readonly #access: AccessControl;
   readonly #readiness: Readiness;
   readonly #audit: Audit | null;
   readonly #archiver: Archiver;
-  readonly #checker: Checker | null;
+  readonly #checker: BooksChecker | null;
   readonly #forecaster: Forecaster;
   readonly #calls: ServerCalls;
   readonly #flushThread = new FlushThread(() => this.#core.isFlushUnawaited);
@@ -135,9 +135,9 @@ export class ServerProcess {
   readonly #peersTimer: NodeJS.Timeout;
   /** The deletions in progress of replicas that have left this server. `stop` waits for them. */
   readonly #removals = new Set<Promise<void>>();
-  #control: Port | null = null;
-  #metrics: Port | null = null;
-  #console: Port | null = null;
+  #control: OpenPort | null = null;
+  #metrics: OpenPort | null = null;
+  #console: OpenPort | null = null;
   #http: JsonPort | null = null;
   #address = '';
   #cutOffDueMs = 0;
@@ -196,7 +196,7 @@ export class ServerProcess {
         config,
         { tls, issuers },
         folder,
-        { takenIn, unconverted },
+        { recovered: takenIn, unconverted },
         log,
         onFatal,
         release,
@@ -207,10 +207,14 @@ export class ServerProcess {
       throw error;
     }
     try {
-      noteStart(folder.path);
+      recordStart(folder.path);
       await starting.links.listen(config.peerListen);
-      await starting.#askPeers();
-      starting.#address = await bind(starting.#clientServer, config.listen, starting.#front.guard);
+      await starting.#contactPeers();
+      starting.#address = await bind(
+        starting.#clientServer,
+        config.listen,
+        starting.#limiter.guard,
+      );
       await starting.#openPorts(endOpeningProbes);
     } catch (error) {
       await endOpeningProbes();
@@ -226,7 +230,7 @@ export class ServerProcess {
     config: ServerConfig,
     { tls, issuers }: Pick<AccessOptions, 'tls' | 'issuers'>,
     folder: DataFolder,
-    books: Pick<StorageThreadOptions, 'takenIn' | 'unconverted'>,
+    books: Pick<StorageThreadOptions, 'recovered' | 'unconverted'>,
     log: LogLine,
     onFatal: (error: Error) => void,
     release: Release,
@@ -235,7 +239,10 @@ export class ServerProcess {
     this.#folder = folder;
     this.#onFatal = onFatal;
     this.#tls = tls;
-    this.#front = new Front({}, tls === null ? null : { tls, members: () => this.#peers.members });
+    this.#limiter = new ConnectionLimiter(
+      {},
+      tls === null ? null : { tls, members: () => this.#peers.members },
+    );
     const reserveBytes = config.limits.diskReserveBytes;
     this.#flushThread.ready.catch((error: unknown) =>
       log('warn', 'the log is slower, because its thread has not started', {
@@ -256,7 +263,7 @@ export class ServerProcess {
       core: () => this.#core,
       input: (run) => this.#input(run),
       receive: (from, message) =>
-        this.#guarded(() => this.#core.receive(from, message) && this.#turns.soon()),
+        this.#guarded(() => this.#core.receive(from, message) && this.#driver.schedule()),
       fatal: (error) => this.#fatal(error),
       onSuperseded: (ending) => this.#supersede(ending),
     });
@@ -267,11 +274,11 @@ export class ServerProcess {
     // if the core fails to open.
     this.#storage = new StorageThread({ log, ...books, feed: audit?.sender ?? null });
     // The core may schedule an iteration while it opens, so the driver must exist first.
-    this.#turns = new EventLoopDriver({
+    this.#driver = new EventLoopDriver({
       tickDueMs: () => this.#core.tickDueMs,
       tick: () => this.#guarded(() => this.#tick()),
-      poll: () => this.#guarded(() => this.#flushThread.look()),
-      turn: () => this.#guarded(() => this.#turn()),
+      poll: () => this.#guarded(() => this.#flushThread.poll()),
+      iterate: () => this.#guarded(() => this.#iterate()),
     });
     try {
       this.#core = new Server(
@@ -279,7 +286,7 @@ export class ServerProcess {
         this.#environment(epoch, log),
       );
     } catch (error) {
-      this.#turns.stop();
+      this.#driver.stop();
       void this.#storage.close();
       void this.#flushThread.close();
       throw error;
@@ -305,7 +312,7 @@ export class ServerProcess {
     });
     const periodMs = config.limits.booksCheckMs;
     this.#checker =
-      periodMs > 0 ? new Checker({ books: () => this.#storage.books, periodMs, log }) : null;
+      periodMs > 0 ? new BooksChecker({ books: () => this.#storage.books, periodMs, log }) : null;
     const archiving = new Archiving(
       this.#core,
       this.#audit,
@@ -329,9 +336,9 @@ export class ServerProcess {
       clusterId: config.clusterId,
       formers: () => (registry.topology === null ? null : registry.formers),
     };
-    const gate = new Gate(this.#front, this.#access, this.#latency);
+    const auth = new Authorizer(this.#limiter, this.#access, this.#latency);
     const writeTimes = new WriteTimes();
-    this.#clientServer = createUserServer(gate, lineage);
+    this.#clientServer = createUserServer(auth, lineage);
     this.#services = registerServices(this.#clientServer, {
       access: this.#access,
       gateway: this.#core.gateway,
@@ -341,7 +348,7 @@ export class ServerProcess {
       askTopology: (address) => this.#calls.call(address, Cluster.method.getTopology, {}),
       probeArbiter: (url, probeId, address) =>
         address === undefined
-          ? probe(this.#arbiter, url, config.clusterId, probeId)
+          ? probeBucket(this.#arbiter, url, config.clusterId, probeId)
           : this.#calls.call(address, Cluster.method.probeArbiter, { url, probeId }, PROBE_MS_MAX),
       calls: this.#calls,
       slotOwners: slotOwners(config.units, config.spareUnits),
@@ -355,7 +362,7 @@ export class ServerProcess {
       config,
       tls,
       log,
-      gate,
+      auth,
       lineage,
       release,
       archiving,
@@ -366,7 +373,7 @@ export class ServerProcess {
       forecaster: this.#forecaster,
       disk: this.#disk,
       storage: this.#storage,
-      turns: this.#turns,
+      driver: this.#driver,
       writeTimes,
       latency: this.#latency,
       core: this.#core,
@@ -379,8 +386,8 @@ export class ServerProcess {
       members: () => this.#peers.members,
       isStopping: () => this.#stopping,
     };
-    this.#healthTimer = setInterval(() => this.#lookAtHealth(), HEALTH_MS);
-    this.#peersTimer = setInterval(() => this.#peers.look(), PEERS_LOOK_MS);
+    this.#healthTimer = setInterval(() => this.#checkHealth(), HEALTH_MS);
+    this.#peersTimer = setInterval(() => this.#peers.poll(), PEERS_POLL_MS);
   }
 
   /** The host:port on which the gRPC services listen. */
@@ -392,17 +399,17 @@ export class ServerProcess {
    * Resolves once this server knows a leader of every unit that it votes in, or is stopping. Until
    * then `onWait` is called with what it is waiting for, whenever that changes.
    */
-  async ready(tell: (waitsFor: string) => void = () => {}): Promise<void> {
-    let told: string | null = null;
+  async ready(onWait: (waitsFor: string) => void = () => {}): Promise<void> {
+    let reported: string | null = null;
     while (!this.#stopping) {
       const text = this.#readiness.whyNotServing();
       if (text === null) {
-        this.#lookAtHealth();
+        this.#checkHealth();
         this.#warmUp();
         return;
       }
-      if (text !== told) tell(text);
-      told = text;
+      if (text !== reported) onWait(text);
+      reported = text;
       await sleep(POLL_MS);
     }
   }
@@ -421,19 +428,19 @@ export class ServerProcess {
     });
   }
 
-  #turn(): void {
+  #iterate(): void {
     // Send the acks of a log flush that has just finished first, because leaders are waiting for
     // them.
     this.links.flush();
-    this.#core.turn();
+    this.#core.runIteration();
     this.#peers.followRegistry();
     this.links.flush();
   }
 
   #tick(): void {
-    this.#flushThread.look();
+    this.#flushThread.poll();
     this.#core.tick();
-    this.#audit?.tellNews();
+    this.#audit?.notifyCommits();
     const nowMs = performance.now();
     if (nowMs < this.#cutOffDueMs) return;
     // Allow a tick's slack, because the heartbeats that cause ticks may come slightly early.
@@ -441,12 +448,12 @@ export class ServerProcess {
     this.#core.sendClientsAwayIfCutOff();
   }
 
-  #lookAtHealth(): void {
+  #checkHealth(): void {
     if (isPromotionDue(this.#core)) this.#guarded(() => assertNoStopRequest(this.#folder.path));
     reviewJump(() => clusterTimeMs(this.#core, this.#config.units));
-    void this.#arbiterCheck.look(this.#core.arbiter);
+    void this.#arbiterCheck.poll(this.#core.arbiter);
     this.#services.setServing(this.#readiness.whyNotServing() === null);
-    if (this.#metrics !== null) this.#guarded(() => this.#readiness.askLeaders(performance.now()));
+    if (this.#metrics !== null) this.#guarded(() => this.#readiness.pollLeaders(performance.now()));
   }
 
   /**
@@ -464,18 +471,18 @@ export class ServerProcess {
     await within(HAND_OVER_MS_MAX, () => this.#core.handOver());
     // Requests in progress are still answered. New ones go to another server.
     let answered = false;
-    this.#front.close();
+    this.#limiter.close();
     this.#clientServer.tryShutdown(() => {
       answered = true;
     });
-    await within(ANSWER_MS_MAX, () => (this.#http?.drain() ?? true) && answered);
+    await within(DRAIN_MS_MAX, () => (this.#http?.drain() ?? true) && answered);
     this.#http?.close();
     this.links.close();
     this.#clientServer.forceShutdown();
     await this.#services.jobs.close();
     await within(WRITE_BACK_MS_MAX, () => this.#core.writeBackAll());
-    this.#turns.stop();
-    this.#flushThread.look();
+    this.#driver.stop();
+    this.#flushThread.poll();
     this.#core.stop();
     this.#disk.stopCompressing();
     // All writes must have finished before the next process takes the folder.
@@ -492,7 +499,7 @@ export class ServerProcess {
     await this.#audit?.close();
     await this.#storage.close();
     await Promise.all([archived, ...this.#removals]);
-    await this.#peers.noteLogs();
+    await this.#peers.recordLogs();
     this.#folder.release();
   }
 
@@ -500,11 +507,11 @@ export class ServerProcess {
    * Connects to the peers before any client is served, and throws if one reports that a disaster
    * promotion has superseded this cluster.
    */
-  async #askPeers(): Promise<void> {
+  async #contactPeers(): Promise<void> {
     this.#peers.followRegistry();
     this.links.start();
-    this.#peers.tellFormerServers();
-    await within(ASK_MS_MAX, () => this.links.hasTriedAll || this.#superseded !== null);
+    this.#peers.notifyPredecessors();
+    await within(HANDSHAKE_MS_MAX, () => this.links.hasTriedAll || this.#superseded !== null);
     if (this.#superseded !== null) throw await this.#superseded;
   }
 
@@ -523,7 +530,7 @@ export class ServerProcess {
 
   #supersede(ending: Promise<Error>): void {
     this.#superseded = ending;
-    this.#turns.stop();
+    this.#driver.stop();
     this.#clientServer.forceShutdown();
     this.#http?.close();
     void ending.then((error) => this.#fatal(error));
@@ -551,14 +558,14 @@ export class ServerProcess {
       }),
       hasBooks: (unit) => existsSync(booksFile(folder, unit)),
       removeBooks: (unit, done) => {
-        const removal = this.#removeCopy(unit)
+        const removal = this.#removeReplica(unit)
           .then(() => done(null), done)
           .finally(() => this.#removals.delete(removal));
         this.#removals.add(removal);
       },
       send: (to, message) => this.links.send(to, message),
       transmit: () => this.links.flush(),
-      wake: () => this.#turns.soon(),
+      wake: () => this.#driver.schedule(),
       committed: this.#latency.commits.add,
       log,
       fatal: (error) => this.#fatal(error),
@@ -569,7 +576,7 @@ export class ServerProcess {
    * Deletes the files of a replica that has left this server. The audit log goes first, so that it
    * never outlives the unit's books. After a crash the core requests the deletion again.
    */
-  async #removeCopy(unit: number): Promise<void> {
+  async #removeReplica(unit: number): Promise<void> {
     await this.#audit?.followHoldings();
     await removeStoreInBackground(storeFile(this.#folder.path, unit));
     await this.#storage.remove(unit, booksFolder(this.#folder.path));
@@ -577,7 +584,7 @@ export class ServerProcess {
 
   #input(run: () => void): void {
     this.#guarded(run);
-    this.#turns.soon();
+    this.#driver.schedule();
   }
 
   /**
@@ -594,7 +601,7 @@ export class ServerProcess {
   }
 
   #fatal(error: Error): void {
-    this.#turns.stop();
+    this.#driver.stop();
     this.#core.stop();
     this.#onFatal(error);
   }

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { EvenkeelError } from '../../core/error.ts';
 import { CLUSTER_VERSION_MIN } from '../../core/release.ts';
 import type { ServerConfig } from '../../system/config/config.ts';
-import { writeWhole } from '../../system/files/whole-file.ts';
+import { writeAtomic } from '../../system/files/atomic-file.ts';
 import type { ServerTls } from '../../system/tls/server-tls.ts';
+import { inspectServer } from './inspect-server.ts';
 import { membersOf } from './members.ts';
-import { visit } from './visit.ts';
 
 const FILE = 'release.json';
 
@@ -22,8 +22,8 @@ export async function refuseSkippedRelease(
 ): Promise<void> {
   if (hasStarted(config.dataDir)) return;
   const peers = membersOf(config, null).filter(({ id }) => id !== config.server);
-  const visits = await Promise.all(peers.map((peer) => visit(peer, config.server, tls)));
-  const older = visits
+  const results = await Promise.all(peers.map((peer) => inspectServer(peer, config.server, tls)));
+  const older = results
     .flatMap(({ users }) => ('topology' in users ? [users.topology] : []))
     .filter(({ clusterId }) => clusterId === config.clusterId)
     .filter(({ ruleVersion }) => ruleVersion < CLUSTER_VERSION_MIN)
@@ -39,10 +39,10 @@ export async function refuseSkippedRelease(
  * Records that this release has started in the data folder, so that later starts skip
  * `refuseSkippedRelease`. Call it once the log and the books are open.
  */
-export function noteStart(folder: string): void {
+export function recordStart(folder: string): void {
   if (hasStarted(folder)) return;
   try {
-    writeWhole(folder, FILE, { clusterVersionMin: CLUSTER_VERSION_MIN });
+    writeAtomic(folder, FILE, { clusterVersionMin: CLUSTER_VERSION_MIN });
   } catch {
     // A server must be able to start on a full disk. The next start checks the peers again.
   }
@@ -52,8 +52,8 @@ function hasStarted(folder: string): boolean {
   const path = join(folder, FILE);
   if (!existsSync(path)) return false;
   try {
-    const noted = JSON.parse(readFileSync(path, 'utf8')) as { clusterVersionMin: number };
-    return noted.clusterVersionMin >= CLUSTER_VERSION_MIN;
+    const recorded = JSON.parse(readFileSync(path, 'utf8')) as { clusterVersionMin: number };
+    return recorded.clusterVersionMin >= CLUSTER_VERSION_MIN;
   } catch {
     return false; // The peers are checked again, and the file is rewritten.
   }

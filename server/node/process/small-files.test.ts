@@ -5,19 +5,19 @@ import { firstFile, newFolder, openLog, record } from '../../api/access-log/test
 import { assertNoStopRequest, requestStop } from '../../arbiter/stop-request.ts';
 import { CLUSTER_VERSION_MIN } from '../../core/release.ts';
 import {
-  changeCluster,
   clusterIdOf,
   markSuperseded,
   noticeIn,
   openDataFolder,
+  reassignFolder,
 } from '../../system/files/data-folder.ts';
 import { formerFolderOf } from '../../system/files/promoted-folder.ts';
 import { pageDamages, withFlip } from '../../system/files/testing/page-damages.ts';
 import { KnownDisks } from '../peers/known-disks.ts';
 import { KnownLogs } from '../peers/known-logs.ts';
 import { Forecaster } from './forecaster.ts';
-import { Growth } from './growth.ts';
-import { noteStart } from './skipped-release.ts';
+import { GrowthTracker } from './growth.ts';
+import { recordStart } from './skipped-release.ts';
 
 // The files of a data folder other than the log, the books and the audit log, under each kind of damage.
 
@@ -66,7 +66,7 @@ it.each(IDENTITIES)('a stale %s takes back neither a notice nor a promotion', (n
   markSuperseded(held, 'by another');
   write(name, older);
   expect(noticeIn(folder)).toBe('by another');
-  changeCluster(held, 'cd'.repeat(16));
+  reassignFolder(held, 'cd'.repeat(16));
   mkdirSync(formerFolderOf(folder, OWN.clusterId));
   write(name, older);
   expect(clusterIdOf(folder)).toBe('cd'.repeat(16));
@@ -101,7 +101,7 @@ it('peer-disks.json refuses no healthy peer, and is written again', () => {
 });
 
 it('peer-logs.json refuses no healthy peer, and is written again', async () => {
-  const note = (logEnd: number) => new KnownLogs(folder, quiet).note([{ server: 2, logEnd }]);
+  const note = (logEnd: number) => new KnownLogs(folder, quiet).record([{ server: 2, logEnd }]);
   await note(4_000);
   const older = read('peer-logs.json');
   await note(4_440);
@@ -113,16 +113,16 @@ it('peer-logs.json refuses no healthy peer, and is written again', async () => {
 });
 
 it('release.json is written again', () => {
-  noteStart(folder);
+  recordStart(folder);
   for (const _ of damages('release.json', Buffer.from('{"clusterVersionMin":1}'))) {
-    noteStart(folder);
+    recordStart(folder);
     const { clusterVersionMin } = JSON.parse(read('release.json').toString());
     expect(clusterVersionMin).toBeGreaterThanOrEqual(CLUSTER_VERSION_MIN);
   }
 });
 
 it('growth.json costs nothing but measurements', async () => {
-  const growth = new Growth(null);
+  const growth = new GrowthTracker(null);
   const older = Buffer.from(JSON.stringify(growth.record));
   growth.observe(1_000, [{ unit: 1, usedBytes: 4_096, accounts: 2, state: 'current' }]);
   write('growth.json', JSON.stringify(growth.record));

@@ -1,9 +1,9 @@
 // A server's reports on itself: for GetTopology, for metrics and the console, and for drills.
 
 import type { GetTopologyResponse } from '../../../proto/evenkeel/v1/cluster_pb.ts';
-import type { Figures } from '../../api/metrics/metrics.ts';
+import type { MetricSources } from '../../api/metrics/metrics.ts';
 import { EPOCHS_LOG } from '../../audit/log/store.ts';
-import { troublesOf } from '../../audit/troubles.ts';
+import { auditProblems } from '../../audit/problems.ts';
 import type { ServerWork } from './control.ts';
 import type { ProcessParts } from './parts.ts';
 import { topologyView } from './topology-view.ts';
@@ -11,7 +11,7 @@ import { databaseBytes, usageOf } from './usage.ts';
 
 export function topologyOf(parts: ProcessParts): GetTopologyResponse {
   const { dataFolder, booksFileOf, core, forecaster, archiving } = parts;
-  const view = viewOf(parts, (unit) =>
+  const view = baseTopologyOf(parts, (unit) =>
     Math.max(0, databaseBytes(booksFileOf(unit)) - forecaster.freeBytesOfBooks(unit)),
   );
   const forecast = forecaster.forecast(Number(view.roomBytes));
@@ -23,7 +23,7 @@ export function topologyOf(parts: ProcessParts): GetTopologyResponse {
  * Returns the response of GetTopology without the usage, forecast and archive status. The first two
  * take several system calls per unit.
  */
-export function viewOf(
+export function baseTopologyOf(
   parts: ProcessParts,
   booksBytes: (unit: number) => number,
 ): GetTopologyResponse {
@@ -39,7 +39,7 @@ export function viewOf(
     release,
     core,
     refusedPeers,
-    troublesOf(audit?.view ?? []),
+    auditProblems(audit?.view ?? []),
     tls?.state,
     access,
     arbiterCheck.problem,
@@ -47,10 +47,10 @@ export function viewOf(
   );
 }
 
-export function figuresOf(
+export function metricSourcesOf(
   { config, core, storage, audit, access, otherCorruptions, latency }: ProcessParts,
   topology: GetTopologyResponse,
-): Figures {
+): MetricSources {
   const { health, load, requestEnds, logFlushes, erasuresPending } = core;
   const logs = new Map(audit?.progress.map(({ log, checkedMs }) => [log, checkedMs]));
   // The audit log of epochs belongs to no single unit, so it counts for each.
@@ -80,10 +80,10 @@ export function figuresOf(
   };
 }
 
-export function workOf({ config, core, turns, storage }: ProcessParts): ServerWork {
+export function workOf({ config, core, driver, storage }: ProcessParts): ServerWork {
   const groups = Array.from({ length: config.units }, (_, i) => core.unit(i + 1)?.group);
   return {
-    turns: turns.turns,
+    turns: driver.iterations,
     flushes: core.logFlushes,
     ...storage.work,
     units: groups.map((group) => ({

@@ -11,11 +11,11 @@ import {
   Role,
   Survives,
 } from '../../../proto/evenkeel/v1/cluster_pb.ts';
-import type { Access } from '../../api/access/access.ts';
+import type { AccessControl } from '../../api/access/access.ts';
 import { consoleAddressOf } from '../../api/console/addresses.ts';
 import { ledgerInfoOf } from '../../api/services/cluster.ts';
 import { arbiterStatusOf } from '../../arbiter/host.ts';
-import type { AuditTrouble } from '../../audit/troubles.ts';
+import type { AuditProblem } from '../../audit/problems.ts';
 import { ALL_RIGHTS } from '../../core/access/rights.ts';
 import type { SnapshotProgress } from '../../core/catch-up/incoming-snapshot.ts';
 import type { Release } from '../../core/release.ts';
@@ -40,9 +40,9 @@ export function topologyView(
   { protocol, ruleVersion }: Release,
   core: Server,
   refusedPeers: readonly { readonly serverId: number; readonly reason: string }[],
-  auditTroubles: readonly AuditTrouble[],
+  auditTroubles: readonly AuditProblem[],
   tls: TlsState | undefined,
-  access: Access,
+  access: AccessControl,
   arbiterProblem: string | null,
   disk: { readonly roomBytes: number; booksBytes(unit: number): number },
 ): GetTopologyResponse {
@@ -118,7 +118,7 @@ export function topologyView(
     tls: tls && { ...tls, expiresAtMs: BigInt(tls.expiresAtMs), chain: [...tls.chain] },
     access: {
       inForce: rights.isInForce,
-      troubles: access.troubles(),
+      troubles: access.problems(),
       unprotectedLedgers: unprotectedLedgers(core),
     },
     ...(promotion && { promotion }),

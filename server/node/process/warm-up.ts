@@ -1,4 +1,4 @@
-import { setImmediate as nextRound } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { AccountWord, RECORD_WORDS, ResultWord, TransferWord } from '../../../ledger/layout.ts';
 import { CREATED } from '../../../ledger/status.ts';
 import { emptyImage } from '../../../ledger/write-batch.ts';
@@ -67,7 +67,7 @@ export async function warmUp(isWanted: () => boolean): Promise<number> {
     });
     for (let ticks = 0; status === undefined && ticks < TICKS_MAX && isWanted(); ticks += 1) {
       cluster.run();
-      await nextRound();
+      await nextIteration();
     }
     return status === CREATED;
   };
@@ -114,7 +114,7 @@ class ScratchCluster {
     for (const server of this.servers) server.tick();
     do {
       for (const input of this.#inputs.splice(0)) input();
-      for (const server of this.servers) server.turn();
+      for (const server of this.servers) server.runIteration();
     } while (this.#inputs.length > 0);
   }
 
@@ -163,7 +163,7 @@ class ScratchCluster {
 function emptyBooks(unit: number): Books {
   const books: Partial<Books> = {
     load: () => emptyImage(unit),
-    roomForRows: (words) => new Uint32Array(words),
+    allocateRows: (words) => new Uint32Array(words),
     commit: () => {},
     index: () => 0,
     erasedIndex: 0,

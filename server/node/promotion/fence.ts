@@ -2,26 +2,26 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { AuditKeys } from '../../audit/signing/keys.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { LogLine } from '../../core/log-line.ts';
-import type { Former } from '../../core/registry/former.ts';
+import type { Predecessor } from '../../core/registry/predecessor.ts';
 import type { ServerConfig } from '../../system/config/config.ts';
 import { type DataFolder, markSuperseded, noticeIn } from '../../system/files/data-folder.ts';
 import type { ServerTls } from '../../system/tls/server-tls.ts';
 import type { Hello } from '../peers/handshake.ts';
-import { NOT_SIGNED, NOTED, OTHER } from './herald.ts';
-import { findNotice, isOwnNotice } from './notice.ts';
-import { tell } from './tell.ts';
+import { deliverNotice } from './deliver-notice.ts';
+import { findNotice, isValidNotice } from './notice.ts';
+import { NOT_SIGNED, NOTICE_ACCEPTED, OTHER_CLUSTER } from './notice-sender.ts';
 
 /**
  * How long a superseded server tries to forward the promotion notice to its peers before it exits.
  */
-const PASS_ON_MS_MAX = 1_500;
+const FORWARD_MS_MAX = 1_500;
 
 export interface FenceOptions {
   readonly config: Pick<ServerConfig, 'clusterId' | 'audit'>;
   readonly folder: DataFolder;
   readonly tls: ServerTls | null;
   readonly log: LogLine;
-  readonly formers: () => readonly Former[];
+  readonly predecessors: () => readonly Predecessor[];
   readonly keyGeneration: () => number;
   readonly peerAddresses: () => readonly string[];
   /**
@@ -36,7 +36,7 @@ export interface FenceOptions {
  * the old cluster, it stops this server on a valid notice. In the successor, it sends that notice
  * to old servers that connect.
  */
-export class Fence {
+export class PromotionFence {
   readonly #options: FenceOptions;
   #notice: string | null = null;
   #hasWarned = false;
@@ -50,16 +50,16 @@ export class Fence {
    * comes from a superseded cluster. Returns null for any other. A valid notice about this cluster
    * also stops this server.
    */
-  answer({ clusterId, notice }: Hello): string | null {
-    const { config, formers } = this.#options;
+  responseTo({ clusterId, notice }: Hello): string | null {
+    const { config, predecessors } = this.#options;
     if (notice !== undefined) {
-      if (findNotice(notice)?.formerId !== config.clusterId) return OTHER;
-      return this.hear(notice) ? NOTED : NOT_SIGNED;
+      if (findNotice(notice)?.formerId !== config.clusterId) return OTHER_CLUSTER;
+      return this.checkNotice(notice) ? NOTICE_ACCEPTED : NOT_SIGNED;
     }
     const known =
       clusterId === config.clusterId
         ? this.#notice
-        : (formers().find((former) => former.clusterId === clusterId)?.notice ?? null);
+        : (predecessors().find((former) => former.clusterId === clusterId)?.notice ?? null);
     return known && `superseded: the caller's cluster has a successor; stop the caller (${known})`;
   }
 
@@ -67,7 +67,7 @@ export class Fence {
    * Searches text from another server for a validly signed notice that this cluster is superseded.
    * If there is one, it stops this server and returns true.
    */
-  hear(text: string): boolean {
+  checkNotice(text: string): boolean {
     const { config, log } = this.#options;
     const notice = findNotice(text);
     if (notice?.formerId !== config.clusterId) return false;
@@ -95,7 +95,7 @@ export class Fence {
     } catch (error) {
       log('error', 'the data folder could not be marked as superseded', { error: String(error) });
     }
-    onSuperseded(passOn(notice, folder.path, peerAddresses(), tls));
+    onSuperseded(forwardNotice(notice, folder.path, peerAddresses(), tls));
   }
 
   /**
@@ -109,7 +109,7 @@ export class Fence {
     try {
       const keys = AuditKeys.read(secretFile);
       const inUse = Number.isFinite(keyGeneration()) ? keyGeneration() : keys.generations - 1;
-      return isOwnNotice(notice, config.clusterId, keys, inUse);
+      return isValidNotice(notice, config.clusterId, keys, inUse);
     } catch {
       return false;
     }
@@ -129,22 +129,23 @@ export async function refuseIfSuperseded(
   const peers = config.servers
     .filter(({ id }) => id !== config.server)
     .map((one) => one.peerAddress);
-  throw await passOn(notice, config.dataDir, peers, tls);
+  throw await forwardNotice(notice, config.dataDir, peers, tls);
 }
 
 /**
  * Forwards a promotion notice to this server's peers, because some may not reach the successor
  * cluster. Resolves to the error to exit with.
  */
-async function passOn(
+async function forwardNotice(
   notice: string,
   folder: string,
   peerAddresses: readonly string[],
   tls: ServerTls | null,
 ): Promise<EvenkeelError> {
   const found = findNotice(notice);
-  const told = found === null ? [] : peerAddresses.map((address) => tell(address, notice, tls));
-  await Promise.race([Promise.all(told), sleep(PASS_ON_MS_MAX, null, { ref: false })]);
+  const sent =
+    found === null ? [] : peerAddresses.map((address) => deliverNotice(address, notice, tls));
+  await Promise.race([Promise.all(sent), sleep(FORWARD_MS_MAX, null, { ref: false })]);
   const by = found && ` by cluster ${found.successorId} on ${new Date(found.atMs).toISOString()}`;
   return new EvenkeelError(
     'superseded',

@@ -5,7 +5,7 @@ import type { AuditKeys } from '../../audit/signing/keys.ts';
  * The notice that a disaster promotion has replaced cluster `formerId` with `successorId`. It makes
  * the old cluster's servers stop.
  */
-export interface Notice {
+export interface PromotionNotice {
   readonly formerId: string;
   readonly successorId: string;
   /** The time of the promotion, in ms since 1970. */
@@ -25,7 +25,7 @@ const NOTICE =
  * Encodes and signs a promotion notice with the superseded cluster's audit keys. If `keys` is null,
  * the notice is unsigned and stops no server.
  */
-export function makeNotice(notice: Notice, keys: AuditKeys | null): string {
+export function makeNotice(notice: PromotionNotice, keys: AuditKeys | null): string {
   const body = bodyOf(notice);
   const generations = Array.from({ length: keys?.generations ?? 0 }, (_, i) => i);
   const signatures = generations
@@ -35,7 +35,7 @@ export function makeNotice(notice: Notice, keys: AuditKeys | null): string {
 }
 
 /** Extracts a promotion notice from a text without verifying its signatures, or returns null. */
-export function findNotice(text: string): (Notice & { readonly text: string }) | null {
+export function findNotice(text: string): (PromotionNotice & { readonly text: string }) | null {
   const found = NOTICE.exec(text);
   if (found === null) return null;
   return { formerId: found[1]!, successorId: found[2]!, atMs: Number(found[3]), text: found[0] };
@@ -45,7 +45,7 @@ export function findNotice(text: string): (Notice & { readonly text: string }) |
  * Whether `text` has a promotion notice about this cluster, signed with its audit secret. Secrets
  * older than `generationInUse` don't count, because they may have been replaced after a leak.
  */
-export function isOwnNotice(
+export function isValidNotice(
   text: string,
   clusterId: string,
   keys: AuditKeys,
@@ -60,7 +60,7 @@ export function isOwnNotice(
   });
 }
 
-function bodyOf({ formerId, successorId, atMs }: Notice): string {
+function bodyOf({ formerId, successorId, atMs }: PromotionNotice): string {
   return `superseded/1/${formerId}/${successorId}/${Math.floor(atMs)}`;
 }
 

@@ -11,9 +11,9 @@ import { certNameOf } from './servers.ts';
  * Returns the contradictions between configuration fields that are each valid alone. Each message
  * begins with the field's path.
  */
-export function problemsOf(config: ConfigFields): string[] {
+export function configProblems(config: ConfigFields): string[] {
   return [
-    ...placeProblems(config),
+    ...zoneProblems(config),
     ...quorumProblems(config),
     ...unitProblems(config),
     ...uniqueProblems(config),
@@ -46,7 +46,7 @@ export function addressesOf(config: ConfigFields): { field: string; address: str
   return [...own, ...others];
 }
 
-function placeProblems({ server, zone, zones, servers, join }: ConfigFields): string[] {
+function zoneProblems({ server, zone, zones, servers, join }: ConfigFields): string[] {
   const problems: string[] = [];
   const names = new Set(zones.map(({ name }) => name));
   servers.forEach((row, i) => {

@@ -4,7 +4,7 @@ import { isAddress } from '../../core/address.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { parseJson } from '../../core/json-text.ts';
 import { readJsonFile } from '../text/text-file.ts';
-import { addressesOf, isLoopback, linkProblems, problemsOf } from './checks.ts';
+import { addressesOf, configProblems, isLoopback, linkProblems } from './checks.ts';
 import { type ConfigFields, configSchema } from './schema.ts';
 import { type Environment, withoutServiceLinks } from './service-links.ts';
 
@@ -54,7 +54,7 @@ export function loadConfig(
     ] as const) {
       if (value === undefined) continue;
       try {
-        put(input, field.path.split('.'), fromText(field.schema, value));
+        setPath(input, field.path.split('.'), fromText(field.schema, value));
       } catch (error) {
         problems.push(`${field.path} (${name}): ${(error as Error).message}`);
       }
@@ -78,7 +78,7 @@ function withoutClientSettings(env: Environment): Environment {
 export function checkConfig(input: unknown, source: string): ServerConfig {
   const parsed = configSchema.safeParse(input);
   if (!parsed.success) throw badConfig(source, parsed.error.issues.flatMap(issueTexts));
-  const problems = problemsOf(parsed.data);
+  const problems = configProblems(parsed.data);
   if (problems.length > 0) throw badConfig(source, problems);
   const self = parsed.data.servers.find(({ id }) => id === parsed.data.server)!;
   const { zones, servers, ledgers } = parsed.data;
@@ -160,7 +160,11 @@ function fromText(schema: z.ZodType, value: string | number | boolean): unknown 
 }
 
 /** Sets the value at a path of nested objects, and creates the missing objects. */
-export function put(into: Record<string, unknown>, path: readonly string[], value: unknown): void {
+export function setPath(
+  into: Record<string, unknown>,
+  path: readonly string[],
+  value: unknown,
+): void {
   const [name, ...rest] = path as [string, ...string[]];
   if (rest.length === 0) {
     into[name] = value;
@@ -170,7 +174,7 @@ export function put(into: Record<string, unknown>, path: readonly string[], valu
   const isGroup = typeof group === 'object' && group !== null && !Array.isArray(group);
   const next = isGroup ? (group as Record<string, unknown>) : {};
   into[name] = next;
-  put(next, rest, value);
+  setPath(next, rest, value);
 }
 
 function readFile(file: string): Record<string, unknown> {

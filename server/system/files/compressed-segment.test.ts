@@ -147,7 +147,7 @@ it('compresses full segments alone, and reads any part of them as before', async
   await restart();
   await flush();
   await compress();
-  expect([log.rot, intactEntries(), warnings]).toEqual([null, 50, []]);
+  expect([log.corruption, intactEntries(), warnings]).toEqual([null, 50, []]);
 });
 
 it('is a foreign log, not a corrupt one, to a release that does not decompress it', async () => {
@@ -167,7 +167,7 @@ it('is readable at every step, and starts whole beside a draft that a crash has 
   writeFileSync(join(folder, `${FIRST}.plain.tmp`), 'half');
   writeFileSync(join(folder, `${SECOND}.lz4.tmp`), 'half');
   await restart();
-  expect([log.rot, intactEntries(), readdirSync(folder)]).toEqual([null, 50, FILES]);
+  expect([log.corruption, intactEntries(), readdirSync(folder)]).toEqual([null, 50, FILES]);
 });
 
 it.each([
@@ -181,7 +181,7 @@ it.each([
   await compress();
   writeFileSync(join(folder, SECOND), damage(stored(SECOND)));
   await restart();
-  expect(log.rot?.code).toBe('log_rotten');
+  expect(log.corruption?.code).toBe('log_rotten');
   expect(log.unit(1).recovering).toBe(true);
   expect(log.unit(1).hardState()).toMatchObject({ term: 1, vote: 2 });
   expect(intactEntries()).toBe(kept);
@@ -190,7 +190,7 @@ it.each([
   await flush();
   await compress();
   await restart();
-  expect([log.rot, intactEntries()]).toEqual([null, 50]);
+  expect([log.corruption, intactEntries()]).toEqual([null, 50]);
 });
 
 it('finds corruption that occurs while it runs', async () => {
@@ -203,7 +203,7 @@ it('notices that the segment after a compressed one is lost', async () => {
   await compress();
   rmSync(join(folder, THIRD));
   await restart();
-  expect([log.rot?.code, log.unit(1).recovering, intactEntries()]).toEqual([
+  expect([log.corruption?.code, log.unit(1).recovering, intactEntries()]).toEqual([
     'log_rotten',
     true,
     46,

@@ -16,9 +16,9 @@ import { compressedHeader, HEADER_BYTES, plainBytesOf } from '../../core/log/hea
 import { decompress } from './lz4.ts';
 import { readAt } from './read-at.ts';
 
-const PLAIN_BLOCK_BYTES = 64 << 10;
+const RAW_BLOCK_BYTES = 64 << 10;
 /** Maximum stored size of a block. Incompressible data grows by less than 1 % under lz4. */
-const STORED_BLOCK_BYTES_MAX = PLAIN_BLOCK_BYTES + (1 << 10);
+const STORED_BLOCK_BYTES_MAX = RAW_BLOCK_BYTES + (1 << 10);
 const INDEX_ENTRY_BYTES = 12;
 /**
  * Bytes compressed per step. Large flushes of the log share Node's thread pool, and wait behind at
@@ -30,14 +30,14 @@ const STEP_BYTES = 1 << 20;
  * SAMPLE_RATIO_MAX of their size.
  */
 const SAMPLE_BLOCKS = 16;
-const SAMPLE_SHARE_MAX = 0.5;
+const SAMPLE_RATIO_MAX = 0.5;
 
 /**
  * Reads an lz4-compressed segment of the write-ahead log as if it were uncompressed. Corrupt blocks
  * read as zeros.
  */
 export class CompressedSegment {
-  readonly plainBytes: number;
+  readonly rawBytes: number;
   readonly #fd: number;
   /**
    * Cache of the last block read (`block` is null if it is corrupt). Log entries are read in order,
@@ -45,9 +45,9 @@ export class CompressedSegment {
    */
   #last: { readonly number: number; readonly block: Buffer | null } | null = null;
 
-  private constructor(fd: number, plainBytes: number) {
+  private constructor(fd: number, rawBytes: number) {
     this.#fd = fd;
-    this.plainBytes = plainBytes;
+    this.rawBytes = rawBytes;
   }
 
   /**
@@ -56,38 +56,38 @@ export class CompressedSegment {
    */
   static of(fd: number): CompressedSegment | null {
     try {
-      const plainBytes = plainBytesOf(readAt(fd, 0, HEADER_BYTES));
-      return plainBytes === null ? null : new CompressedSegment(fd, plainBytes);
+      const rawBytes = plainBytesOf(readAt(fd, 0, HEADER_BYTES));
+      return rawBytes === null ? null : new CompressedSegment(fd, rawBytes);
     } catch {
       return null;
     }
   }
 
   read(offset: number, length: number): Uint8Array {
-    const end = Math.min(offset + length, this.plainBytes);
+    const end = Math.min(offset + length, this.rawBytes);
     const bytes = new Uint8Array(Math.max(0, end - offset));
     for (let at = offset; at < end; ) {
-      const number = Math.floor(at / PLAIN_BLOCK_BYTES);
-      const start = number * PLAIN_BLOCK_BYTES;
+      const number = Math.floor(at / RAW_BLOCK_BYTES);
+      const start = number * RAW_BLOCK_BYTES;
       if (this.#last?.number !== number) this.#last = { number, block: this.#block(number) };
       const { block } = this.#last;
       if (block !== null) bytes.set(block.subarray(at - start, end - start), at - offset);
-      at = start + PLAIN_BLOCK_BYTES;
+      at = start + RAW_BLOCK_BYTES;
     }
     return bytes;
   }
 
   /** Writes the uncompressed contents to `target`. */
   async expand(target: FileHandle): Promise<void> {
-    await target.truncate(this.plainBytes);
-    for (let number = 0; number * PLAIN_BLOCK_BYTES < this.plainBytes; number++) {
+    await target.truncate(this.rawBytes);
+    for (let number = 0; number * RAW_BLOCK_BYTES < this.rawBytes; number++) {
       let block: Buffer | null = null;
       try {
         block = this.#block(number);
       } catch {
         // An unreadable block stays zero, which is how the log read it at startup.
       }
-      if (block !== null) await writeExactly(target, [block], number * PLAIN_BLOCK_BYTES);
+      if (block !== null) await writeExactly(target, [block], number * RAW_BLOCK_BYTES);
     }
   }
 
@@ -98,7 +98,7 @@ export class CompressedSegment {
     if (length > STORED_BLOCK_BYTES_MAX) return null;
     const stored = readAt(this.#fd, entry.readUInt32LE(0), length);
     if (crc32(stored, number) !== entry.readUInt32LE(8)) return null;
-    return decompress(stored, PLAIN_BLOCK_BYTES);
+    return decompress(stored, RAW_BLOCK_BYTES);
   }
 }
 
@@ -107,16 +107,16 @@ export class CompressedSegment {
  * lz4 would save only a third, for more CPU than writing them took, just when CPU is short.
  */
 export async function isWorthCompressing(source: FileHandle): Promise<boolean> {
-  const blocks = Math.ceil((await source.stat()).size / PLAIN_BLOCK_BYTES);
-  const buffer = Buffer.allocUnsafeSlow(PLAIN_BLOCK_BYTES);
-  let plainBytes = 0;
+  const blocks = Math.ceil((await source.stat()).size / RAW_BLOCK_BYTES);
+  const buffer = Buffer.allocUnsafeSlow(RAW_BLOCK_BYTES);
+  let rawBytes = 0;
   let storedBytes = 0;
   for (let number = 0; number < blocks; number += Math.ceil(blocks / SAMPLE_BLOCKS)) {
-    const { bytesRead } = await source.read(buffer, 0, buffer.length, number * PLAIN_BLOCK_BYTES);
-    plainBytes += bytesRead;
+    const { bytesRead } = await source.read(buffer, 0, buffer.length, number * RAW_BLOCK_BYTES);
+    rawBytes += bytesRead;
     storedBytes += (await compress(buffer.subarray(0, bytesRead))).length;
   }
-  return storedBytes <= plainBytes * SAMPLE_SHARE_MAX;
+  return storedBytes <= rawBytes * SAMPLE_RATIO_MAX;
 }
 
 /**
@@ -129,29 +129,29 @@ export async function compressSegment(
   mayGoOn: () => boolean,
 ): Promise<boolean> {
   const { size } = await source.stat();
-  const front = Buffer.alloc(indexOffset(Math.ceil(size / PLAIN_BLOCK_BYTES)));
+  const prefix = Buffer.alloc(indexOffset(Math.ceil(size / RAW_BLOCK_BYTES)));
   const buffer = Buffer.allocUnsafeSlow(STEP_BYTES);
-  let end = front.length;
+  let end = prefix.length;
   let number = 0;
   for (let at = 0; at < size; at += STEP_BYTES) {
-    const plain = buffer.subarray(0, size - at);
-    const { bytesRead } = await source.read(plain, 0, plain.length, at);
+    const raw = buffer.subarray(0, size - at);
+    const { bytesRead } = await source.read(raw, 0, raw.length, at);
     // A segment that was removed meanwhile may already be truncated.
     if (!mayGoOn()) return false;
-    if (bytesRead < plain.length) throw new Error(`byte ${at + bytesRead} can't be read`);
-    if (at === 0) front.set(compressedHeader(plain, size));
-    const blocks = await Promise.all(blocksOf(plain).map((block) => compress(block)));
+    if (bytesRead < raw.length) throw new Error(`byte ${at + bytesRead} can't be read`);
+    if (at === 0) prefix.set(compressedHeader(raw, size));
+    const blocks = await Promise.all(blocksOf(raw).map((block) => compress(block)));
     await writeExactly(target, blocks, end);
     for (const block of blocks) {
       const entry = indexOffset(number);
-      front.writeUInt32LE(end, entry);
-      front.writeUInt32LE(block.length, entry + 4);
-      front.writeUInt32LE(crc32(block, number), entry + 8);
+      prefix.writeUInt32LE(end, entry);
+      prefix.writeUInt32LE(block.length, entry + 4);
+      prefix.writeUInt32LE(crc32(block, number), entry + 8);
       end += block.length;
       number += 1;
     }
   }
-  await writeExactly(target, [front], 0);
+  await writeExactly(target, [prefix], 0);
   return end < size;
 }
 
@@ -159,9 +159,9 @@ function indexOffset(block: number): number {
   return HEADER_BYTES + block * INDEX_ENTRY_BYTES;
 }
 
-function blocksOf(plain: Buffer): Buffer[] {
-  return Array.from({ length: Math.ceil(plain.length / PLAIN_BLOCK_BYTES) }, (_, i) =>
-    plain.subarray(i * PLAIN_BLOCK_BYTES, (i + 1) * PLAIN_BLOCK_BYTES),
+function blocksOf(raw: Buffer): Buffer[] {
+  return Array.from({ length: Math.ceil(raw.length / RAW_BLOCK_BYTES) }, (_, i) =>
+    raw.subarray(i * RAW_BLOCK_BYTES, (i + 1) * RAW_BLOCK_BYTES),
   );
 }
 

@@ -12,7 +12,7 @@ export interface CompressorOptions {
  * first, because it will be kept longest. It is best effort: a segment that fails stays
  * uncompressed until the next start.
  */
-export class Compressor {
+export class SegmentCompressor {
   readonly #options: CompressorOptions;
   readonly #freeBytes: () => number;
   readonly #waiting = new Map<string, OpenFile>();
@@ -47,7 +47,7 @@ export class Compressor {
     while (this.#waiting.size > 0) {
       const [name, file] = [...this.#waiting].at(-1)!;
       // Segments that lack free space are retried when the next segment is full.
-      if (!(await this.#settle(name, file))) break;
+      if (!(await this.#tryCompress(name, file))) break;
       this.#waiting.delete(name);
     }
     this.#busy = false;
@@ -57,10 +57,10 @@ export class Compressor {
    * Tries to compress one segment. Returns false if it must stay queued, because space is short or
    * the compressor is stopped.
    */
-  async #settle(name: string, file: OpenFile): Promise<boolean> {
+  async #tryCompress(name: string, file: OpenFile): Promise<boolean> {
     const { reserveBytes, log } = this.#options;
     try {
-      const neededBytes = reserveBytes + file.plainBytes;
+      const neededBytes = reserveBytes + file.rawBytes;
       let isAllowed = true;
       const mayGoOn = () => {
         isAllowed = !this.#isStopped && this.#freeBytes() >= neededBytes;

@@ -6,10 +6,10 @@ import { crc32 } from 'node:zlib';
 import { z } from 'zod';
 import { EvenkeelError } from '../../core/error.ts';
 import type { LogIdentity } from '../../core/log/log.ts';
+import { parseOrNull, writeAtomic } from './atomic-file.ts';
 import { lockFile } from './lock-file.ts';
 import { formerFolderOf } from './promoted-folder.ts';
 import { syncPath } from './sync-path.ts';
-import { parseWhole, writeWhole } from './whole-file.ts';
 
 export const IDENTITY_FILE = 'identity.json';
 const IDENTITY_COPY = 'identity-copy.json';
@@ -72,7 +72,7 @@ export function openDataFolder(
   // Check the identity before locking, because a foreign folder must not be touched. Check it again
   // under the lock, because another process may just have initialized it.
   checkIdentity(path, identity);
-  const release = lock(path);
+  const release = lockFolder(path);
   try {
     let wasIdentityCorrupt = false;
     if (checkIdentity(path, identity)) wasIdentityCorrupt = repairIdentity(path);
@@ -114,7 +114,7 @@ export function markSuperseded({ path }: DataFolder, notice: string): void {
  * Reassigns a data folder to a new cluster whose only initial voter is this server, as in a
  * disaster promotion.
  */
-export function changeCluster({ path }: DataFolder, clusterId: string): void {
+export function reassignFolder({ path }: DataFolder, clusterId: string): void {
   const { server, zone, formatVersion, disk } = readIdentity(path);
   writeIdentity(path, { clusterId, server, zone, formatVersion, founders: [server], disk });
 }
@@ -149,9 +149,9 @@ export function checkIdentity(path: string, own: LogIdentity): boolean {
     if (describe(found) === describe(own)) return true;
     throw foreign(`${path} belongs to ${describe(found)}, but this is ${describe(own)}`);
   }
-  const strange = names.find(needsIdentity);
-  if (strange === undefined) return false;
-  throw foreign(`${path} holds ${strange} but no ${IDENTITY_FILE}, so nobody knows whose it is`);
+  const unexpected = names.find(needsIdentity);
+  if (unexpected === undefined) return false;
+  throw foreign(`${path} holds ${unexpected} but no ${IDENTITY_FILE}, so nobody knows whose it is`);
 }
 
 /**
@@ -167,11 +167,11 @@ export function needsIdentity(name: string): boolean {
  * file is undetectable.
  */
 function readIdentity(path: string): Identity {
-  const plain = parseWhole(identitySchema, textOf(path, IDENTITY_FILE));
-  const identity = readCopy(path) ?? plain;
+  const main = parseOrNull(identitySchema, textOf(path, IDENTITY_FILE));
+  const identity = readCopy(path) ?? main;
   if (identity === null) throw foreign(`${join(path, IDENTITY_FILE)} can't be read`);
   // The copy is written second, so it may lack the notice.
-  const superseded = identity.superseded ?? plain?.superseded;
+  const superseded = identity.superseded ?? main?.superseded;
   return superseded === undefined ? identity : { ...identity, superseded };
 }
 
@@ -180,7 +180,7 @@ function readIdentity(path: string): Identity {
  * before a disaster promotion.
  */
 function readCopy(path: string): Identity | null {
-  const copy = parseWhole(copySchema, textOf(path, IDENTITY_COPY));
+  const copy = parseOrNull(copySchema, textOf(path, IDENTITY_COPY));
   if (copy === null || copy.crc !== crc32(JSON.stringify(copy.identity))) return null;
   return existsSync(formerFolderOf(path, copy.identity.clusterId)) ? null : copy.identity;
 }
@@ -197,8 +197,8 @@ function textOf(path: string, name: string): string {
 
 function writeIdentity(path: string, given: Identity): void {
   const identity = identitySchema.parse(given);
-  writeWhole(path, IDENTITY_FILE, identity);
-  writeWhole(path, IDENTITY_COPY, { identity, crc: crc32(JSON.stringify(identity)) });
+  writeAtomic(path, IDENTITY_FILE, identity);
+  writeAtomic(path, IDENTITY_COPY, { identity, crc: crc32(JSON.stringify(identity)) });
   syncPath(join(path, '..'));
 }
 
@@ -207,8 +207,8 @@ function writeIdentity(path: string, given: Identity): void {
  * missing copy doesn't count, because earlier releases wrote none.
  */
 function repairIdentity(path: string): boolean {
-  const plain = parseWhole(identitySchema, textOf(path, IDENTITY_FILE));
-  if (isDeepStrictEqual(plain, readCopy(path))) return false;
+  const main = parseOrNull(identitySchema, textOf(path, IDENTITY_FILE));
+  if (isDeepStrictEqual(main, readCopy(path))) return false;
   const hasCopy = existsSync(join(path, IDENTITY_COPY));
   try {
     writeIdentity(path, readIdentity(path));
@@ -222,7 +222,7 @@ function repairIdentity(path: string): boolean {
  * Locks a file in the folder until the returned function is called or the process exits. Throws
  * `data_folder_locked` or `disk_failed`.
  */
-export function lock(path: string, file = LOCK_FILE, waitMs = 0): () => void {
+export function lockFolder(path: string, file = LOCK_FILE, waitMs = 0): () => void {
   try {
     const held = lockFile(join(path, file), waitMs);
     return () => held.close();

@@ -112,14 +112,14 @@ describe('NodeDisk', () => {
     truncateSync(file, 12_288 + 100);
     disk = new NodeDisk(join(folder, 'log'));
     log = Log.open(disk, IDENTITY, options);
-    expect(log.rot?.message).toContain('log_rotten: log-00000001.seg at byte 12288');
+    expect(log.corruption?.message).toContain('log_rotten: log-00000001.seg at byte 12288');
     expect(log.unit(7).recovering).toBe(true);
     await flush(log, disk);
     disk.close();
 
     disk = new NodeDisk(join(folder, 'log'));
     log = Log.open(disk, IDENTITY, options);
-    expect(log.rot).toBeNull();
+    expect(log.corruption).toBeNull();
     expect(log.unit(7)).toMatchObject({ recovering: true });
     expect(log.unit(7).hardState()).toEqual({ term: 1, vote: 2, commit: 0 });
   });

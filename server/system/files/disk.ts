@@ -14,7 +14,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { type Disk, type DiskDone, DiskError, type DiskWrite } from '../../core/disk.ts';
-import { Compressor, type CompressorOptions } from './compressor.ts';
+import { type CompressorOptions, SegmentCompressor } from './compressor.ts';
 import type { FlushThread } from './flush-thread.ts';
 import { freeFile } from './free-file.ts';
 import { isDraft, OpenFile } from './open-file.ts';
@@ -32,7 +32,7 @@ export class NodeDisk implements Disk {
   readonly #folder: string;
   readonly #folderFd: number;
   readonly #files = new Map<string, OpenFile>();
-  readonly #compressor: Compressor | null;
+  readonly #compressor: SegmentCompressor | null;
   readonly #thread: FlushThread | null;
   #removals = 0;
   #closed = false;
@@ -50,7 +50,7 @@ export class NodeDisk implements Disk {
     mkdirSync(folder, { recursive: true });
     this.#folder = folder;
     this.#folderFd = openSync(folder, 'r');
-    this.#compressor = compression && new Compressor(compression, () => this.freeBytes());
+    this.#compressor = compression && new SegmentCompressor(compression, () => this.freeBytes());
     for (const draft of readdirSync(folder).filter(isDraft)) rmSync(join(folder, draft));
   }
 
@@ -61,7 +61,7 @@ export class NodeDisk implements Disk {
   }
 
   size(name: string): number {
-    return this.#existing(name)?.plainBytes ?? 0;
+    return this.#existing(name)?.rawBytes ?? 0;
   }
 
   read(name: string, offset: number, length: number): Uint8Array {
@@ -89,7 +89,7 @@ export class NodeDisk implements Disk {
   writeAndSync(name: string, writes: readonly DiskWrite[], done: DiskDone): void {
     const file = this.#file(name, done);
     file?.enqueueChange((finished) => {
-      const isPlain = file.nameDurable && !file.isCompressed;
+      const canUseThread = file.nameDurable && !file.isCompressed;
       const flushed = ending('flush', name, finished, done);
       const timed =
         (then: DiskDone, tookMs: () => number): DiskDone =>
@@ -97,7 +97,7 @@ export class NodeDisk implements Disk {
           this.onSynced(tookMs());
           then(error);
         };
-      const thread = isPlain ? this.#thread : null;
+      const thread = canUseThread ? this.#thread : null;
       if (
         thread?.tryFlush(
           file.fd,

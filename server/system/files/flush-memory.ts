@@ -8,7 +8,7 @@ export const FLUSH_BYTES_MAX = 1 << 20;
 const WRITES_MAX = 2;
 const TEXT_BYTES_MAX = 1_024;
 
-export const Phase = { starting: 0, idle: 1, asked: 2, failed: 3 } as const;
+export const FlushPhase = { starting: 0, idle: 1, requested: 2, failed: 3 } as const;
 
 const Field = {
   fd: 0,

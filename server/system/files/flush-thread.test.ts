@@ -91,7 +91,7 @@ it('reports the end of an unawaited flush only once it is polled', async () => {
   // By the end of another flush the first has had time for its sync.
   expect(await failureOf(fd, at(1, 'b'))).toBeNull();
   expect(done).not.toHaveBeenCalled();
-  quiet.look();
+  quiet.poll();
   expect(await promise).toBeNull();
   await quiet.close();
   closeSync(fd);

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { FLUSH_WORKER } from '../../../package/files.ts';
 import type { DiskDone, DiskWrite } from '../../core/disk.ts';
-import { FlushMemory, Phase } from './flush-memory.ts';
+import { FlushMemory, FlushPhase } from './flush-memory.ts';
 
 /** The thread's name in Linux tools, from Node 24 on. */
 const FLUSH_THREAD_NAME = 'log-flush';
@@ -54,11 +54,12 @@ export class FlushThread {
    */
   tryFlush(fd: number, writes: readonly DiskWrite[], done: DiskDone): boolean {
     const { phase } = this.#memory;
-    const isFree = !this.#isGone && this.#done === null && Atomics.load(phase, 0) === Phase.idle;
+    const isFree =
+      !this.#isGone && this.#done === null && Atomics.load(phase, 0) === FlushPhase.idle;
     if (!isFree || !this.#memory.putWrites(fd, writes)) return false;
     this.#done = done;
     this.#worker.ref();
-    Atomics.store(phase, 0, Phase.asked);
+    Atomics.store(phase, 0, FlushPhase.requested);
     Atomics.notify(phase, 0);
     this.#isUnwatched = this.#isUnawaited();
     if (!this.#isUnwatched) this.#await();
@@ -74,10 +75,10 @@ export class FlushThread {
    * Completes a flush that was started without a wake-up: now if it is done, or else as soon as it
    * is.
    */
-  look(): void {
+  poll(): void {
     if (!this.#isUnwatched) return;
     this.#isUnwatched = false;
-    this.#look();
+    this.#check();
   }
 
   /** Terminates the thread. No flush may be in progress. */
@@ -87,19 +88,19 @@ export class FlushThread {
   }
 
   #await(): void {
-    const { async, value } = Atomics.waitAsync(this.#memory.phase, 0, Phase.asked);
-    if (async) void value.then(this.#look);
-    else setImmediate(this.#look);
+    const { async, value } = Atomics.waitAsync(this.#memory.phase, 0, FlushPhase.requested);
+    if (async) void value.then(this.#check);
+    else setImmediate(this.#check);
   }
 
   /**
    * Completes the flush if the phase shows that it has ended, or else waits again. A wake-up alone
    * proves nothing, because it may belong to the previous flush.
    */
-  readonly #look = (): void => {
+  readonly #check = (): void => {
     const phase = Atomics.load(this.#memory.phase, 0);
-    if (phase === Phase.asked) this.#await();
-    else this.#finish(phase === Phase.idle ? null : new Error(this.#memory.failure));
+    if (phase === FlushPhase.requested) this.#await();
+    else this.#finish(phase === FlushPhase.idle ? null : new Error(this.#memory.failure));
   };
 
   #finish(error: Error | null): void {

@@ -16,8 +16,8 @@ export function decompress(block: Buffer, bytesMax: number): Buffer | null {
   const length = block.readUInt32LE(0);
   if (length > bytesMax) return null;
   try {
-    const plain = uncompressSync(block);
-    return plain.length === length ? plain : null;
+    const raw = uncompressSync(block);
+    return raw.length === length ? raw : null;
   } catch {
     return null;
   }

@@ -10,14 +10,14 @@ import { syncPathInBackground } from './sync-path.ts';
 type Task = (finished: () => void) => void;
 
 const COMPRESSED_DRAFT = '.lz4.tmp';
-const PLAIN_DRAFT = '.plain.tmp';
+const RAW_DRAFT = '.plain.tmp';
 
 /**
  * Whether the name is a temporary file from compressing or decompressing a log segment. It has not
  * replaced its segment, so it is safe to delete.
  */
 export function isDraft(name: string): boolean {
-  return name.endsWith(COMPRESSED_DRAFT) || name.endsWith(PLAIN_DRAFT);
+  return name.endsWith(COMPRESSED_DRAFT) || name.endsWith(RAW_DRAFT);
 }
 
 /**
@@ -57,13 +57,13 @@ export class OpenFile {
     return this.#compressed !== null;
   }
 
-  get plainBytes(): number {
-    return this.#compressed?.plainBytes ?? fstatSync(this.#fd).size;
+  get rawBytes(): number {
+    return this.#compressed?.rawBytes ?? fstatSync(this.#fd).size;
   }
 
   read(offset: number, length: number): Uint8Array {
     if (this.#compressed !== null) return this.#compressed.read(offset, length);
-    const bytes = readAt(this.#fd, offset, Math.max(0, Math.min(length, this.plainBytes - offset)));
+    const bytes = readAt(this.#fd, offset, Math.max(0, Math.min(length, this.rawBytes - offset)));
     return new Uint8Array(bytes.buffer, 0, bytes.length);
   }
 
@@ -89,13 +89,13 @@ export class OpenFile {
   async compress(mayGoOn: () => boolean): Promise<void> {
     const changes = this.#changes;
     const isWanted = () => changes === this.#changes && mayGoOn();
-    const source = await this.#inTurn(() => open(this.#path, 'r'));
+    const source = await this.#asTask(() => open(this.#path, 'r'));
     try {
       if (!(await isWorthCompressing(source))) return;
       await this.#withDraft(COMPRESSED_DRAFT, async (draft, path) => {
         if (!(await compressSegment(source, draft, isWanted))) return;
         await draft.datasync();
-        if (isWanted()) await this.#inTurn(() => this.#replaceBy(path, true));
+        if (isWanted()) await this.#asTask(() => this.#replaceBy(path, true));
       });
     } finally {
       await source.close();
@@ -107,14 +107,14 @@ export class OpenFile {
    * repair of corruption may.
    */
   expand(): Promise<void> {
-    return this.#withDraft(PLAIN_DRAFT, async (draft, path) => {
+    return this.#withDraft(RAW_DRAFT, async (draft, path) => {
       await this.#compressed!.expand(draft);
       await draft.datasync();
       await this.#replaceBy(path, false);
     });
   }
 
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+  #asTask<T>(work: () => Promise<T>): Promise<T> {
     return new Promise((resolve) => this.enqueue((finished) => resolve(work().finally(finished))));
   }
 

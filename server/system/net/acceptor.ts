@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
-import type { Port } from '../tls/credentials.ts';
+import type { PortKind } from '../tls/credentials.ts';
 import type { ServerTls } from '../tls/server-tls.ts';
 import { type Handshake, HandshakeQueue } from './handshake-queue.ts';
 import { ARRIVAL_BYTES_MAX, ARRIVALS_MAX, HANDSHAKE_MS_MAX } from './limits.ts';
@@ -21,7 +21,7 @@ interface Arrival extends Handshake {
  * authorization to the layer above, which needs the connection to tell a caller why it is refused.
  * Each port has its own acceptor, so that clients never delay peers.
  */
-export class Acceptor {
+export class TlsAcceptor {
   /** A TLS server that never listens, and only performs the handshakes. */
   readonly #server: Server;
   /** Whether clients must negotiate a protocol by ALPN. One that names none speaks HTTP/1.1. */
@@ -34,7 +34,7 @@ export class Acceptor {
    */
   readonly #silent = new Map<Socket, NodeJS.Timeout>();
 
-  constructor(tls: ServerTls, port: Port, protocols: readonly string[] = ['h2']) {
+  constructor(tls: ServerTls, port: PortKind, protocols: readonly string[] = ['h2']) {
     this.#needsAlpn = !protocols.includes('http/1.1');
     this.#server = createServer({
       ...tls.credentials.options[port],

@@ -20,8 +20,8 @@ export async function bind(
   guard: (underneath: Http2Server) => void = () => {},
 ): Promise<string> {
   const listening: NetServer[] = [];
-  const note = (event: unknown) => listening.push((event as { server: NetServer }).server);
-  subscribe(LISTENING, note);
+  const collect = (event: unknown) => listening.push((event as { server: NetServer }).server);
+  subscribe(LISTENING, collect);
   const { promise, resolve, reject } = Promise.withResolvers<number>();
   server.bindAsync(address, ServerCredentials.createInsecure(), (error, port) => {
     if (error === null) resolve(port);
@@ -33,7 +33,7 @@ export async function bind(
   } catch (cause) {
     throw cannotListen(address, cause);
   } finally {
-    unsubscribe(LISTENING, note);
+    unsubscribe(LISTENING, collect);
   }
   const underneath = listening.filter((one) => portOf(one) === port);
   if (underneath.length === 0)

@@ -14,9 +14,9 @@ it.each([
   const pki = new TestPki();
   onTestFinished(() => pki.remove());
   const tls = await pki.open(1, { plaintext: 'loopback' });
-  const line = connectionInfoOf({ remoteAddress, remotePort: 9 } as Socket, {
+  const conn = connectionInfoOf({ remoteAddress, remotePort: 9 } as Socket, {
     tls,
     members: () => [],
   });
-  expect([line.address, line.proof().kind]).toEqual([address, kind]);
+  expect([conn.address, conn.proof().kind]).toEqual([address, kind]);
 });

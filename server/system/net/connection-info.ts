@@ -1,8 +1,8 @@
 import { isIPv6, type Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import type { Trust } from '../tls/credentials.ts';
+import type { TlsTrust } from '../tls/credentials.ts';
+import { PeerCertificate } from '../tls/peer-certificate.ts';
 import type { ServerTls } from '../tls/server-tls.ts';
-import { ShownCertificate } from '../tls/shown-certificate.ts';
 
 /** What the transport knows about the caller at the other end of a client connection. */
 export interface ConnectionInfo {
@@ -20,11 +20,11 @@ export interface ConnectionInfo {
    * changes when a client's certificate expires, its CA is no longer trusted, or the cluster's
    * members change.
    */
-  proof(): Proof;
+  proof(): PeerIdentity;
 }
 
 /** The identity that a connection's certificate proves, or why the connection is refused. */
-export type Proof =
+export type PeerIdentity =
   /** The caller uses plaintext where that is allowed, or TLS without a certificate. */
   | { readonly kind: 'none' }
   | { readonly kind: 'client'; readonly name: string }
@@ -44,7 +44,7 @@ export type Proof =
       readonly hasLapsed?: true;
     };
 
-export interface Member {
+export interface NamedMember {
   readonly id: number;
   readonly certName: string;
 }
@@ -53,24 +53,24 @@ export interface Member {
 export interface ConnectionRules {
   readonly tls: ServerTls;
   /** Returns the cluster's servers. The array is the same object until they change. */
-  members(): readonly Member[];
+  members(): readonly NamedMember[];
 }
 
-const NONE: Proof = { kind: 'none' };
+const NONE: PeerIdentity = { kind: 'none' };
 
 /** Describes a new connection. `rules` is null on a server without TLS. */
 export function connectionInfoOf(socket: Socket, rules: ConnectionRules | null): ConnectionInfo {
   const host = hostOf(socket);
   const isLoopback = host === '::1' || host.startsWith('127.');
   const isEncrypted = socket instanceof TLSSocket;
-  const line = { address: addressOf(socket), isLoopback, isEncrypted };
-  if (rules === null) return { ...line, proof: () => NONE };
-  const shown = isEncrypted ? ShownCertificate.of(socket) : null;
+  const conn = { address: addressOf(socket), isLoopback, isEncrypted };
+  if (rules === null) return { ...conn, proof: () => NONE };
+  const shown = isEncrypted ? PeerCertificate.of(socket) : null;
   if (shown !== null) {
-    return { ...line, thumbprint: shown.thumbprint, proof: certificateProof(shown, rules) };
+    return { ...conn, thumbprint: shown.thumbprint, proof: certificateProof(shown, rules) };
   }
   const proof = isEncrypted ? NONE : plaintextProof(rules.tls, isLoopback);
-  return { ...line, proof: () => proof };
+  return { ...conn, proof: () => proof };
 }
 
 /** Returns the host:port of the socket's remote end. */
@@ -87,7 +87,7 @@ function hostOf({ remoteAddress = 'unknown' }: Socket): string {
   return remoteAddress.replace(/^::ffff:(?=\d+\.)/, '');
 }
 
-function plaintextProof({ plaintext }: ServerTls, isLoopback: boolean): Proof {
+function plaintextProof({ plaintext }: ServerTls, isLoopback: boolean): PeerIdentity {
   if (plaintext === 'all' || (plaintext === 'loopback' && isLoopback)) return NONE;
   const from = plaintext === 'loopback' ? ' from other machines' : '';
   return { kind: 'refused', why: `this server does not accept plaintext${from}: connect with TLS` };
@@ -96,21 +96,21 @@ function plaintextProof({ plaintext }: ServerTls, isLoopback: boolean): Proof {
 /**
  * A cached identity, valid until `untilMs` and while the trusted CAs and the members are unchanged.
  */
-interface Finding {
-  readonly proof: Proof;
-  readonly trust: Trust;
-  readonly members: readonly Member[];
+interface CachedIdentity {
+  readonly proof: PeerIdentity;
+  readonly trust: TlsTrust;
+  readonly members: readonly NamedMember[];
   readonly untilMs: number;
 }
 
-function certificateProof(shown: ShownCertificate, rules: ConnectionRules): () => Proof {
-  let found = find(shown, rules);
+function certificateProof(shown: PeerCertificate, rules: ConnectionRules): () => PeerIdentity {
+  let found = identify(shown, rules);
   return () => {
     const { proof, trust, members, untilMs } = found;
     if (proof.kind === 'refused') return proof;
     const isSame = trust === rules.tls.credentials.trust && members === rules.members();
     if (isSame && Date.now() <= untilMs) return proof;
-    found = find(shown, rules);
+    found = identify(shown, rules);
     if (found.proof.kind === 'refused') {
       found = { ...found, proof: { ...found.proof, hasLapsed: true } };
     }
@@ -118,7 +118,7 @@ function certificateProof(shown: ShownCertificate, rules: ConnectionRules): () =
   };
 }
 
-function find(shown: ShownCertificate, rules: ConnectionRules): Finding {
+function identify(shown: PeerCertificate, rules: ConnectionRules): CachedIdentity {
   const { trust } = rules.tls.credentials;
   const members = rules.members();
   const basis = { trust, members, untilMs: Number.POSITIVE_INFINITY };

@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { connect, isIP, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
+import { PeerCertificate } from '../tls/peer-certificate.ts';
 import { peersMaySpeakPlaintext, type ServerTls } from '../tls/server-tls.ts';
-import { ShownCertificate } from '../tls/shown-certificate.ts';
 import { hostAndPort } from './host-and-port.ts';
 import { HANDSHAKE_MS_MAX } from './limits.ts';
 
@@ -22,12 +22,12 @@ export class WrongCallee extends Error {
  * sent. If the peer doesn't speak TLS and plaintext is allowed, it returns a new plaintext
  * connection instead. A bad certificate never causes that fallback.
  */
-export async function secured(
+export async function securePeer(
   tcp: Socket,
   callee: Callee,
   tls: ServerTls | null,
   protocols: readonly string[] = ['h2'],
-  hold: typeof holdToName = holdToName,
+  verify: typeof verifyPeer = verifyPeer,
 ): Promise<Socket> {
   if (tls === null) return tcp;
   const { address, certName } = callee;
@@ -53,7 +53,7 @@ export async function secured(
     const text = `${address} does not use TLS 1.3 (${code}): give that server tls, or this one tls.plaintext 'all' until it has`;
     throw new WrongCallee(text, { cause });
   }
-  const refusal = hold(socket, ShownCertificate.of(socket), certName, tls);
+  const refusal = verify(socket, PeerCertificate.of(socket), certName, tls);
   if (refusal === null) return socket;
   socket.destroy();
   throw new WrongCallee(`${address}: ${refusal}`);
@@ -64,14 +64,14 @@ export async function secured(
  * An accepted connection outlives its certificate's expiry, but is closed if its CA is no longer
  * trusted.
  */
-export function holdToName(
+export function verifyPeer(
   socket: Socket,
-  shown: ShownCertificate | null,
+  cert: PeerCertificate | null,
   certName: string,
   tls: ServerTls,
 ): string | null {
-  if (shown === null) return 'no certificate was shown: a server needs one';
-  const refusalNow = () => shown.serverRefusal(certName, tls.credentials.trust);
+  if (cert === null) return 'no certificate was shown: a server needs one';
+  const refusalNow = () => cert.serverRefusal(certName, tls.credentials.trust);
   const refusal = refusalNow();
   if (refusal !== null) return refusal;
   const forget = tls.onChange(() => {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { cityLinks, isSilent, type LinkRule, linkOf, PLAIN_LINK } from './emulation.ts';
+import { cityLinks, isSilent, type LinkRule, linkOf, PERFECT_LINK } from './emulation.ts';
 
 const a1 = { id: 1, zone: 'hz1' };
 const a2 = { id: 2, zone: 'hz1' };
@@ -8,7 +8,7 @@ const c4 = { id: 4, zone: 'sh1' };
 
 describe('the link of a direction', () => {
   test('is perfect without rules', () => {
-    expect(linkOf([], a1, b3)).toEqual(PLAIN_LINK);
+    expect(linkOf([], a1, b3)).toEqual(PERFECT_LINK);
   });
 
   test('takes every matching rule, the later over the earlier, field by field', () => {
@@ -17,9 +17,9 @@ describe('the link of a direction', () => {
       { from: 1, to: 'hz2', delayMs: 7 },
       { from: 'hz2', to: 'hz1', cut: true },
     ];
-    expect(linkOf(rules, a1, b3)).toEqual({ ...PLAIN_LINK, delayMs: 7, jitterMs: 1 });
-    expect(linkOf(rules, a2, b3)).toEqual({ ...PLAIN_LINK, delayMs: 5, jitterMs: 1 });
-    expect(linkOf(rules, b3, a1)).toEqual({ ...PLAIN_LINK, cut: true });
+    expect(linkOf(rules, a1, b3)).toEqual({ ...PERFECT_LINK, delayMs: 7, jitterMs: 1 });
+    expect(linkOf(rules, a2, b3)).toEqual({ ...PERFECT_LINK, delayMs: 5, jitterMs: 1 });
+    expect(linkOf(rules, b3, a1)).toEqual({ ...PERFECT_LINK, cut: true });
   });
 
   test('applies in one direction, unless the rule says both', () => {
@@ -38,9 +38,9 @@ describe('the link of a direction', () => {
   });
 
   test('is silent when cut or black-holed, however slow it is otherwise', () => {
-    expect(isSilent({ ...PLAIN_LINK, cut: true })).toBe(true);
-    expect(isSilent({ ...PLAIN_LINK, blackHole: true })).toBe(true);
-    expect(isSilent({ ...PLAIN_LINK, delayMs: 1e9 })).toBe(false);
+    expect(isSilent({ ...PERFECT_LINK, cut: true })).toBe(true);
+    expect(isSilent({ ...PERFECT_LINK, blackHole: true })).toBe(true);
+    expect(isSilent({ ...PERFECT_LINK, delayMs: 1e9 })).toBe(false);
   });
 });
 

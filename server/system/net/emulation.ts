@@ -4,7 +4,7 @@ import type { ServerId } from '../../../consensus/types.ts';
  * The emulated network conditions for messages from one server to another. The sender applies them
  * before gRPC gets a message, separately for the control and bulk streams.
  */
-export interface Link {
+export interface EmulatedLink {
   /**
    * The one-way delay. Messages are never faster, but timer resolution may make them slower
    * (due-timer.ts).
@@ -35,19 +35,19 @@ export type LinkEnd = string | ServerId;
  * A network emulation rule for the links from `from` to `to`. Fields that it omits keep the values
  * from earlier rules.
  */
-export interface LinkRule extends Partial<Link> {
+export interface LinkRule extends Partial<EmulatedLink> {
   readonly from: LinkEnd;
   readonly to: LinkEnd;
   /** Whether the rule also applies in the opposite direction. */
   readonly bothWays?: boolean;
 }
 
-export interface Place {
+export interface LinkServer {
   readonly id: ServerId;
   readonly zone: string;
 }
 
-export const PLAIN_LINK: Link = {
+export const PERFECT_LINK: EmulatedLink = {
   delayMs: 0,
   jitterMs: 0,
   cut: false,
@@ -60,8 +60,8 @@ export const PLAIN_LINK: Link = {
  * Returns the emulated conditions from one server to another. All matching rules apply, and later
  * ones override earlier ones.
  */
-export function linkOf(rules: readonly LinkRule[], from: Place, to: Place): Link {
-  let link = PLAIN_LINK;
+export function linkOf(rules: readonly LinkRule[], from: LinkServer, to: LinkServer): EmulatedLink {
+  let link = PERFECT_LINK;
   for (const { from: ruleFrom, to: ruleTo, bothWays, ...changes } of rules) {
     const forth = matches(ruleFrom, from, to) && matches(ruleTo, to, from);
     const back = bothWays === true && matches(ruleFrom, to, from) && matches(ruleTo, from, to);
@@ -70,16 +70,16 @@ export function linkOf(rules: readonly LinkRule[], from: Place, to: Place): Link
   return link;
 }
 
-function matches(end: LinkEnd, place: Place, other: Place): boolean {
-  if (end === '*') return place.zone !== other.zone;
-  return typeof end === 'number' ? end === place.id : end === place.zone;
+function matches(end: LinkEnd, server: LinkServer, other: LinkServer): boolean {
+  if (end === '*') return server.zone !== other.zone;
+  return typeof end === 'number' ? end === server.id : end === server.zone;
 }
 
 /**
  * Whether nothing arrives through the link, so that a connection can neither open nor be seen to
  * close.
  */
-export function isSilent(link: Link): boolean {
+export function isSilent(link: EmulatedLink): boolean {
   return link.cut || link.blackHole;
 }
 

@@ -1,11 +1,6 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { type Handshake, HandshakeQueue } from './handshake-queue.ts';
-import {
-  ARRIVALS_MAX,
-  HANDSHAKE_ASIDE_MS,
-  HANDSHAKES_ASIDE_MAX,
-  HOST_ASIDE_MAX,
-} from './limits.ts';
+import { ARRIVALS_MAX, HANDSHAKE_PARK_MS, HOST_PARKED_MAX, PARKED_MAX } from './limits.ts';
 
 let queue: HandshakeQueue;
 let begun: Handshake[];
@@ -48,14 +43,14 @@ it('makes a host with many silent callers pay for them itself', () => {
   arrive(ARRIVALS_MAX);
   arrive(1, 'b');
   expect(aborted.map(({ host }) => host)).toEqual(['a']);
-  vi.advanceTimersByTime(HANDSHAKE_ASIDE_MS + 1);
+  vi.advanceTimersByTime(HANDSHAKE_PARK_MS + 1);
   expect(begun[9]!.host).toBe('b');
 });
 
 it('cuts no handshake of a busy host short, and serves others meanwhile', () => {
   arrive(600);
   vi.advanceTimersByTime(4_000);
-  expect([begun.length, aborted.length]).toEqual([HOST_ASIDE_MAX, 0]);
+  expect([begun.length, aborted.length]).toEqual([HOST_PARKED_MAX, 0]);
   arrive(1, 'b');
   expect(begun.at(-1)!.host).toBe('b');
 });
@@ -63,5 +58,5 @@ it('cuts no handshake of a busy host short, and serves others meanwhile', () => 
 it('limits the silent callers of all hosts together', () => {
   for (let host = 0; host < 500; host += 1) arrive(1, `${host}`);
   vi.advanceTimersByTime(3_050);
-  expect(begun.filter((one) => !aborted.includes(one))).toHaveLength(8 + HANDSHAKES_ASIDE_MAX);
+  expect(begun.filter((one) => !aborted.includes(one))).toHaveLength(8 + PARKED_MAX);
 });

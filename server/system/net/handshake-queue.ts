@@ -1,10 +1,10 @@
 import {
   ARRIVALS_MAX,
-  HANDSHAKE_ASIDE_MS,
   HANDSHAKE_MS_MAX,
-  HANDSHAKES_ASIDE_MAX,
+  HANDSHAKE_PARK_MS,
   HANDSHAKES_MAX,
-  HOST_ASIDE_MAX,
+  HOST_PARKED_MAX,
+  PARKED_MAX,
 } from './limits.ts';
 
 export interface Handshake {
@@ -25,7 +25,7 @@ export class HandshakeQueue {
   #waitingCount = 0;
   readonly #running = new Map<Handshake, NodeJS.Timeout>();
   /** Slow handshakes that have given up their slot but may still complete, with their timeouts. */
-  readonly #aside = new Map<Handshake, NodeJS.Timeout>();
+  readonly #parked = new Map<Handshake, NodeJS.Timeout>();
   #isDue = false;
 
   add(handshake: Handshake): void {
@@ -46,7 +46,7 @@ export class HandshakeQueue {
     const ofHost = this.#waiting.get(handshake.host);
     if (ofHost?.delete(handshake)) this.#waitingCount -= 1;
     if (ofHost?.size === 0) this.#waiting.delete(handshake.host);
-    for (const timers of [this.#running, this.#aside]) {
+    for (const timers of [this.#running, this.#parked]) {
       clearTimeout(timers.get(handshake));
       timers.delete(handshake);
     }
@@ -71,9 +71,9 @@ export class HandshakeQueue {
   }
 
   #nextHost(): string | undefined {
-    const aside = [...this.#aside.keys()];
+    const parked = [...this.#parked.keys()];
     const isAnswering = (host: string) =>
-      aside.filter((one) => one.host === host).length < HOST_ASIDE_MAX;
+      parked.filter((one) => one.host === host).length < HOST_PARKED_MAX;
     return this.#waiting.keys().find(isAnswering);
   }
 
@@ -86,16 +86,16 @@ export class HandshakeQueue {
     const handshake = [...ofHost].at(-1)!;
     this.remove(handshake);
     if (this.#waiting.delete(host)) this.#waiting.set(host, ofHost);
-    const timer = setTimeout(() => this.#setAside(handshake), HANDSHAKE_ASIDE_MS);
+    const timer = setTimeout(() => this.#park(handshake), HANDSHAKE_PARK_MS);
     this.#running.set(handshake, timer);
     handshake.begin();
   }
 
-  #setAside(handshake: Handshake): void {
+  #park(handshake: Handshake): void {
     this.remove(handshake);
-    const timer = setTimeout(() => this.#abort(handshake), HANDSHAKE_MS_MAX - HANDSHAKE_ASIDE_MS);
-    this.#aside.set(handshake, timer);
-    if (this.#aside.size > HANDSHAKES_ASIDE_MAX) this.#abort(this.#aside.keys().next().value!);
+    const timer = setTimeout(() => this.#abort(handshake), HANDSHAKE_MS_MAX - HANDSHAKE_PARK_MS);
+    this.#parked.set(handshake, timer);
+    if (this.#parked.size > PARKED_MAX) this.#abort(this.#parked.keys().next().value!);
   }
 
   #abort(handshake: Handshake): void {

@@ -2,16 +2,16 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { freePorts } from '../../../live/cluster/free-ports.ts';
-import { type HttpPort, serveHttp } from './http-port.ts';
+import { type HttpOptions, serveHttp } from './http-port.ts';
 
 const GET = 'GET / HTTP/1.1\r\nhost: ledger\r\n\r\n';
 
-async function serve(settings: Partial<HttpPort>): Promise<(from?: string) => Socket> {
+async function serve(settings: Partial<HttpOptions>): Promise<(from?: string) => Socket> {
   const [port] = await freePorts(1);
   const server = await serveHttp(`127.0.0.1:${port}`, {
     tls: null,
     connectionsMax: 8,
-    silenceMsMax: 60_000,
+    idleTimeoutMs: 60_000,
     unansweredMax: 2,
     answer: (request) => {
       const answer = () => ({ status: 200, body: '' });
@@ -51,7 +51,7 @@ it.each([
   ['headers of a second request', `${GET}GET / HTTP/1.1\r\nslow: `],
   ['bytes of a body', 'POST / HTTP/1.1\r\nhost: ledger\r\ncontent-length: 99999\r\n\r\n'],
 ])('closes a connection on which the %s trickle in', async (_, start) => {
-  const socket = (await serve({ silenceMsMax: 200 }))();
+  const socket = (await serve({ idleTimeoutMs: 200 }))();
   socket.write(start);
   const timer = setInterval(() => socket.write('x'), 20);
   onTestFinished(() => clearInterval(timer));

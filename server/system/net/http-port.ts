@@ -1,17 +1,17 @@
 import { createServer as createHttpServer, type IncomingMessage } from 'node:http';
 import { createServer, type Socket } from 'node:net';
 import type { ServerTls } from '../tls/server-tls.ts';
-import { Acceptor } from './acceptor.ts';
+import { TlsAcceptor } from './acceptor.ts';
 import { listen } from './bind.ts';
 import { KEEP_ALIVE_MS } from './limits.ts';
 
-export interface Answer {
+export interface HttpReply {
   readonly status: number;
   readonly body: string | Uint8Array;
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-export interface HttpPort {
+export interface HttpOptions {
   /**
    * If set, the port accepts HTTPS as well as HTTP, and `answer` must refuse plaintext where it
    * isn't allowed.
@@ -26,10 +26,10 @@ export interface HttpPort {
    * Idle timeout during a request. The headers must also be complete within it, and the body within
    * twice as long.
    */
-  readonly silenceMsMax: number;
+  readonly idleTimeoutMs: number;
   /** Maximum pipelined requests awaiting a response. A connection that exceeds it is closed. */
   readonly unansweredMax: number;
-  readonly answer: (request: IncomingMessage) => Promise<Answer>;
+  readonly answer: (request: IncomingMessage) => Promise<HttpReply>;
   /** Receives unexpected errors, which the client sees only as status 500. */
   readonly onDefect: (error: unknown) => void;
 }
@@ -45,14 +45,14 @@ interface Connection {
  * Starts an HTTP/1.1 server that limits its connections, pipelining and idle time. Throws
  * `port_in_use`.
  */
-export async function serveHttp(address: string, port: HttpPort): Promise<{ close(): void }> {
+export async function serveHttp(address: string, port: HttpOptions): Promise<{ close(): void }> {
   // Ordered by the time of the last request, oldest first.
   const connections = new Map<Socket, Connection>();
   const timeouts = {
     keepAliveTimeout: KEEP_ALIVE_MS,
-    headersTimeout: port.silenceMsMax,
-    requestTimeout: 2 * port.silenceMsMax,
-    connectionsCheckingInterval: Math.ceil(port.silenceMsMax / 10),
+    headersTimeout: port.idleTimeoutMs,
+    requestTimeout: 2 * port.idleTimeoutMs,
+    connectionsCheckingInterval: Math.ceil(port.idleTimeoutMs / 10),
   };
   const http = createHttpServer(timeouts, (request, response) => {
     const { socket } = request;
@@ -68,18 +68,18 @@ export async function serveHttp(address: string, port: HttpPort): Promise<{ clos
     response.once('close', () => {
       connection.unanswered -= 1;
     });
-    const send = ({ status, body, headers }: Answer) => {
+    const send = ({ status, body, headers }: HttpReply) => {
       response.writeHead(status, { 'content-type': 'text/plain', ...headers }).end(body);
       if (socket.destroyed || connection.unanswered > 1) return;
       // Node's timeouts miss a client that reads the response slowly, or sends only empty lines.
-      connection.timer = setTimeout(() => socket.destroy(), KEEP_ALIVE_MS + port.silenceMsMax);
+      connection.timer = setTimeout(() => socket.destroy(), KEEP_ALIVE_MS + port.idleTimeoutMs);
     };
     port.answer(request).then(send, (error: unknown) => {
       port.onDefect(error);
       send({ status: 500, body: 'internal error\n' });
     });
   });
-  http.timeout = port.silenceMsMax;
+  http.timeout = port.idleTimeoutMs;
   const take = (socket: Socket) => {
     const connection: Connection = { host: socket.remoteAddress, unanswered: 0 };
     connections.set(socket, connection);
@@ -97,7 +97,7 @@ export async function serveHttp(address: string, port: HttpPort): Promise<{ clos
     http.emit('connection', socket);
     socket.resume();
   };
-  const acceptor = port.tls === null ? null : new Acceptor(port.tls, 'users', ['http/1.1']);
+  const acceptor = port.tls === null ? null : new TlsAcceptor(port.tls, 'users', ['http/1.1']);
   const server = createServer({ noDelay: true }, (socket) =>
     acceptor === null ? take(socket) : acceptor.accept(socket, take),
   );

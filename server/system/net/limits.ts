@@ -12,17 +12,17 @@ export const HANDSHAKE_MS_MAX = 5_000;
  * Time after which an unfinished TLS handshake is parked: it continues, but frees its slot.
  * Otherwise 8 silent callers would lock out all others.
  */
-export const HANDSHAKE_ASIDE_MS = 100;
+export const HANDSHAKE_PARK_MS = 100;
 /**
  * Number of parked (slow) TLS handshakes at which a host may begin no more. They are not aborted,
  * because the host may only be busy.
  */
-export const HOST_ASIDE_MAX = 32;
+export const HOST_PARKED_MAX = 32;
 /**
  * Maximum parked (slow) TLS handshakes per port, beyond which the oldest is aborted. All of them
  * could resume at once.
  */
-export const HANDSHAKES_ASIDE_MAX = 128;
+export const PARKED_MAX = 128;
 /**
  * Maximum connections per port that have not sent their first message, and separately that wait for
  * a TLS handshake.

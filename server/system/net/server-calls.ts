@@ -30,7 +30,7 @@ const OPTIONS = {
   'grpc.enable_http_proxy': 0,
 };
 
-export interface Method<Input extends DescMessage, Output extends DescMessage>
+export interface TypedMethod<Input extends DescMessage, Output extends DescMessage>
   extends Pick<DescMethod, 'name' | 'parent'> {
   readonly input: Input;
   readonly output: Output;
@@ -40,7 +40,7 @@ export interface Method<Input extends DescMessage, Output extends DescMessage>
  * Makes gRPC calls to specific servers. Implemented by `ServerCalls` for servers, and by
  * `UserCalls` for commands.
  */
-export type Calls = Pick<ServerCalls, 'call' | 'stream' | 'close'>;
+export type GrpcCalls = Pick<ServerCalls, 'call' | 'stream' | 'close'>;
 
 const pass = (bytes: Buffer): Buffer => bytes;
 
@@ -60,7 +60,7 @@ export class ServerCalls {
 
   async call<Input extends DescMessage, Output extends DescMessage>(
     address: string,
-    method: Method<Input, Output>,
+    method: TypedMethod<Input, Output>,
     request: MessageInitShape<Input>,
     withinMs = CALL_MS_MAX,
   ): Promise<MessageShape<Output>> {
@@ -81,7 +81,7 @@ export class ServerCalls {
    */
   async *stream<Input extends DescMessage, Output extends DescMessage>(
     address: string,
-    method: Method<Input, Output>,
+    method: TypedMethod<Input, Output>,
     request: MessageInitShape<Input>,
     signal: AbortSignal,
   ): AsyncGenerator<MessageShape<Output>> {
@@ -108,8 +108,8 @@ export class ServerCalls {
   }
 
   #client(address: string): Client {
-    const known = this.#clients.get(address);
-    if (known !== undefined) return known;
+    const cached = this.#clients.get(address);
+    if (cached !== undefined) return cached;
     const client = new Client(address, this.#credentialsFor(address), OPTIONS);
     this.#clients.set(address, client);
     return client;

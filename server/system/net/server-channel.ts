@@ -1,6 +1,6 @@
 import { ChannelCredentials } from '@grpc/grpc-js';
 import type { ServerTls } from '../tls/server-tls.ts';
-import { type Callee, secured } from './dial.ts';
+import { type Callee, securePeer } from './dial.ts';
 import { OwnTlsChannel } from './own-tls-channel.ts';
 
 /**
@@ -10,5 +10,5 @@ import { OwnTlsChannel } from './own-tls-channel.ts';
 export function serverChannel(callee: () => Callee, tls: ServerTls | null): ChannelCredentials {
   if (tls === null) return ChannelCredentials.createInsecure();
   // grpc-js's own TLS never reloads certificates, and never falls back to plaintext.
-  return new OwnTlsChannel((tcp) => secured(tcp, callee(), tls));
+  return new OwnTlsChannel((tcp) => securePeer(tcp, callee(), tls));
 }

@@ -8,7 +8,7 @@ import { proxyEnv } from '../net/proxy.ts';
 import { badStore } from './store.ts';
 
 const CONNECT_MS_MAX = 10_000;
-const SILENCE_MS_MAX = 60_000;
+const IDLE_TIMEOUT_MS = 60_000;
 const TRIES = 5;
 const STYLES = ['auto', 'path', 'virtual'] as const;
 const ENCRYPTIONS = ['AES256', 'aws:kms', 'aws:kms:dsse'] as const;
@@ -47,7 +47,7 @@ export async function s3Settings(): Promise<S3Settings> {
       maxAttempts: TRIES,
       requestHandler: {
         connectionTimeout: CONNECT_MS_MAX,
-        socketTimeout: SILENCE_MS_MAX,
+        socketTimeout: IDLE_TIMEOUT_MS,
         ...agentsOf(caFile),
       },
     },
@@ -63,7 +63,7 @@ function agentsOf(caFile?: string): { httpAgent?: HttpAgent; httpsAgent?: HttpsA
   const ca = caFile === undefined ? undefined : [...getCACertificates(), readCas(caFile)];
   try {
     // The SDK's own timeouts don't close the connection to a proxy that never answers.
-    const options = { keepAlive: true, proxyEnv: proxyEnv(), timeout: SILENCE_MS_MAX };
+    const options = { keepAlive: true, proxyEnv: proxyEnv(), timeout: IDLE_TIMEOUT_MS };
     if (ca === undefined && options.proxyEnv === undefined) return {};
     return { httpAgent: new HttpAgent(options), httpsAgent: new HttpsAgent({ ...options, ca }) };
   } catch (error) {
@@ -90,9 +90,9 @@ function encryptionOf(given = '', SSEKMSKeyId = ''): S3Settings['put'] {
   throw badStore('AWS_S3_SSE=AES256 takes no AWS_S3_SSE_KMS_KEY_ID; unset one of them');
 }
 
-function oneOf<T extends string>(name: string, value: string, known: readonly T[]): T {
-  if (known.includes(value as T)) return value as T;
-  throw badStore(`${name} is '${value}'; set it to one of ${known.join(', ')}`);
+function oneOf<T extends string>(name: string, value: string, allowed: readonly T[]): T {
+  if (allowed.includes(value as T)) return value as T;
+  throw badStore(`${name} is '${value}'; set it to one of ${allowed.join(', ')}`);
 }
 
 function readCas(file: string): Buffer {

@@ -112,12 +112,12 @@ export class S3Store implements SharedStore {
    * empty.
    */
   async #keys(folder: string, grouping: { Delimiter?: '/' }): Promise<string[]> {
-    const asked = { Bucket: this.#bucket, Prefix: this.#prefixOf(folder), ...grouping };
+    const request = { Bucket: this.#bucket, Prefix: this.#prefixOf(folder), ...grouping };
     const keys = new Set<string>();
     const tokens = new Set<string>();
     try {
       for (let ContinuationToken: string | undefined; ; ) {
-        const command = new ListObjectsV2Command({ ...asked, ContinuationToken });
+        const command = new ListObjectsV2Command({ ...request, ContinuationToken });
         const page = await this.#client.send(command, this.#options);
         for (const { Key } of page.Contents ?? []) keys.add(Key!);
         for (const { Prefix } of page.CommonPrefixes ?? []) keys.add(Prefix!);
@@ -130,7 +130,7 @@ export class S3Store implements SharedStore {
         tokens.add(ContinuationToken);
       }
     } catch (error) {
-      throw failed(`s3://${this.#bucket}/${asked.Prefix} can't be listed`, error);
+      throw failed(`s3://${this.#bucket}/${request.Prefix} can't be listed`, error);
     }
   }
 

@@ -5,7 +5,7 @@ import { EvenkeelError } from '../../core/error.ts';
  * replace files, so a backup job needs no permission to modify or delete. Paths are separated by
  * `/`. Failures throw `store_failed`.
  */
-export interface Store {
+export interface FileStore {
   /** The location as shown in messages, such as s3://bucket/prefix. */
   readonly name: string;
   /**
@@ -25,10 +25,10 @@ export interface Store {
 }
 
 /** Read-only access to a backup's files, by path. */
-export type Files = Pick<Store, 'get'>;
+export type StoreReader = Pick<FileStore, 'get'>;
 
 /** A file store with the extra operations that concurrent writers need. Backups don't use them. */
-export interface SharedStore extends Store {
+export interface SharedStore extends FileStore {
   /**
    * Creates a file atomically, or returns false if it exists. Of two concurrent calls only one
    * succeeds.

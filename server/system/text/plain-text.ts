@@ -1,5 +1,5 @@
 /** The suffix of a truncated text. */
-const CUT = '…';
+const ELLIPSIS = '…';
 /** Control characters, and the Unicode separators that some programs treat as line ends. */
 const CONTROL = /[\p{Cc}\u2028\u2029]/gu;
 
@@ -8,9 +8,9 @@ const CONTROL = /[\p{Cc}\u2028\u2029]/gu;
  */
 export function shortText(text: string, charsMax: number): string {
   if (text.length <= charsMax) return text.toWellFormed();
-  const start = text.slice(0, charsMax - CUT.length);
+  const start = text.slice(0, charsMax - ELLIPSIS.length);
   // If the truncation splits a surrogate pair, remove its first half too.
-  return `${start.replace(/[\ud800-\udbff]$/, '').toWellFormed()}${CUT}`;
+  return `${start.replace(/[\ud800-\udbff]$/, '').toWellFormed()}${ELLIPSIS}`;
 }
 
 /**

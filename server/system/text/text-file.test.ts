@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { loadSmallFile, plainText, readJsonFile, readTextFile } from './text-file.ts';
+import { loadSmallFile, normalizeText, readJsonFile, readTextFile } from './text-file.ts';
 
 const TEXT = '{\n  "zone": "Zürich"\n}\n';
 const utf16 = Buffer.from(`\ufeff${TEXT.replaceAll('\n', '\r\n')}`, 'utf16le');
@@ -30,7 +30,7 @@ test.each([
 });
 
 test('a carriage return inside a line stays there', () => {
-  expect(plainText(Buffer.from('a\rb\r\nc\n')).toString()).toBe('a\rb\nc\n');
+  expect(normalizeText(Buffer.from('a\rb\r\nc\n')).toString()).toBe('a\rb\nc\n');
 });
 
 test('nothing is lost of an empty file, a lone byte-order mark or an unterminated last line', () => {

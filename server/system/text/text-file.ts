@@ -8,12 +8,12 @@ const MIB = 2 ** 20;
  * ledgers, take 1.5 MiB as UTF-16.
  */
 const TEXT_BYTES_MAX = 4 * MIB;
-const PIECE_BYTES = 65_536;
+const CHUNK_BYTES = 65_536;
 const LINE_FEED = 0x0a;
 const CARRIAGE_RETURN = 0x0d;
-const UTF8_MARK = Buffer.of(0xef, 0xbb, 0xbf);
-const UTF16_MARK = Buffer.of(0xff, 0xfe);
-const UTF16_SWAPPED_MARK = Buffer.of(0xfe, 0xff);
+const UTF8_BOM = Buffer.of(0xef, 0xbb, 0xbf);
+const UTF16_BOM = Buffer.of(0xff, 0xfe);
+const UTF16_SWAPPED_BOM = Buffer.of(0xfe, 0xff);
 
 /**
  * Reads a hand-written JSON file. Throws if it is unreadable, too large, in an unsupported encoding
@@ -28,7 +28,7 @@ export function readJsonFile(path: string): unknown {
  * Throws if it is unreadable, too large or in another encoding, which is never guessed.
  */
 export function readTextFile(path: string, bytesMax: number = TEXT_BYTES_MAX): string {
-  const bytes = plainText(readSmallFile(path, bytesMax));
+  const bytes = normalizeText(readSmallFile(path, bytesMax));
   const line = firstLineNotUtf8(bytes);
   if (line === null) return bytes.toString('utf8');
   throw new Error(`${path}: line ${line} is not UTF-8 text: save it as UTF-8`);
@@ -42,15 +42,15 @@ export function readSmallFile(path: string, bytesMax: number = TEXT_BYTES_MAX): 
   const file = openSync(path, 'r');
   try {
     if (fstatSync(file).size > bytesMax) throw tooLarge(bytesMax);
-    const piece = Buffer.allocUnsafe(PIECE_BYTES);
-    const pieces: Buffer[] = [];
+    const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
+    const chunks: Buffer[] = [];
     let length = 0;
-    for (let count = readSync(file, piece); count > 0; count = readSync(file, piece)) {
+    for (let count = readSync(file, chunk); count > 0; count = readSync(file, chunk)) {
       length += count;
       if (length > bytesMax) throw tooLarge(bytesMax);
-      pieces.push(Buffer.from(piece.subarray(0, count)));
+      chunks.push(Buffer.from(chunk.subarray(0, count)));
     }
-    return Buffer.concat(pieces);
+    return Buffer.concat(chunks);
   } finally {
     closeSync(file);
   }
@@ -74,8 +74,8 @@ function tooLarge(bytesMax: number): RangeError {
  * Converts text to UTF-8 without a byte-order mark, and with LF line ends. Notepad and spreadsheets
  * write the mark, PowerShell writes UTF-16, Windows uses CRLF, and old Mac programs use CR.
  */
-export function plainText(bytes: Buffer): Buffer {
-  const text = withoutMark(bytes);
+export function normalizeText(bytes: Buffer): Buffer {
+  const text = withoutBom(bytes);
   if (!text.includes(CARRIAGE_RETURN)) return text;
   if (!text.includes(LINE_FEED)) {
     return Buffer.from(text).map((byte) => (byte === CARRIAGE_RETURN ? LINE_FEED : byte)) as Buffer;
@@ -106,12 +106,12 @@ export function firstLineNotUtf8(bytes: Buffer): number | null {
   return line;
 }
 
-function withoutMark(bytes: Buffer): Buffer {
-  const startsWith = (mark: Buffer) => bytes.subarray(0, mark.length).equals(mark);
-  if (startsWith(UTF8_MARK)) return bytes.subarray(UTF8_MARK.length);
-  const isSwapped = startsWith(UTF16_SWAPPED_MARK);
-  if (!isSwapped && !startsWith(UTF16_MARK)) return bytes;
+function withoutBom(bytes: Buffer): Buffer {
+  const startsWith = (bom: Buffer) => bytes.subarray(0, bom.length).equals(bom);
+  if (startsWith(UTF8_BOM)) return bytes.subarray(UTF8_BOM.length);
+  const isSwapped = startsWith(UTF16_SWAPPED_BOM);
+  if (!isSwapped && !startsWith(UTF16_BOM)) return bytes;
   // For both byte orders, drop an odd byte at the end.
-  const units = Buffer.from(bytes.subarray(UTF16_MARK.length, bytes.length & ~1));
+  const units = Buffer.from(bytes.subarray(UTF16_BOM.length, bytes.length & ~1));
   return Buffer.from((isSwapped ? units.swap16() : units).toString('utf16le'));
 }

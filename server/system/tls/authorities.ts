@@ -1,17 +1,17 @@
 import type { X509Certificate } from 'node:crypto';
-import { type Chain, quoted, timeProblem, Use } from './certificate.ts';
+import { type CertChain, KeyUse, quoted, timeProblem } from './certificate.ts';
 import { objectId, sequence } from './der.ts';
 
 /**
  * OpenSSL trust settings that are appended to a CA certificate, so that a chain may end there even
  * if it is not a root.
  */
-const TRUSTED = sequence(sequence(objectId(Use.server), objectId(Use.client)));
+const TRUSTED = sequence(sequence(objectId(KeyUse.server), objectId(KeyUse.client)));
 
 /**
  * The trusted CAs from one file. Each is a trust anchor, whether it is a root or an intermediate.
  */
-export class Authorities {
+export class TrustedCas {
   readonly #certificates: readonly X509Certificate[];
 
   constructor(certificates: readonly X509Certificate[]) {
@@ -39,15 +39,15 @@ export class Authorities {
    * This adds to OpenSSL's check in the handshake, and never replaces it. OpenSSL has the CAs for
    * servers and clients in one list, and reports only its last error.
    */
-  pathOf([first, ...others]: Chain, nowMs: number): Chain | null {
+  pathOf([first, ...others]: CertChain, nowMs: number): CertChain | null {
     // Search downwards from the CAs. Keys from an untrusted chain are never used, because an
     // attacker may have chosen them to be slow.
-    let paths = this.#certificates.map((ca): Chain => [ca]);
+    let paths = this.#certificates.map((ca): CertChain => [ca]);
     let left = [first, ...others];
     while (paths.length > 0) {
       const above = paths;
       const signers = above.map(([signer]) => signer);
-      paths = left.flatMap((one): Chain[] => {
+      paths = left.flatMap((one): CertChain[] => {
         const signer = signerOf(one, signers, nowMs);
         return signer === undefined ? [] : [[one, ...above[signers.indexOf(signer)]!]];
       });
@@ -63,7 +63,7 @@ export class Authorities {
  * Returns the message for a certificate that no CA in `file` has signed. It continues "the
  * certificate …".
  */
-export function strangerProblem({ issuer }: X509Certificate, file: string): string {
+export function untrustedProblem({ issuer }: X509Certificate, file: string): string {
   return `is not signed by a CA in ${file} (it names ${quoted(issuer)} as its issuer): use one that is, followed by its chain, or add its CA there`;
 }
 

@@ -6,16 +6,16 @@ import { shortLine } from '../text/plain-text.ts';
 import { COMMON_NAME_CHARS_MAX } from './limits.ts';
 
 /** A certificate, followed by those that lead to its CA. */
-export type Chain = readonly [X509Certificate, ...X509Certificate[]];
+export type CertChain = readonly [X509Certificate, ...X509Certificate[]];
 
-export interface Pair {
-  readonly chain: Chain;
+export interface CertPair {
+  readonly chain: CertChain;
   readonly key: KeyObject;
 }
 
 /** The OIDs of the extended key usages serverAuth and clientAuth. */
-export const Use = { server: '1.3.6.1.5.5.7.3.1', client: '1.3.6.1.5.5.7.3.2' } as const;
-export type Use = (typeof Use)[keyof typeof Use];
+export const KeyUse = { server: '1.3.6.1.5.5.7.3.1', client: '1.3.6.1.5.5.7.3.2' } as const;
+export type KeyUse = (typeof KeyUse)[keyof typeof KeyUse];
 
 const QUOTE_CHARS_MAX = 120;
 
@@ -24,7 +24,7 @@ export function badCertificate(text: string, cause?: unknown): EvenkeelError {
 }
 
 /** Whether the certificate allows this extended key usage. One that lists none allows all. */
-export function isFor(certificate: X509Certificate, use: Use): boolean {
+export function allowsUse(certificate: X509Certificate, use: KeyUse): boolean {
   return (certificate.keyUsage as string[] | undefined)?.includes(use) ?? true;
 }
 
@@ -32,7 +32,7 @@ export function isFor(certificate: X509Certificate, use: Use): boolean {
  * Whether the certificate has this DNS name or IP address as a subject alternative name. Wildcards
  * and the common name don't count.
  */
-export function bears(certificate: X509Certificate, name: string): boolean {
+export function hasAltName(certificate: X509Certificate, name: string): boolean {
   if (!isCertName(name)) return false;
   if (isIP(name) !== 0) return certificate.checkIP(name) !== undefined;
   return certificate.checkHost(name, { subject: 'never', wildcards: false }) !== undefined;
@@ -52,19 +52,19 @@ export function timeText(ms: number): string {
   return Number.isFinite(ms) ? new Date(ms).toISOString().replace(/\.\d+/, '') : 'no valid time';
 }
 
-// Each function named `…Problem` below returns null, or text that continues "the certificate …".
+// Each function named `…ErrorBody` below returns null, or text that continues "the certificate …".
 
 /**
  * Returns why the certificate can't be that of the server `certName`, or null. It checks the name
  * and key usages, not the signature.
  */
 export function serverProblem(certificate: X509Certificate, certName: string): string | null {
-  if (!bears(certificate, certName)) {
+  if (!hasAltName(certificate, certName)) {
     const { subjectAltName } = certificate;
     const has = subjectAltName === undefined ? 'none' : quoted(subjectAltName);
     return `does not have the name ${certName} among its subject alternative names (${has}), and wildcards and common names don't count: issue one with that name, or correct certName`;
   }
-  if (isFor(certificate, Use.server) && isFor(certificate, Use.client)) return null;
+  if (allowsUse(certificate, KeyUse.server) && allowsUse(certificate, KeyUse.client)) return null;
   return 'is not for servers: issue one with both extended key usages, serverAuth and clientAuth';
 }
 
@@ -94,6 +94,6 @@ export function timeProblem(chain: readonly X509Certificate[], nowMs: number): s
 }
 
 /** Returns the earliest expiry among the chain's certificates, in ms since 1970. */
-export function endOf(chain: readonly X509Certificate[]): number {
+export function expiryOf(chain: readonly X509Certificate[]): number {
   return Math.min(...chain.map(({ validToDate }) => validToDate.getTime()));
 }

@@ -1,17 +1,17 @@
 import { expect, it } from 'vitest';
 import { nameProblem } from '../../core/access/grant.ts';
-import { Use } from './certificate.ts';
+import { KeyUse } from './certificate.ts';
 import { clientNameOf } from './client-name.ts';
-import { issue, type Subject, validFor } from './issue.ts';
+import { type CertSubject, issueCert, validFor } from './issue.ts';
 
 const SPIFFE = 'spiffe://bank.example/ns/cards/sa/cards';
 
-function named(subject: Partial<Subject>) {
-  const all = { commonNames: [], hosts: [], uses: [Use.client], ...subject };
-  return clientNameOf(issue(all, null, validFor(1)).chain[0]);
+function named(subject: Partial<CertSubject>) {
+  const all = { commonNames: [], hosts: [], uses: [KeyUse.client], ...subject };
+  return clientNameOf(issueCert(all, null, validFor(1)).chain[0]);
 }
 
-it.each<[string, Partial<Subject>]>([
+it.each<[string, Partial<CertSubject>]>([
   ['cert:cards', { commonNames: ['cards'], hosts: ['a.example'], uris: [SPIFFE] }],
   [`uri:${SPIFFE}`, { hosts: ['a.example'], uris: [SPIFFE] }],
   ['dns:cards.bank.example', { hosts: ['10.0.0.1', 'Cards.bank.example', 'a.example'] }],
@@ -23,7 +23,7 @@ it.each<[string, Partial<Subject>]>([
 });
 
 it("gives no certificate another's name, whatever text its fields hold", () => {
-  const subjects: Partial<Subject>[] = [
+  const subjects: Partial<CertSubject>[] = [
     ...['bob', 'dns:bob', 'uri:bob', 'CN=bob,CN=Users', 'server:1'].flatMap((text) => [
       { commonNames: [text] },
       { commonNames: ['Users', text] },
@@ -40,7 +40,7 @@ it("gives no certificate another's name, whatever text its fields hold", () => {
   expect(new Set(names).size).toBe(subjects.length);
 });
 
-it.each<[string, Partial<Subject>]>([
+it.each<[string, Partial<CertSubject>]>([
   ['no common name, URI or DNS name', { hosts: ['10.0.0.1'] }],
   ['several URIs', { uris: [SPIFFE, `${SPIFFE}2`], hosts: ['a.example'] }],
   ['wildcard in its first DNS name', { hosts: ['*.bank.example', 'a.example'] }],

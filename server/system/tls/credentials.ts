@@ -1,7 +1,13 @@
 import { constants } from 'node:crypto';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
-import { Authorities, strangerProblem } from './authorities.ts';
-import { badCertificate, type Chain, type Pair, quoted, serverProblem } from './certificate.ts';
+import { TrustedCas, untrustedProblem } from './authorities.ts';
+import {
+  badCertificate,
+  type CertChain,
+  type CertPair,
+  quoted,
+  serverProblem,
+} from './certificate.ts';
 import { pemOf, readCertificates } from './pem.ts';
 
 /** The `tls.*` fields of the configuration. */
@@ -13,39 +19,39 @@ export interface TlsSettings {
   readonly plaintext: 'off' | 'loopback' | 'all';
 }
 
-export interface Trust {
-  readonly servers: Authorities;
-  readonly clients: Authorities;
+export interface TlsTrust {
+  readonly servers: TrustedCas;
+  readonly clients: TrustedCas;
 }
 
 /**
  * A server's certificate, key and trusted CAs, as loaded from its files. Replaced as a whole when
  * they change.
  */
-export interface Credentials {
-  readonly pair: Pair;
+export interface TlsCredentials {
+  readonly pair: CertPair;
   /** The certification path from this server's certificate to its CA. */
-  readonly path: Chain;
-  readonly trust: Trust;
+  readonly path: CertChain;
+  readonly trust: TlsTrust;
   /** The TLS context options for the client port and the peer port. */
-  readonly options: Readonly<Record<Port, SecureContextOptions>>;
+  readonly options: Readonly<Record<PortKind, SecureContextOptions>>;
   /** The TLS context for outgoing connections to other servers. */
   readonly context: SecureContext;
 }
 
-export type Port = 'users' | 'peers';
+export type PortKind = 'users' | 'peers';
 
 /** Reads the trusted CAs for servers and for clients. Throws `bad_certificate`. */
-export async function readTrust({ caFile, clientCaFile }: TlsSettings): Promise<Trust> {
+export async function readTrust({ caFile, clientCaFile }: TlsSettings): Promise<TlsTrust> {
   const servers = await readAuthorities(caFile);
   const clients = clientCaFile === undefined ? servers : await readAuthorities(clientCaFile);
   return { servers, clients };
 }
 
-async function readAuthorities(file: string): Promise<Authorities> {
+async function readAuthorities(file: string): Promise<TrustedCas> {
   const certificates = await readCertificates(file);
   const other = certificates.find(({ ca }) => !ca);
-  if (other === undefined) return new Authorities(certificates);
+  if (other === undefined) return new TrustedCas(certificates);
   throw badCertificate(
     `${file}: ${quoted(other.subject)} is not a CA: put only CAs into this file`,
   );
@@ -56,13 +62,13 @@ async function readAuthorities(file: string): Promise<Authorities> {
  * server's name and is signed by a CA for servers.
  */
 export function credentialsOf(
-  pair: Pair,
-  trust: Trust,
+  pair: CertPair,
+  trust: TlsTrust,
   { certFile, caFile, certName }: TlsSettings & { readonly certName: string },
-): Credentials {
+): TlsCredentials {
   const refusal = (problem: string) => badCertificate(`${certFile}: the certificate ${problem}`);
   const path = trust.servers.pathOf(pair.chain, Date.now());
-  if (path === null) throw refusal(strangerProblem(pair.chain[0], caFile));
+  if (path === null) throw refusal(untrustedProblem(pair.chain[0], caFile));
   const problem = serverProblem(pair.chain[0], certName);
   if (problem !== null) throw refusal(problem);
   const peers = {

@@ -1,6 +1,6 @@
 // The subset of ASN.1's Distinguished Encoding Rules (X.690) that issuing a certificate needs.
 
-export const Tag = {
+export const DerTag = {
   boolean: 0x01,
   integer: 0x02,
   bitString: 0x03,
@@ -29,7 +29,7 @@ export function element(tag: number, ...parts: readonly Uint8Array[]): Buffer {
 }
 
 export function sequence(...parts: readonly Uint8Array[]): Buffer {
-  return element(Tag.sequence, ...parts);
+  return element(DerTag.sequence, ...parts);
 }
 
 export function objectId(dotted: string): Buffer {
@@ -37,7 +37,7 @@ export function objectId(dotted: string): Buffer {
   const bytes = [first! * 40 + second!, ...rest].flatMap((arc) =>
     digitsOf(arc, 128).map((digit, i, all) => (i < all.length - 1 ? digit | 0x80 : digit)),
   );
-  return element(Tag.objectId, Buffer.from(bytes));
+  return element(DerTag.objectId, Buffer.from(bytes));
 }
 
 /**
@@ -48,8 +48,8 @@ export function time(ms: number): Buffer {
   const date = new Date(ms);
   const text = date.toISOString().replace(/[-:T]|\.\d+/g, '');
   return date.getUTCFullYear() < 2050
-    ? element(Tag.utcTime, Buffer.from(text.slice(2)))
-    : element(Tag.generalizedTime, Buffer.from(text));
+    ? element(DerTag.utcTime, Buffer.from(text.slice(2)))
+    : element(DerTag.generalizedTime, Buffer.from(text));
 }
 
 export function contentOf(encoded: Buffer): Buffer {

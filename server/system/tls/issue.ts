@@ -7,8 +7,8 @@ import {
   X509Certificate,
 } from 'node:crypto';
 import { isIP, isIPv4 } from 'node:net';
-import { badCertificate, type Pair, Use } from './certificate.ts';
-import { childrenOf, contentOf, element, objectId, sequence, Tag, time } from './der.ts';
+import { badCertificate, type CertPair, KeyUse } from './certificate.ts';
+import { childrenOf, contentOf, DerTag, element, objectId, sequence, time } from './der.ts';
 import { COMMON_NAME_CHARS_MAX, DAY_MS } from './limits.ts';
 
 export const CA_DAYS = 3_653;
@@ -22,21 +22,21 @@ export interface Validity {
 }
 
 /** The names and permitted uses of a certificate to be issued. */
-export interface Subject {
+export interface CertSubject {
   readonly commonNames: readonly string[];
   /** DNS names and IP addresses, which become subject alternative names. */
   readonly hosts: readonly string[];
   /** URIs, which become subject alternative names. */
   readonly uris?: readonly string[];
-  readonly uses: 'ca' | readonly Use[];
+  readonly uses: 'ca' | readonly KeyUse[];
 }
 
 export function validFor(days: number, nowMs = Date.now()): Validity {
   return { fromMs: nowMs - BACKDATE_MS, untilMs: nowMs + days * DAY_MS };
 }
 
-export function issueCa(name: string, validity = validFor(CA_DAYS)): Pair {
-  return issue({ commonNames: [name], hosts: [], uses: 'ca' }, null, validity);
+export function issueCa(name: string, validity = validFor(CA_DAYS)): CertPair {
+  return issueCert({ commonNames: [name], hosts: [], uses: 'ca' }, null, validity);
 }
 
 /**
@@ -44,16 +44,16 @@ export function issueCa(name: string, validity = validFor(CA_DAYS)): Pair {
  * addresses that clients dial.
  */
 export function issueServer(
-  ca: Pair,
+  ca: CertPair,
   hosts: readonly [string, ...string[]],
   validity = validFor(LEAF_DAYS),
-): Pair {
+): CertPair {
   const commonNames = [hosts[0].slice(0, COMMON_NAME_CHARS_MAX)];
-  return issue({ commonNames, hosts, uses: [Use.server, Use.client] }, ca, validity);
+  return issueCert({ commonNames, hosts, uses: [KeyUse.server, KeyUse.client] }, ca, validity);
 }
 
-export function issueClient(ca: Pair, name: string, validity = validFor(LEAF_DAYS)): Pair {
-  return issue({ commonNames: [name], hosts: [], uses: [Use.client] }, ca, validity);
+export function issueClient(ca: CertPair, name: string, validity = validFor(LEAF_DAYS)): CertPair {
+  return issueCert({ commonNames: [name], hosts: [], uses: [KeyUse.client] }, ca, validity);
 }
 
 const COMMON_NAME = objectId('2.5.4.3');
@@ -64,15 +64,15 @@ const BASIC_CONSTRAINTS = objectId('2.5.29.19');
 const AUTHORITY_KEY_ID = objectId('2.5.29.35');
 const EXTENDED_KEY_USAGE = objectId('2.5.29.37');
 
-const TRUE = element(Tag.boolean, Buffer.of(0xff));
-const VERSION_3 = element(Tag.explicit, element(Tag.integer, Buffer.of(2)));
-const SIGNS_HANDSHAKES = element(Tag.bitString, Buffer.of(7, 0x80));
-const SIGNS_CERTIFICATES = element(Tag.bitString, Buffer.of(1, 0x06));
+const TRUE = element(DerTag.boolean, Buffer.of(0xff));
+const VERSION_3 = element(DerTag.explicit, element(DerTag.integer, Buffer.of(2)));
+const SIGNS_HANDSHAKES = element(DerTag.bitString, Buffer.of(7, 0x80));
+const SIGNS_CERTIFICATES = element(DerTag.bitString, Buffer.of(1, 0x06));
 
 const SIGNATURES: Readonly<Record<string, { algorithm: Buffer; digest: string | null }>> = {
   ec: { algorithm: sequence(objectId('1.2.840.10045.4.3.2')), digest: 'sha256' },
   rsa: {
-    algorithm: sequence(objectId('1.2.840.113549.1.1.11'), element(Tag.null)),
+    algorithm: sequence(objectId('1.2.840.113549.1.1.11'), element(DerTag.null)),
     digest: 'sha256',
   },
   ed25519: { algorithm: sequence(objectId('1.3.101.112')), digest: null },
@@ -82,7 +82,7 @@ const SIGNATURES: Readonly<Record<string, { algorithm: Buffer; digest: string | 
  * Generates a key and its X.509 certificate (RFC 5280), self-signed if `ca` is null. The key is on
  * the curve P-256, which gRPC supports in every language.
  */
-export function issue(subject: Subject, ca: Pair | null, validity: Validity): Pair {
+export function issueCert(subject: CertSubject, ca: CertPair | null, validity: Validity): CertPair {
   const { publicKey, privateKey: key } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const signingKey = ca?.key ?? key;
   const { algorithm, digest } = signatureBy(signingKey);
@@ -91,22 +91,22 @@ export function issue(subject: Subject, ca: Pair | null, validity: Validity): Pa
   const signed = sequence(
     VERSION_3,
     // The first byte keeps the serial number positive.
-    element(Tag.integer, Buffer.of(1), randomBytes(16)),
+    element(DerTag.integer, Buffer.of(1), randomBytes(16)),
     algorithm,
     issuer.name,
     sequence(time(validity.fromMs), time(validity.untilMs)),
     own.name,
     publicKey.export({ type: 'spki', format: 'der' }),
     element(
-      Tag.explicit + 3,
+      DerTag.explicit + 3,
       sequence(
         ...extensionsOf(subject),
-        extension(SUBJECT_KEY_ID, element(Tag.octetString, own.keyId)),
-        extension(AUTHORITY_KEY_ID, sequence(element(Tag.implicit, issuer.keyId))),
+        extension(SUBJECT_KEY_ID, element(DerTag.octetString, own.keyId)),
+        extension(AUTHORITY_KEY_ID, sequence(element(DerTag.implicit, issuer.keyId))),
       ),
     ),
   );
-  const signature = element(Tag.bitString, Buffer.of(0), sign(digest, signed, signingKey));
+  const signature = element(DerTag.bitString, Buffer.of(0), sign(digest, signed, signingKey));
   const intermediates = ca?.chain.filter((one) => !one.checkIssued(one)) ?? [];
   const certificate = new X509Certificate(sequence(signed, algorithm, signature));
   return { chain: [certificate, ...intermediates], key };
@@ -118,9 +118,9 @@ function signatureBy({ asymmetricKeyType: type }: KeyObject) {
   throw badCertificate(`the CA's key is of type ${type}: use one of ECDSA, RSA or Ed25519`);
 }
 
-function nameOf({ commonNames }: Subject): Buffer {
-  const values = commonNames.map((name) => element(Tag.utf8String, Buffer.from(name)));
-  return sequence(...values.map((value) => element(Tag.set, sequence(COMMON_NAME, value))));
+function nameOf({ commonNames }: CertSubject): Buffer {
+  const values = commonNames.map((name) => element(DerTag.utf8String, Buffer.from(name)));
+  return sequence(...values.map((value) => element(DerTag.set, sequence(COMMON_NAME, value))));
 }
 
 function keyIdOf(publicKey: KeyObject): Buffer {
@@ -143,13 +143,13 @@ function issuerOf(ca: X509Certificate): { name: Buffer; keyId: Buffer } {
   };
 }
 
-function extensionsOf({ hosts, uris = [], uses }: Subject): Buffer[] {
+function extensionsOf({ hosts, uris = [], uses }: CertSubject): Buffer[] {
   if (uses === 'ca') {
     return [critical(BASIC_CONSTRAINTS, sequence(TRUE)), critical(KEY_USAGE, SIGNS_CERTIFICATES)];
   }
   const names = [
     ...hosts.map(altName),
-    ...uris.map((uri) => element(Tag.implicit + 6, Buffer.from(uri))),
+    ...uris.map((uri) => element(DerTag.implicit + 6, Buffer.from(uri))),
   ];
   return [
     critical(BASIC_CONSTRAINTS, sequence()),
@@ -160,16 +160,16 @@ function extensionsOf({ hosts, uris = [], uses }: Subject): Buffer[] {
 }
 
 function extension(id: Buffer, value: Buffer): Buffer {
-  return sequence(id, element(Tag.octetString, value));
+  return sequence(id, element(DerTag.octetString, value));
 }
 
 function critical(id: Buffer, value: Buffer): Buffer {
-  return sequence(id, TRUE, element(Tag.octetString, value));
+  return sequence(id, TRUE, element(DerTag.octetString, value));
 }
 
 function altName(host: string): Buffer {
-  if (isIP(host) === 0) return element(Tag.implicit + 2, Buffer.from(host));
-  return element(Tag.implicit + 7, addressBytes(host));
+  if (isIP(host) === 0) return element(DerTag.implicit + 2, Buffer.from(host));
+  return element(DerTag.implicit + 7, addressBytes(host));
 }
 
 function addressBytes(address: string): Buffer {

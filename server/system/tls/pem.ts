@@ -1,13 +1,13 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { loadSmallFile, plainText } from '../text/text-file.ts';
-import { badCertificate, type Chain, type Pair } from './certificate.ts';
+import { loadSmallFile, normalizeText } from '../text/text-file.ts';
+import { badCertificate, type CertChain, type CertPair } from './certificate.ts';
 
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
 
 /** Reads all certificates of a PEM file. Throws `bad_certificate`. */
-export async function readCertificates(file: string): Promise<Chain> {
+export async function readCertificates(file: string): Promise<CertChain> {
   const text = await readText(file);
   const begun = text.match(/-----BEGIN/g)?.length ?? 0;
   if (begun > (text.match(/-----END [A-Z\d ]+-----/g)?.length ?? 0)) {
@@ -25,7 +25,7 @@ export async function readCertificates(file: string): Promise<Chain> {
 }
 
 /** Reads a certificate with its chain, and the key that matches it. Throws `bad_certificate`. */
-export async function readPair(certFile: string, keyFile: string): Promise<Pair> {
+export async function readPair(certFile: string, keyFile: string): Promise<CertPair> {
   const chain = await readCertificates(certFile);
   const key = await readKey(keyFile);
   if (chain[0].checkPrivateKey(key)) return { chain, key };
@@ -35,7 +35,7 @@ export async function readPair(certFile: string, keyFile: string): Promise<Pair>
 }
 
 /** Returns a certificate chain and its key in PEM, as the `cert` and `key` options of node:tls. */
-export function pemOf({ chain, key }: Pair): { cert: string; key: string } {
+export function pemOf({ chain, key }: CertPair): { cert: string; key: string } {
   return { cert: chain.join(''), key: key.export({ type: 'pkcs8', format: 'pem' }) };
 }
 
@@ -48,7 +48,7 @@ export interface PairFiles {
  * Writes a certificate and its key, replacing neither file before both are complete. Only the owner
  * may read the key.
  */
-export function writePair(pair: Pair, { certFile, keyFile }: PairFiles): void {
+export function writePair(pair: CertPair, { certFile, keyFile }: PairFiles): void {
   const { cert, key } = pemOf(pair);
   const draftOf = (file: string) => `${file}.${process.pid}.new`;
   const files = [keyFile, certFile];
@@ -76,7 +76,7 @@ async function readKey(file: string): Promise<KeyObject> {
 
 async function readText(file: string): Promise<string> {
   try {
-    return plainText(await loadSmallFile(file)).toString('latin1');
+    return normalizeText(await loadSmallFile(file)).toString('latin1');
   } catch (cause) {
     const { code, message } = cause as NodeJS.ErrnoException;
     throw badCertificate(

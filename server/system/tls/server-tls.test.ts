@@ -1,7 +1,7 @@
 import { appendFileSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { Use } from './certificate.ts';
-import { issue, issueCa, issueServer, validFor } from './issue.ts';
+import { KeyUse } from './certificate.ts';
+import { issueCa, issueCert, issueServer, validFor } from './issue.ts';
 import { pemOf } from './pem.ts';
 import { ServerTls, type ServerTlsOptions } from './server-tls.ts';
 import { FUTURE, PAST, TestPki } from './testing/test-pki.ts';
@@ -21,7 +21,7 @@ afterEach(() => {
 });
 
 const OTHER = issueCa('other');
-const forServersAlone = { commonNames: ['a'], hosts: ['server-1'], uses: [Use.server] };
+const forServersAlone = { commonNames: ['a'], hosts: ['server-1'], uses: [KeyUse.server] };
 const lockedKey = () =>
   OTHER.key.export({ type: 'pkcs8', format: 'pem', cipher: 'aes-128-cbc', passphrase: 'word' });
 
@@ -35,7 +35,7 @@ it.each<[string, () => unknown, RegExp]>([
   ],
   [
     'of no use for clients',
-    () => pki.writePair('server-1', issue(forServersAlone, pki.ca, validFor(1))),
+    () => pki.writePair('server-1', issueCert(forServersAlone, pki.ca, validFor(1))),
     /clientAuth/,
   ],
   ['with another key', () => writeFileSync(options.keyFile, pemOf(OTHER).key), /is not the key/],
@@ -72,7 +72,7 @@ it.each<[string, () => unknown, RegExp]>([
 it('takes no chain that is cut off between two certificates', async () => {
   const tls = await ServerTls.open(options);
   const { credentials } = tls;
-  const middle = issue({ commonNames: ['middle'], hosts: [], uses: 'ca' }, pki.ca, validFor(1));
+  const middle = issueCert({ commonNames: ['middle'], hosts: [], uses: 'ca' }, pki.ca, validFor(1));
   pki.writeServer(1, middle);
   const whole = readFileSync(options.certFile, 'utf8');
   truncateSync(options.certFile, whole.indexOf('-----BEGIN', 1));

@@ -1,11 +1,11 @@
 import type { LogLine } from '../../core/log-line.ts';
-import { badCertificate, endOf, type Pair, timeProblem, timeText } from './certificate.ts';
+import { badCertificate, type CertPair, expiryOf, timeProblem, timeText } from './certificate.ts';
 import {
-  type Credentials,
   credentialsOf,
   readTrust,
+  type TlsCredentials,
   type TlsSettings,
-  type Trust,
+  type TlsTrust,
 } from './credentials.ts';
 import { endingSoon } from './expiry.ts';
 import type { Validity } from './issue.ts';
@@ -34,7 +34,7 @@ export interface TlsState {
 export class ServerTls {
   readonly #options: ServerTlsOptions;
   readonly #listeners = new Set<() => void>();
-  #credentials: Credentials;
+  #credentials: TlsCredentials;
   #filesProblem = '';
   #noticed = { atMs: 0, endMs: 0 };
   #timer: NodeJS.Timeout | undefined;
@@ -52,7 +52,7 @@ export class ServerTls {
     return tls;
   }
 
-  private constructor(options: ServerTlsOptions, credentials: Credentials) {
+  private constructor(options: ServerTlsOptions, credentials: TlsCredentials) {
     this.#options = options;
     this.#credentials = credentials;
   }
@@ -61,7 +61,7 @@ export class ServerTls {
    * The current credentials. The object changes only when they do, so it can be compared by
    * identity.
    */
-  get credentials(): Credentials {
+  get credentials(): TlsCredentials {
     return this.#credentials;
   }
 
@@ -74,7 +74,7 @@ export class ServerTls {
     return {
       plaintext: this.plaintext,
       serialNumber: path[0].serialNumber,
-      expiresAtMs: endOf(path),
+      expiresAtMs: expiryOf(path),
       chain: path.map((one) => ({
         fromMs: one.validFromDate.getTime(),
         untilMs: one.validToDate.getTime(),
@@ -93,8 +93,8 @@ export class ServerTls {
 
   /** Reloads the files periodically until `close`. Reads from a hanging disk don't pile up. */
   watch(): void {
-    const look = () => void this.reload().then(() => this.#timer?.refresh());
-    this.#timer = setTimeout(look, RELOAD_MS).unref();
+    const poll = () => void this.reload().then(() => this.#timer?.refresh());
+    this.#timer = setTimeout(poll, RELOAD_MS).unref();
   }
 
   close(): void {
@@ -136,16 +136,16 @@ export class ServerTls {
     }
   }
 
-  #with(pair: Pair, trust: Trust): Credentials {
+  #with(pair: CertPair, trust: TlsTrust): TlsCredentials {
     const old = this.#credentials;
     const isSame = textOf(pair, trust) === textOf(old.pair, old.trust);
     // Unchanged files may contain a renewed CA that has become valid since.
     if (isSame && timeProblem(old.path, Date.now()) === null) return old;
     const next = credentialsOf(pair, trust, this.#options);
-    return isSame && endOf(next.path) === endOf(old.path) ? old : next;
+    return isSame && expiryOf(next.path) === expiryOf(old.path) ? old : next;
   }
 
-  #use(credentials: Credentials): void {
+  #use(credentials: TlsCredentials): void {
     if (credentials === this.#credentials) return;
     this.#credentials = credentials;
     const { serialNumber, expiresAtMs } = this.state;
@@ -174,6 +174,6 @@ export function peersMaySpeakPlaintext(tls: ServerTls | null): boolean {
   return tls === null || tls.plaintext === 'all';
 }
 
-function textOf({ chain }: Pair, { servers, clients }: Trust): string {
+function textOf({ chain }: CertPair, { servers, clients }: TlsTrust): string {
   return JSON.stringify([chain, servers.pems, clients.pems]);
 }

@@ -9,18 +9,18 @@
 import type { AccountFields, TransferFields } from '../../../ledger/model/fields.ts';
 import { TransferStatus } from '../../../ledger/status.ts';
 
-export interface History {
+export interface ClientHistory {
   readonly accounts: readonly AccountFields[];
   readonly transactions: readonly Transaction[];
-  readonly expiries: readonly Expiry[];
-  readonly given: readonly Given[];
+  readonly expiries: readonly HoldExpiry[];
+  readonly assumed: readonly AssumedBooking[];
 }
 
 /**
  * The interval in which an operation may have taken effect, on the clients' clock. Both ends are
  * inclusive.
  */
-export interface Span {
+export interface TimeSpan {
   readonly fromMs: number;
   readonly toMs: number;
 }
@@ -30,9 +30,9 @@ export interface Transaction {
   readonly events: readonly TransferFields[];
   /** When it was first requested, on the clients' clock. */
   readonly fromMs: number;
-  readonly answers: readonly Answer[];
+  readonly responses: readonly ClientResponse[];
   /** How the final books have booked it, or null if they haven't. */
-  readonly booking: Booking | null;
+  readonly booking: ActualBooking | null;
   /**
    * The transaction that must precede it: the previous one of its request, if that request had its
    * accounts to itself. Otherwise null.
@@ -44,7 +44,7 @@ export interface Transaction {
  * One response to a transaction, with a `TransferStatus` for each transfer. It spans the time from
  * request to response.
  */
-export interface Answer extends Span {
+export interface ClientResponse extends TimeSpan {
   readonly client: number;
   readonly statuses: readonly number[];
 }
@@ -53,7 +53,7 @@ export interface Answer extends Span {
  * A guess, from the final books, at a booking's position in the serial order. It only guides the
  * search.
  */
-export interface Hint {
+export interface OrderHint {
   /** Estimated position in the serial order. A lower rank probably took effect earlier. */
   readonly rank: number;
   /**
@@ -62,12 +62,12 @@ export interface Hint {
   readonly group: number;
 }
 
-export interface Booking extends Hint {
+export interface ActualBooking extends OrderHint {
   readonly amounts: readonly bigint[];
 }
 
 /** The expiry of the pending transfer `hold`, which happened at `fromMs` or later. */
-export interface Expiry extends Hint {
+export interface HoldExpiry extends OrderHint {
   readonly hold: TransferFields;
   readonly fromMs: number;
 }
@@ -76,7 +76,7 @@ export interface Expiry extends Hint {
  * Transfers that are exempt from the linearizability guarantee, such as imports. The model books
  * them as the final books have them, without checking their results.
  */
-export interface Given extends Span, Hint {
+export interface AssumedBooking extends TimeSpan, OrderHint {
   readonly records: readonly TransferFields[];
 }
 
@@ -84,7 +84,7 @@ export interface Given extends Span, Hint {
  * Whether a response says that the transaction is booked, now or earlier. A chain that was booked
  * earlier gets `exists` for its first transfer.
  */
-export function saysBooked({ statuses }: Pick<Answer, 'statuses'>): boolean {
+export function saysBooked({ statuses }: Pick<ClientResponse, 'statuses'>): boolean {
   return statuses[0] === TransferStatus.created || statuses[0] === TransferStatus.exists;
 }
 
@@ -92,7 +92,7 @@ export function saysBooked({ statuses }: Pick<Answer, 'statuses'>): boolean {
  * Whether a response leaves it unknown if an earlier attempt was booked, because the id is too old
  * or archived.
  */
-export function leavesOpen({ statuses }: Pick<Answer, 'statuses'>): boolean {
+export function isInconclusive({ statuses }: Pick<ClientResponse, 'statuses'>): boolean {
   const status = statuses[decidingMember(statuses)];
   return status === TransferStatus.id_too_old || status === TransferStatus.exists_archived;
 }

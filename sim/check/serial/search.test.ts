@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { Flag, U128_MAX } from '../../../ledger/model/fields.ts';
 import { Random } from '../../world/random.ts';
-import { A, B, BANK, C, CAPPED, NOBODY, Script } from '../testing/script.ts';
-import { BACK_MAX, findOrder } from './search.ts';
-import { storyOf } from './story.ts';
+import { A, B, BANK, C, CAPPED, HistoryBuilder, NOBODY } from '../testing/history-builder.ts';
+import { explainFailure } from './explain.ts';
+import { BACKTRACK_MAX, findSerialOrder } from './search.ts';
 
 const sweep = { amount: U128_MAX, flags: Flag.balancingDebit };
 const closing = { amount: 0n, flags: Flag.pending | Flag.closingDebit };
@@ -12,7 +12,7 @@ const post = { pendingId: 7n, debit: 0n, credit: 0n, amount: U128_MAX, flags: Fl
 const pay = (debit: bigint, credit: bigint, amount: bigint) => ({ debit, credit, amount });
 
 /** A and B have 100 each and may not owe. Each case is impossible, and possible when `isRight`. */
-const CASES: Readonly<Record<string, (script: Script, isRight: boolean) => void>> = {
+const CASES: Readonly<Record<string, (script: HistoryBuilder, isRight: boolean) => void>> = {
   'a refusal for money that a failed transfer had reserved'(script, isRight) {
     script.refused([1, 9], 'credit_account_not_found', pay(A, NOBODY, 100n));
     if (isRight) script.booked([1, 9], pay(A, C, 100n));
@@ -71,7 +71,7 @@ const CASES: Readonly<Record<string, (script: Script, isRight: boolean) => void>
   },
   '`exists` for what the books lack'(script, isRight) {
     const transaction = script.booked([1, 9], pay(A, C, 100n));
-    transaction.answers = [];
+    transaction.responses = [];
     script.again(transaction, [1, 9], 'exists');
     if (!isRight) transaction.booking = null;
   },
@@ -80,7 +80,7 @@ const CASES: Readonly<Record<string, (script: Script, isRight: boolean) => void>
   },
   'a transfer without an answer that takes effect before it was sent'(script, isRight) {
     script.refused([1, 5], 'exceeds_credits', pay(A, C, 100n));
-    script.booked([isRight ? 5 : 6, 9], pay(A, B, 1n)).answers = [];
+    script.booked([isRight ? 5 : 6, 9], pay(A, B, 1n)).responses = [];
   },
   'a transfer that older rules let overdraw, and one after it'(script, isRight) {
     script.assume([1, 2], pay(A, C, 150n));
@@ -91,36 +91,36 @@ const CASES: Readonly<Record<string, (script: Script, isRight: boolean) => void>
 describe('the search for a serial order', () => {
   it.each(Object.entries(CASES))('refutes %s', (_, write) => {
     const verdicts = [false, true].map((isRight) => {
-      const script = new Script();
+      const script = new HistoryBuilder();
       write(script, isRight);
-      return findOrder(script).verdict;
+      return findSerialOrder(script).verdict;
     });
     expect(verdicts).toEqual(['impossible', 'explained']);
   });
 
   it('makes an id fail only after the attempts that found it usable', () => {
-    const script = new Script();
+    const script = new HistoryBuilder();
     const chain = script.refused([1, 9], 'exceeds_credits', pay(A, C, 150n), pay(B, C, 500n));
     script.again(chain, [1, 9], 'linked_event_failed', 'exceeds_credits');
     script.booked([2, 3], pay(BANK, A, 50n));
     script.booked([4, 5], pay(A, BANK, 50n));
-    expect(findOrder(script).verdict).toBe('explained');
+    expect(findSerialOrder(script).verdict).toBe('explained');
   });
 
   it('lets the first of two events with one id in an isolated request have made the id fail', () => {
-    const script = new Script();
+    const script = new HistoryBuilder();
     const first = script.refused([1, 9], 'id_already_failed', { id: 7n, ...pay(A, C, 500n) });
     const between = script.booked([1, 9], pay(A, B, 1n));
     between.follows = first;
     const last = script.refused([1, 9], 'id_already_failed', { id: 7n, ...pay(A, B, 2n) });
     last.follows = between;
-    expect(findOrder(script).verdict).toBe('explained');
+    expect(findSerialOrder(script).verdict).toBe('explained');
   });
 
   it('finds an order whatever the hints say', () => {
     for (let seed = 1; seed <= 30; seed += 1) {
       const random = new Random(seed, 'history');
-      const script = new Script();
+      const script = new HistoryBuilder();
       const balances = new Map([
         [A, 100n],
         [B, 100n],
@@ -139,28 +139,28 @@ describe('the search for a serial order', () => {
             .set(credit, balances.get(credit)! + amount);
         }
       }
-      expect(findOrder(script).verdict, `seed ${seed}`).toBe('explained');
+      expect(findSerialOrder(script).verdict, `seed ${seed}`).toBe('explained');
     }
   });
 
   it('does not reorder what has no account in common, and says when it gives up', () => {
     const verdicts = [false, true].map((isShared) => {
-      const script = new Script();
+      const script = new HistoryBuilder();
       script.refused([1, 2], 'exceeds_credits', pay(A, C, 1n));
       for (let i = 0; i < 30; i += 1) script.booked([1, 9], pay(BANK, isShared ? C : B, 1n));
-      return findOrder(script, 20_000).verdict;
+      return findSerialOrder(script, 20_000).verdict;
     });
     expect(verdicts).toEqual(['impossible', 'gave up']);
   });
 
   it('can still backtrack after it has freed the start of a long history', () => {
-    const script = new Script();
-    const count = 10 * BACK_MAX - 2;
+    const script = new HistoryBuilder();
+    const count = 10 * BACKTRACK_MAX - 2;
     for (let i = 0; i < count; i += 1) script.booked([i + 1, i + 1.5], pay(BANK, C, 1n));
     const span = [count + 1, count + 9] as const;
     for (let i = 0; i < 3; i += 1) script.booked(span, pay(BANK, A, 10n));
     script.booked(span, { debit: A, credit: C, ...sweep, booked: 100n });
-    const found = findOrder(script);
+    const found = findSerialOrder(script);
     expect(found.verdict === 'explained' && found.ledger.accounts.get(C)!.creditsPosted).toBe(
       BigInt(count) + 100n,
     );
@@ -168,10 +168,10 @@ describe('the search for a serial order', () => {
 });
 
 it('a history without an order is explained in a few lines', () => {
-  const script = new Script();
+  const script = new HistoryBuilder();
   CASES['opposite sweeps of 100 each']!(script, false);
-  const found = findOrder(script);
-  expect(found.verdict !== 'explained' && storyOf(script, found).split('\n    ')).toEqual([
+  const found = findSerialOrder(script);
+  expect(found.verdict !== 'explained' && explainFailure(script, found).split('\n    ')).toEqual([
     'no serial order explains 1.0..9.0 ms [#103 3→2 all balancingDebit] client 0: created 100',
     'one ledger gives: created 100, or created 200',
     'before: account 3 has debits 0+0, credits 100+0, debitsLimited',

@@ -1,6 +1,6 @@
 import type { ModelLedger } from '../../../ledger/model/ledger.ts';
-import type { History } from './history.ts';
-import { Keys, openLedger, type Step, stepsOf, take } from './steps.ts';
+import type { ClientHistory } from './history.ts';
+import { ConflictKeys, type HistoryStep, newModel, stepsOf, tryStep } from './steps.ts';
 
 /**
  * Work budget of the search for a serial order, in steps examined, after which it gives up.
@@ -11,26 +11,30 @@ export const WORK_MAX = 2_000_000;
  * Minimum number of bookings that the search can backtrack over. Undo information for older ones is
  * freed.
  */
-export const BACK_MAX = 1_000;
+export const BACKTRACK_MAX = 1_000;
 
 /**
  * Result of the search: a serial order with the model's final state, or where the search failed.
  */
-export type Found =
-  | { readonly verdict: 'explained'; readonly order: readonly Step[]; readonly ledger: ModelLedger }
-  | Stuck;
+export type SearchResult =
+  | {
+      readonly verdict: 'explained';
+      readonly order: readonly HistoryStep[];
+      readonly ledger: ModelLedger;
+    }
+  | SearchFailure;
 
 /**
  * A failed search: no serial order exists ('impossible'), or the work budget or the backtracking
  * limit was reached ('gave up').
  */
-export interface Stuck {
+export interface SearchFailure {
   readonly verdict: 'impossible' | 'gave up';
   /** The step that no serial order got past. */
-  readonly step: Step;
+  readonly step: HistoryStep;
   /** The first partial order that got as far as the failing step. */
-  readonly order: readonly Step[];
-  readonly steps: readonly Step[];
+  readonly order: readonly HistoryStep[];
+  readonly steps: readonly HistoryStep[];
 }
 
 /**
@@ -53,9 +57,9 @@ interface Node {
   /** Index, in hinted order, of the first booking not yet taken. */
   readonly hinted: number;
   /** Steps that have started and move no money, but whose result the model does not return yet. */
-  readonly waiting: readonly Step[];
+  readonly waiting: readonly HistoryStep[];
   /** Alternatives still to try from this state. Null until the hinted step has failed. */
-  others: Step[] | null;
+  others: HistoryStep[] | null;
   hasTriedHint: boolean;
 }
 
@@ -69,19 +73,19 @@ interface Node {
  * because it can't hinder another. Only steps that are connected to the one due next, by shared
  * accounts or ids, are reordered.
  */
-export function findOrder(history: History, workMax = WORK_MAX): Found {
+export function findSerialOrder(history: ClientHistory, workMax = WORK_MAX): SearchResult {
   return new Search(history, workMax).run();
 }
 
 class Search {
   readonly #ledger: ModelLedger;
-  readonly #keys: Keys;
-  readonly #byStart: readonly Step[];
-  readonly #byEnd: readonly Step[];
-  readonly #byHint: readonly Step[];
-  readonly #order: Step[] = [];
+  readonly #keys: ConflictKeys;
+  readonly #byStart: readonly HistoryStep[];
+  readonly #byEnd: readonly HistoryStep[];
+  readonly #byHint: readonly HistoryStep[];
+  readonly #order: HistoryStep[] = [];
   readonly #failed = new Set<number>();
-  readonly #hashes = new Map<Step, number>();
+  readonly #hashes = new Map<HistoryStep, number>();
   /**
    * Length of the prefix of the order that is final. The search never backtracks into it, and the
    * state hash leaves it out.
@@ -89,19 +93,19 @@ class Search {
   #base = 0;
   #nodes: Node[] = [];
   #workLeft: number;
-  #furthest: { readonly due: number; readonly order: readonly Step[] } | null = null;
+  #furthest: { readonly due: number; readonly order: readonly HistoryStep[] } | null = null;
 
-  constructor(history: History, workMax: number) {
+  constructor(history: ClientHistory, workMax: number) {
     const steps = stepsOf(history);
-    this.#ledger = openLedger(history);
-    this.#keys = new Keys(history);
+    this.#ledger = newModel(history);
+    this.#keys = new ConflictKeys(history);
     this.#workLeft = workMax;
     this.#byStart = steps.toSorted((a, b) => compare(a.fromMs, b.fromMs));
     this.#byEnd = steps.toSorted((a, b) => compare(a.toMs, b.toMs));
     this.#byHint = steps.filter(({ hint }) => hint !== null).sort(byRank);
   }
 
-  run(): Found {
+  run(): SearchResult {
     this.#enter({ due: 0, begun: 0, hinted: 0, waiting: [] }, null);
     for (;;) {
       const node = this.#nodes.at(-1);
@@ -115,7 +119,7 @@ class Search {
     }
   }
 
-  #next(node: Node): Step | undefined {
+  #next(node: Node): HistoryStep | undefined {
     const hinted = this.#byHint[node.hinted];
     if (!node.hasTriedHint) {
       node.hasTriedHint = true;
@@ -129,14 +133,14 @@ class Search {
    * Returns the bookings not yet taken that may precede the step due next and can affect it,
    * directly or through other steps, in hinted order.
    */
-  #connected({ due, begun }: Node): Step[] {
+  #connected({ due, begun }: Node): HistoryStep[] {
     let rest = this.#byStart.slice(0, begun).filter(({ isDone }) => !isDone);
     const found = [this.#byEnd[due]!];
     this.#workLeft -= begun / 16;
     for (const step of found) {
       this.#workLeft -= rest.length;
       rest = rest.filter((other) => {
-        const isConnected = step.after.includes(other) || this.#keys.meet(step, other);
+        const isConnected = step.after.includes(other) || this.#keys.overlap(step, other);
         if (isConnected && other !== found[0]) found.push(other);
         return !isConnected;
       });
@@ -144,9 +148,9 @@ class Search {
     return found.filter(({ hint }) => hint !== null).sort(byRank);
   }
 
-  #take(step: Step): boolean {
+  #take(step: HistoryStep): boolean {
     if (this.#furthest !== null) this.#workLeft -= 1;
-    if (!step.after.every(({ isDone }) => isDone) || !take(this.#ledger, step)) return false;
+    if (!step.after.every(({ isDone }) => isDone) || !tryStep(this.#ledger, step)) return false;
     step.isDone = true;
     this.#order.push(step);
     return true;
@@ -157,13 +161,16 @@ class Search {
    * search state. Backtracks instead if that state has failed before. `cause` is the step just
    * taken, or null at the start.
    */
-  #enter(from: Pick<Node, 'due' | 'begun' | 'hinted' | 'waiting'>, cause: Step | null): void {
+  #enter(
+    from: Pick<Node, 'due' | 'begun' | 'hinted' | 'waiting'>,
+    cause: HistoryStep | null,
+  ): void {
     let { due, begun, hinted, waiting } = from;
-    let toTry = waiting.filter((step) => step.after.length > 0 || this.#keys.meet(step, cause!));
+    let toTry = waiting.filter((step) => step.after.length > 0 || this.#keys.overlap(step, cause!));
     for (let hasChanged = true; hasChanged; ) {
       while (this.#byEnd[due]?.isDone === true) due += 1;
       const endMs = this.#byEnd[due]?.toMs ?? Infinity;
-      const fresh: Step[] = [];
+      const fresh: HistoryStep[] = [];
       for (; begun < this.#byStart.length && this.#byStart[begun]!.fromMs <= endMs; begun += 1)
         if (this.#byStart[begun]!.hint === null) fresh.push(this.#byStart[begun]!);
       if (fresh.length + toTry.length === 0) break;
@@ -172,15 +179,16 @@ class Search {
       waiting = [...waiting, ...fresh].filter(({ isDone }) => !isDone);
       toTry = waiting.filter(
         (step) =>
-          hasChanged && (step.after.length > 0 || taken.some((one) => this.#keys.meet(step, one))),
+          hasChanged &&
+          (step.after.length > 0 || taken.some((one) => this.#keys.overlap(step, one))),
       );
     }
     while (this.#byHint[hinted]?.isDone === true) hinted += 1;
     if (this.#failed.size > 0 && this.#failed.has(this.#hash())) {
-      this.#goBack();
+      this.#backtrack();
       return;
     }
-    if (this.#nodes.length > 10 * BACK_MAX) this.#forget();
+    if (this.#nodes.length > 10 * BACKTRACK_MAX) this.#trim();
     const [mark, taken] = [this.#ledger.mark(), this.#order.length];
     this.#nodes.push({
       mark,
@@ -199,10 +207,10 @@ class Search {
       this.#furthest = { due: node.due, order: [...this.#order] };
     this.#failed.add(this.#hash());
     this.#nodes.pop();
-    this.#goBack();
+    this.#backtrack();
   }
 
-  #goBack(): void {
+  #backtrack(): void {
     const node = this.#nodes.at(-1);
     if (node === undefined) return;
     this.#ledger.undo(node.mark);
@@ -210,18 +218,18 @@ class Search {
   }
 
   /**
-   * Bounds memory: makes all but the newest BACK_MAX search states final, frees the model's undo
+   * Bounds memory: makes all but the newest BACKTRACK_MAX search states final, frees the model's undo
    * log, and replays the newest steps so that they can still be undone.
    */
-  #forget(): void {
-    const kept = this.#nodes.slice(-BACK_MAX);
+  #trim(): void {
+    const kept = this.#nodes.slice(-BACKTRACK_MAX);
     this.#base = kept[0]!.taken;
     this.#failed.clear();
     this.#ledger.undo(kept[0]!.mark);
     this.#ledger.forgetPast();
     let taken = this.#base;
     const takeUntil = (end: number) => {
-      for (; taken < end; taken += 1) take(this.#ledger, this.#order[taken]!);
+      for (; taken < end; taken += 1) tryStep(this.#ledger, this.#order[taken]!);
     };
     this.#nodes = kept.map((node) => {
       takeUntil(node.taken);
@@ -245,7 +253,7 @@ class Search {
     return sum;
   }
 
-  #stuck(verdict: Stuck['verdict']): Stuck {
+  #stuck(verdict: SearchFailure['verdict']): SearchFailure {
     const { due, order } = this.#furthest!;
     return { verdict, step: this.#byEnd[due]!, order, steps: this.#byStart };
   }
@@ -255,7 +263,7 @@ function compare(a: number, b: number): number {
   return a === b ? 0 : a - b;
 }
 
-function byRank(a: Step, b: Step): number {
+function byRank(a: HistoryStep, b: HistoryStep): number {
   return a.hint!.rank - b.hint!.rank;
 }
 

@@ -3,12 +3,12 @@ import { Flag, has, type TransferFields } from '../../../ledger/model/fields.ts'
 import { ModelLedger, TRANSIENT } from '../../../ledger/model/ledger.ts';
 import { TransferStatus } from '../../../ledger/status.ts';
 import {
-  type Answer,
+  type ClientHistory,
+  type ClientResponse,
   decidingMember,
-  type Hint,
-  type History,
-  type Span,
+  type OrderHint,
   saysBooked,
+  type TimeSpan,
   type Transaction,
 } from './history.ts';
 
@@ -22,7 +22,7 @@ const LATE_STATUSES: readonly number[] = [
   TransferStatus.pending_transfer_expired,
   TransferStatus.pending_transfer_archived,
 ];
-const NONE: readonly Step[] = [];
+const NO_STEPS: readonly HistoryStep[] = [];
 
 /**
  * An operation that the serial order must contain exactly once, within its time span:
@@ -30,19 +30,19 @@ const NONE: readonly Step[] = [];
  * - `booking`: it books a transaction for an attempt whose response was lost.
  * - `burning`: it refuses such an attempt, which explains a later `id_already_failed`.
  * - `expiry`: a pending transfer expires.
- * - `given`: it books transfers that are exempt from the check, as the final books have them.
+ * - `assumed`: it books transfers that are exempt from the check, as the final books have them.
  */
-export type Step = Span & {
+export type HistoryStep = TimeSpan & {
   readonly events: readonly TransferFields[];
   /** Guess at the step's position in the serial order. Null if the step moves no money. */
-  readonly hint: Hint | null;
+  readonly hint: OrderHint | null;
   /** Steps that must precede this one. */
-  after: readonly Step[];
+  after: readonly HistoryStep[];
   isDone: boolean;
 } & (
     | {
         readonly kind: 'answer';
-        readonly answer: Answer;
+        readonly answer: ClientResponse;
         readonly amounts: readonly bigint[] | null;
         readonly isLate: boolean;
       }
@@ -51,7 +51,7 @@ export type Step = Span & {
     | { readonly kind: 'expiry' | 'given' }
   );
 
-export function openLedger({ accounts }: History): ModelLedger {
+export function newModel({ accounts }: ClientHistory): ModelLedger {
   const ledger = new ModelLedger();
   ledger.createAccounts(accounts, NOW);
   return ledger;
@@ -61,18 +61,18 @@ export function openLedger({ accounts }: History): ModelLedger {
  * Applies the step to the reference model, and returns whether the model produced the step's
  * expected result. If not, the model is left unchanged.
  */
-export function take(ledger: ModelLedger, step: Step): boolean {
+export function tryStep(ledger: ModelLedger, step: HistoryStep): boolean {
   const mark = ledger.mark();
   if (happens(ledger, step)) return true;
   ledger.undo(mark);
   return false;
 }
 
-export function resultsOf(ledger: ModelLedger, step: Step) {
+export function resultsOf(ledger: ModelLedger, step: HistoryStep) {
   return ledger.createTransfers(step.events, step.kind === 'answer' && step.isLate ? LATE : NOW);
 }
 
-function happens(ledger: ModelLedger, step: Step): boolean {
+function happens(ledger: ModelLedger, step: HistoryStep): boolean {
   if (step.kind === 'answer' && step.answer.statuses.some((status) => ARCHIVED.includes(status))) {
     const { statuses } = step.answer;
     return mayBeArchived(ledger, step.events, statuses, step.isLate ? LATE : NOW);
@@ -81,16 +81,16 @@ function happens(ledger: ModelLedger, step: Step): boolean {
     case 'answer':
     case 'booking':
       return resultsOf(ledger, step).every(({ status, booked }, i) => {
-        const told = step.kind === 'answer' ? step.answer.statuses[i] : TransferStatus.created;
-        if (status !== told) return false;
+        const expected = step.kind === 'answer' ? step.answer.statuses[i] : TransferStatus.created;
+        if (status !== expected) return false;
         return status !== TransferStatus.created || booked!.record.amount === step.amounts?.[i];
       });
     case 'burning':
       return step.tries.some(({ events }) => {
         const mark = ledger.mark();
         ledger.createTransfers(events, NOW);
-        if (!ledger.burnt.has(step.id)) ledger.undo(mark);
-        return ledger.burnt.has(step.id);
+        if (!ledger.failedIds.has(step.id)) ledger.undo(mark);
+        return ledger.failedIds.has(step.id);
       });
     case 'expiry':
       return ledger.expire(step.events[0]!.id, NOW);
@@ -100,28 +100,31 @@ function happens(ledger: ModelLedger, step: Step): boolean {
 }
 
 /** Converts a history into the steps that a serial order must contain. */
-export function stepsOf({ transactions, expiries, given }: History): Step[] {
+export function stepsOf({ transactions, expiries, assumed }: ClientHistory): HistoryStep[] {
   const expiresMs = new Map(expiries.map(({ hold, fromMs }) => [hold.id, fromMs]));
-  const own = transactions.map((transaction) => ownSteps(transaction, expiresMs));
-  const burnings = burningsOf(transactions, own);
-  orderRequests(transactions, own, burnings);
+  const byTxn = transactions.map((transaction) => stepsOfTransaction(transaction, expiresMs));
+  const failures = idFailuresOf(transactions, byTxn);
+  orderRequests(transactions, byTxn, failures);
   return [
-    ...own.flat(),
-    ...burnings.filter(({ kind }) => kind === 'burning'),
-    ...expiries.map((hint): Step => {
+    ...byTxn.flat(),
+    ...failures.filter(({ kind }) => kind === 'burning'),
+    ...expiries.map((hint): HistoryStep => {
       const span = { fromMs: hint.fromMs, toMs: Infinity };
-      return { kind: 'expiry', events: [hint.hold], ...span, hint, after: NONE, isDone: false };
+      return { kind: 'expiry', events: [hint.hold], ...span, hint, after: NO_STEPS, isDone: false };
     }),
-    ...given.map((hint): Step => {
+    ...assumed.map((hint): HistoryStep => {
       const { records: events, fromMs, toMs } = hint;
-      return { kind: 'given', events, fromMs, toMs, hint, after: NONE, isDone: false };
+      return { kind: 'given', events, fromMs, toMs, hint, after: NO_STEPS, isDone: false };
     }),
   ];
 }
 
-function ownSteps(transaction: Transaction, expiresMs: ReadonlyMap<bigint, number>): Step[] {
-  const { events, answers, booking } = transaction;
-  const steps = answers.map((answer): Step => {
+function stepsOfTransaction(
+  transaction: Transaction,
+  expiresMs: ReadonlyMap<bigint, number>,
+): HistoryStep[] {
+  const { events, responses, booking } = transaction;
+  const steps = responses.map((answer): HistoryStep => {
     const { statuses, fromMs, toMs } = answer;
     const member = decidingMember(statuses);
     // A pending transfer can't be posted after its deadline, although its amount stays reserved
@@ -137,7 +140,7 @@ function ownSteps(transaction: Transaction, expiresMs: ReadonlyMap<bigint, numbe
       fromMs,
       toMs,
       hint,
-      after: NONE,
+      after: NO_STEPS,
       isDone: false,
       answer,
       amounts,
@@ -145,7 +148,7 @@ function ownSteps(transaction: Transaction, expiresMs: ReadonlyMap<bigint, numbe
     };
   });
   if (booking === null || steps.some(({ hint }) => hint !== null)) return steps;
-  const toMs = Math.min(...answers.filter(saysBooked).map((answer) => answer.toMs));
+  const toMs = Math.min(...responses.filter(saysBooked).map((answer) => answer.toMs));
   const { fromMs } = transaction;
   const { amounts } = booking;
   steps.push({
@@ -154,7 +157,7 @@ function ownSteps(transaction: Transaction, expiresMs: ReadonlyMap<bigint, numbe
     fromMs,
     toMs,
     hint: booking,
-    after: NONE,
+    after: NO_STEPS,
     isDone: false,
     amounts,
   });
@@ -166,46 +169,49 @@ function ownSteps(transaction: Transaction, expiresMs: ReadonlyMap<bigint, numbe
  * `id_already_failed` response reveals the failure. Each is ordered after all steps that found its
  * id still usable, so that the search can take it as soon as the model agrees.
  */
-function burningsOf(transactions: readonly Transaction[], own: readonly Step[][]): Step[] {
-  const burners = new Map<bigint, Step>();
+function idFailuresOf(
+  transactions: readonly Transaction[],
+  byTxn: readonly HistoryStep[][],
+): HistoryStep[] {
+  const failers = new Map<bigint, HistoryStep>();
   const failedMs = new Map<bigint, number>();
-  for (const step of own.flat()) {
+  for (const step of byTxn.flat()) {
     if (step.kind !== 'answer') continue;
     const member = decidingMember(step.answer.statuses);
     const [status, { id }] = [step.answer.statuses[member]!, step.events[member]!];
-    if (TRANSIENT.includes(status)) burners.set(id, step);
+    if (TRANSIENT.includes(status)) failers.set(id, step);
     if (status === TransferStatus.id_already_failed)
       failedMs.set(id, Math.min(step.toMs, failedMs.get(id) ?? Infinity));
   }
   const tries = new Map<bigint, Transaction[]>();
   for (const transaction of transactions) {
     for (const { id } of transaction.events)
-      if (failedMs.has(id) && !burners.has(id))
+      if (failedMs.has(id) && !failers.has(id))
         tries.set(id, [...(tries.get(id) ?? []), transaction]);
   }
-  const hidden = [...tries].map(([id, those]): Step => {
+  const hidden = [...tries].map(([id, those]): HistoryStep => {
     const span = {
       fromMs: Math.min(...those.map(({ fromMs }) => fromMs)),
       toMs: failedMs.get(id)!,
     };
     const events = those.flatMap((transaction) => transaction.events);
-    const step = { id, tries: those, events, ...span, hint: null, after: NONE, isDone: false };
-    burners.set(id, { kind: 'burning', ...step });
-    return burners.get(id)!;
+    const step = { id, tries: those, events, ...span, hint: null, after: NO_STEPS, isDone: false };
+    failers.set(id, { kind: 'burning', ...step });
+    return failers.get(id)!;
   });
-  for (const step of [...own.flat(), ...hidden]) {
+  for (const step of [...byTxn.flat(), ...hidden]) {
     for (const { id } of passedBy(step)) {
-      const burner = burners.get(id);
-      if (burner !== undefined && burner !== step) burner.after = [...burner.after, step];
+      const failer = failers.get(id);
+      if (failer !== undefined && failer !== step) failer.after = [...failer.after, step];
     }
   }
-  return [...burners.values()];
+  return [...failers.values()];
 }
 
 /**
  * Returns the step's transfers whose ids cannot yet have been marked as failed when the step ran.
  */
-function passedBy(step: Step): readonly TransferFields[] {
+function passedBy(step: HistoryStep): readonly TransferFields[] {
   if (step.kind === 'burning' && step.tries.length === 1)
     return step.events.slice(
       0,
@@ -226,19 +232,19 @@ function passedBy(step: Step): readonly TransferFields[] {
  */
 function orderRequests(
   transactions: readonly Transaction[],
-  own: readonly Step[][],
-  burnings: readonly Step[],
+  byTxn: readonly HistoryStep[][],
+  failures: readonly HistoryStep[],
 ): void {
-  const newest = new Map<Transaction, Step | undefined>();
-  const placed = new Set<Step | undefined>();
+  const newest = new Map<Transaction, HistoryStep | undefined>();
+  const placed = new Set<HistoryStep | undefined>();
   for (const [i, transaction] of transactions.entries()) {
     const { follows, events } = transaction;
     if (follows === null && transactions[i + 1]?.follows !== transaction) continue;
     const before = follows === null ? undefined : newest.get(follows);
     const first =
-      own[i]!.find(({ hint }) => hint !== null) ??
-      burnings.find((step) => step.events.includes(events[0]!) && !placed.has(step)) ??
-      own[i]![0];
+      byTxn[i]!.find(({ hint }) => hint !== null) ??
+      failures.find((step) => step.events.includes(events[0]!) && !placed.has(step)) ??
+      byTxn[i]![0];
     if (first !== undefined && before !== undefined) first.after = [...first.after, before];
     // Of two transactions with one id, the first represents the attempt that made the id fail.
     placed.add(first);
@@ -251,17 +257,17 @@ function orderRequests(
  * Finds each step's conflict keys: the ids of the accounts and transfers that it touches. Steps
  * without a common key can't affect each other.
  */
-export class Keys {
-  readonly #history: History;
-  readonly #known = new Map<Step, readonly bigint[]>();
+export class ConflictKeys {
+  readonly #history: ClientHistory;
+  readonly #cache = new Map<HistoryStep, readonly bigint[]>();
   #holds: Map<bigint, TransferFields[]> | null = null;
 
-  constructor(history: History) {
+  constructor(history: ClientHistory) {
     this.#history = history;
   }
 
-  of(step: Step): readonly bigint[] {
-    let keys = this.#known.get(step);
+  of(step: HistoryStep): readonly bigint[] {
+    let keys = this.#cache.get(step);
     if (keys === undefined) {
       const events = step.events.flatMap((event) => [event, ...this.#holdsOf(event)]);
       const all = events.flatMap(({ id, pendingId, debit, credit }) => [
@@ -271,12 +277,12 @@ export class Keys {
         credit,
       ]);
       keys = [...new Set(all)].filter((key) => key !== 0n);
-      this.#known.set(step, keys);
+      this.#cache.set(step, keys);
     }
     return keys;
   }
 
-  meet(one: Step, other: Step): boolean {
+  overlap(one: HistoryStep, other: HistoryStep): boolean {
     const keys = this.of(other);
     return this.of(one).some((key) => keys.includes(key));
   }
@@ -287,11 +293,11 @@ export class Keys {
    */
   #holdsOf({ pendingId, debit, credit }: TransferFields): readonly TransferFields[] {
     if (pendingId === 0n || (debit !== 0n && credit !== 0n)) return [];
-    const { transactions, given } = this.#history;
+    const { transactions, assumed } = this.#history;
     this.#holds ??= Map.groupBy(
       [
         ...transactions.flatMap(({ events }) => events),
-        ...given.flatMap(({ records }) => records),
+        ...assumed.flatMap(({ records }) => records),
       ].filter((event) => has(event, Flag.pending)),
       ({ id }) => id,
     );

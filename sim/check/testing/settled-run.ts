@@ -1,18 +1,18 @@
 import type { LedgerUnit } from '../../../server/core/unit/unit.ts';
 import { startLoad } from '../../load/load.ts';
 import { TrialBalances } from '../../load/trial-balances.ts';
-import type { Plan } from '../../plan/plan.ts';
+import type { RunPlan } from '../../plan/plan.ts';
 import { ledgersOf } from '../../run/settings.ts';
 import { World } from '../../world/world.ts';
 import type { CheckedRun } from '../checker.ts';
-import { Watch } from '../watch.ts';
+import { SafetyWatch } from '../watch.ts';
 
 /**
  * Simulates a plan's load, without its faults, and returns the run before it has settled. `during`
  * is called when the load starts.
  */
-export function loadedRun(plan: Plan, during: (world: World) => void = () => {}): CheckedRun {
-  const watch = new Watch();
+export function loadedRun(plan: RunPlan, during: (world: World) => void = () => {}): CheckedRun {
+  const watch = new SafetyWatch();
   const world = new World({ seed: plan.seed, units: plan.units, watch, ...ledgersOf(plan) });
   world.start();
   const load = startLoad(world, plan);
@@ -29,7 +29,7 @@ export function loadedRun(plan: Plan, during: (world: World) => void = () => {})
  * Returns a view of the run in which one replica's books or state machine is replaced as in
  * `change`. The run itself is unchanged.
  */
-export function withCopy(
+export function withReplica(
   run: CheckedRun,
   server: number,
   unit: number,
@@ -48,11 +48,11 @@ export function withCopy(
 }
 
 function changed(replica: LedgerUnit, change: Partial<Record<string, object>>): LedgerUnit {
-  return changing(replica, change) as LedgerUnit;
+  return withMembers(replica, change) as LedgerUnit;
 }
 
 /** Returns a proxy of `object` in which the given members are replaced. */
-export function changing<T extends object>(
+export function withMembers<T extends object>(
   object: T,
   members: Partial<Record<string, unknown>>,
 ): T {

@@ -1,6 +1,6 @@
 import type { ServerId } from '../../../consensus/types.ts';
 import type { Fault, FaultKind } from '../faults.ts';
-import type { Link } from '../targets.ts';
+import type { ServerLink } from '../targets.ts';
 
 /** A fault that has started and not yet ended, with its target resolved. */
 export interface ActiveFault {
@@ -8,7 +8,7 @@ export interface ActiveFault {
   /** The servers that the fault affects. For a network fault: those at either end of its links. */
   readonly servers: readonly ServerId[];
   /** The directed links that a network fault affects. Empty for other faults. */
-  readonly links: readonly Link[];
+  readonly links: readonly ServerLink[];
 }
 
 type FaultOf<Kind extends FaultKind> = Extract<Fault, { kind: Kind }>;

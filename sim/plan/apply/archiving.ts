@@ -1,27 +1,27 @@
 import { TransferStatus } from '../../../ledger/status.ts';
 import { EvenkeelError } from '../../../server/core/error.ts';
 import type { ClusterHorizon } from '../../../server/core/registry/horizon.ts';
-import type { Requests } from '../../load/requests.ts';
+import type { RequestTable } from '../../load/requests.ts';
 import type { Host } from '../../world/host.ts';
 import { Random } from '../../world/random.ts';
 import type { World } from '../../world/world.ts';
-import type { Archive } from '../faults.ts';
-import type { Giver } from './orders.ts';
+import type { ArchiveFault } from '../faults.ts';
+import type { OpIssuer } from './admin-ops.ts';
 import { farHost } from './promotion.ts';
 
-const LOOK_US = 10_000;
-const AGAIN_US = 100_000;
+const POLL_US = 10_000;
+const RETRY_US = 100_000;
 /**
  * Audit records that a backup reads from a replica per poll. It is small, so that faults hit
  * backups in progress.
  */
-const RECORDS_A_LOOK = 16;
+const RECORDS_PER_POLL = 16;
 
 /**
  * Simulates the operator of an `archive` fault: backs up all units to a consistent cut, makes a
  * base backup of it, and later requests the archive horizon.
  */
-export class Archiving {
+export class ArchiveOperator {
   /** Number of times that a backup lost the replica that it was reading from. */
   #holdersLost = 0;
   readonly #world: World;
@@ -41,36 +41,36 @@ export class Archiving {
     this.#isFarOnly = mayPromote;
   }
 
-  begin(order: Archive, giver: Giver): void {
+  begin(fault: ArchiveFault, issuer: OpIssuer): void {
     const { backup, hosts, topology } = this.#world;
-    if (!giver.isWanted()) return;
+    if (!issuer.isWanted()) return;
     if (this.#isCutting) {
-      this.#later(LOOK_US, () => this.begin(order, giver));
+      this.#later(POLL_US, () => this.begin(fault, issuer));
       return;
     }
     const sealed = hosts.flatMap(
       ({ server }) => server?.units.map(({ machine }) => machine.epoch) ?? [],
     );
     const epoch = Math.max(backup.epoch + 1, ...sealed);
-    const look = () => {
-      this.#isCutting = giver.isWanted();
+    const poll = () => {
+      this.#isCutting = issuer.isWanted();
       if (!this.#isCutting) return;
       const units = Array.from({ length: topology.units }, (_, i) => i + 1);
       const open = units.filter((unit) => (backup.of(unit).seal?.epoch ?? 0) < epoch);
       for (const unit of open) this.#takeSome(unit);
-      if (open.length > 0) return this.#later(LOOK_US, look);
-      const horizon = backup.addBase(epoch, order);
+      if (open.length > 0) return this.#later(POLL_US, poll);
+      const horizon = backup.addBase(epoch, fault);
       this.#isCutting = false;
       this.#holders.clear();
-      this.#later(order.ageMs * 1_000, () => this.#ask(horizon, giver));
+      this.#later(fault.ageMs * 1_000, () => this.#request(horizon, issuer));
     };
-    look();
+    poll();
   }
 
   /**
    * Returns how often each rare path of archiving was taken, or nothing if no base backup was made.
    */
-  coverage({ status, archived }: Requests): Record<string, number> {
+  coverage({ status, archived }: RequestTable): Record<string, number> {
     const { horizons } = this.#world.backup;
     if (horizons.length === 0) return {};
     const names = ['id_too_old', 'exists_archived', 'pending_transfer_archived'] as const;
@@ -103,7 +103,7 @@ export class Archiving {
     }
     // Don't wait for a replica that lags or has no books yet.
     const books = holder.host.books.get(unit);
-    if (!books?.unlessCorrupt(() => world.backup.of(unit).take(books.tables, RECORDS_A_LOOK)))
+    if (!books?.unlessCorrupt(() => world.backup.of(unit).pull(books.tables, RECORDS_PER_POLL)))
       this.#holders.delete(unit);
   }
 
@@ -111,15 +111,15 @@ export class Archiving {
    * Requests an archive horizon through random servers, until it is accepted or no longer wanted.
    * The request is idempotent.
    */
-  #ask(horizon: ClusterHorizon, giver: Giver): void {
-    if (!giver.isWanted()) return;
+  #request(horizon: ClusterHorizon, issuer: OpIssuer): void {
+    if (!issuer.isWanted()) return;
     const { backup, members, scheduler } = this.#world;
     if (!backup.askedUs.has(horizon.epoch)) backup.askedUs.set(horizon.epoch, scheduler.nowUs);
     const host = members[this.#random.below(members.length)];
     let isOver = false;
     const done = (error: EvenkeelError | null) => {
       isOver = error === null || error.code === 'horizon_goes_back';
-      if (error === null) giver.taken();
+      if (error === null) issuer.taken();
     };
     try {
       if (host?.isPaused === false) host.server?.changes.changeHorizon(horizon, done);
@@ -127,7 +127,7 @@ export class Archiving {
       if (!(error instanceof EvenkeelError) || error.code === 'invalid_request') throw error;
       done(error);
     }
-    this.#later(AGAIN_US, () => isOver || this.#ask(horizon, giver));
+    this.#later(RETRY_US, () => isOver || this.#request(horizon, issuer));
   }
 
   #later(us: number, run: () => void): void {

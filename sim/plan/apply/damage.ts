@@ -10,8 +10,8 @@ const TRIES = 200;
  * Flips up to `flips` bits in the log's written bytes. At most one stored copy of the Raft votes is
  * hit, because a server that loses all of them doesn't know how it voted, and must be replaced.
  */
-export function rot(disk: SimDisk, places: number, random: Random): void {
-  for (let i = 0; i < places; i += 1) {
+export function flipBits(disk: SimDisk, flips: number, random: Random): void {
+  for (let i = 0; i < flips; i += 1) {
     const isVote = random.chance(0.1);
     const [name, from, to] = isVote
       ? ([VOTES_FILE, 0, VOTES_SLOT_BYTES] as const)

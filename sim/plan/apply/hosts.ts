@@ -81,7 +81,7 @@ export function countOfHost(what: Fault): ((host: Host) => number) | null {
     case 'stalled disk':
       return ({ disk }) => disk.counts.stalled;
     case 'full disk':
-      return ({ disk }) => disk.counts.refused + disk.counts.roomAsked;
+      return ({ disk }) => disk.counts.refused + disk.counts.spaceQueries;
     case 'failed sync':
       return ({ disk }) => disk.counts.failedSyncs;
     default:

@@ -1,7 +1,7 @@
-import { type LinkCounts, type LinkFaults, SOUND_LINK } from '../../world/network.ts';
+import { HEALTHY_LINK, type LinkCounts, type LinkFaults } from '../../world/network.ts';
 import type { World } from '../../world/world.ts';
 import type { Fault } from '../faults.ts';
-import type { Link } from '../targets.ts';
+import type { ServerLink } from '../targets.ts';
 import type { ActiveFault } from './active.ts';
 
 /** Sets the faults of each direction of each network link from all active faults. */
@@ -20,8 +20,8 @@ export function setLinks(world: World, active: readonly ActiveFault[]): void {
  * Combines the active faults on one link. Delays add up, probabilities are independent, and the
  * lowest bandwidth applies.
  */
-function linkFaults(active: readonly ActiveFault[], link: Link): LinkFaults {
-  let faults = SOUND_LINK;
+function linkFaults(active: readonly ActiveFault[], link: ServerLink): LinkFaults {
+  let faults = HEALTHY_LINK;
   for (const { what, links } of active) {
     if (links.some(({ from, to }) => from === link.from && to === link.to))
       faults = withFault(faults, what);
@@ -59,7 +59,7 @@ function either(a: number, b: number): number {
 }
 
 function same(a: LinkFaults, b: LinkFaults): boolean {
-  return (Object.keys(SOUND_LINK) as (keyof LinkFaults)[]).every((key) => a[key] === b[key]);
+  return (Object.keys(HEALTHY_LINK) as (keyof LinkFaults)[]).every((key) => a[key] === b[key]);
 }
 
 /**

@@ -3,13 +3,13 @@ import type { ClusterChange } from '../../../server/core/registry/cluster-change
 import type { World } from '../../world/world.ts';
 
 /** Delay before a refused or unanswered change is retried. */
-const AGAIN_US = 500_000;
-const ANSWER_US_MAX = 2_000_000;
+const RETRY_US = 500_000;
+const TIMEOUT_US = 2_000_000;
 /**
  * Error codes that mean that an earlier attempt, whose response was lost, has already made the
  * change.
  */
-const MADE: readonly string[] = ['member_exists', 'member_unknown'];
+const ALREADY_MADE: readonly string[] = ['member_exists', 'member_unknown'];
 
 /**
  * A simulated operator that makes cluster changes one at a time, and retries refused ones. It calls
@@ -19,8 +19,8 @@ export class Operator {
   readonly #world: World;
   readonly #next: () => ClusterChange | null;
   readonly #made: (change: ClusterChange) => void;
-  #isAsking = false;
-  #asked = 0;
+  #isBusy = false;
+  #attempts = 0;
   #refusals = 0;
 
   constructor(
@@ -35,7 +35,7 @@ export class Operator {
 
   /** Whether no change is in progress or left to make. */
   get isDone(): boolean {
-    return this.#next() === null && !this.#isAsking;
+    return this.#next() === null && !this.#isBusy;
   }
 
   /** Number of consecutive attempts that were refused or unanswered. */
@@ -46,19 +46,19 @@ export class Operator {
   /** Starts the next change, unless there is none or one is in progress. */
   step(): void {
     const change = this.#next();
-    if (change === null || this.#isAsking) return;
-    this.#isAsking = true;
+    if (change === null || this.#isBusy) return;
+    this.#isBusy = true;
     const { scheduler } = this.#world;
-    this.#ask(change, (error) => {
-      const isMade = error === null || MADE.includes(error.code);
+    this.#send(change, (error) => {
+      const isMade = error === null || ALREADY_MADE.includes(error.code);
       this.#refusals = isMade ? 0 : this.#refusals + 1;
       // After a promotion, the response concerns the predecessor cluster, which nobody operates.
       if (isMade && this.#world.successor === null) {
         this.#world.changed(change);
         this.#made(change);
       }
-      scheduler.after(isMade ? 0 : AGAIN_US, 'operator', () => {
-        this.#isAsking = false;
+      scheduler.after(isMade ? 0 : RETRY_US, 'operator', () => {
+        this.#isBusy = false;
         this.step();
       });
     });
@@ -67,7 +67,7 @@ export class Operator {
   /**
    * Sends a change to a running server. Calls `done` exactly once, with the response or a timeout.
    */
-  #ask(change: ClusterChange, done: (error: EvenkeelError | null) => void): void {
+  #send(change: ClusterChange, done: (error: EvenkeelError | null) => void): void {
     const { scheduler, hosts } = this.#world;
     let isOver = false;
     const once = (error: EvenkeelError | null) => {
@@ -75,10 +75,10 @@ export class Operator {
       isOver = true;
     };
     const giveUp = () => once(new EvenkeelError('no_answer', 'no answer'));
-    scheduler.after(ANSWER_US_MAX, 'operator gives up', giveUp);
+    scheduler.after(TIMEOUT_US, 'operator gives up', giveUp);
     // Rotate through the servers, because one that is cut off or not yet a member never responds.
     const running = hosts.filter(({ server, isPaused }) => server !== null && !isPaused);
-    this.#asked += 1;
-    running[this.#asked % running.length]?.server?.changes.make(change, once);
+    this.#attempts += 1;
+    running[this.#attempts % running.length]?.server?.changes.make(change, once);
   }
 }

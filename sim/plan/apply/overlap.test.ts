@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { SOUND_LINK } from '../../world/network.ts';
+import { HEALTHY_LINK } from '../../world/network.ts';
 import { World } from '../../world/world.ts';
 import type { Fault } from '../faults.ts';
 import { linksOf, serversOf } from '../targets.ts';
@@ -36,7 +36,7 @@ describe('faults that overlap at a link', () => {
     active(both);
     expect([link(1, 2).cut, link(1, 3).cut]).toEqual([false, true]);
     active();
-    expect(link(1, 3)).toEqual(SOUND_LINK);
+    expect(link(1, 3)).toEqual(HEALTHY_LINK);
   });
 
   it('add delays, combine probabilities independently, and apply the lowest bandwidth', () => {

@@ -1,16 +1,16 @@
 import type { ServerId } from '../../../consensus/types.ts';
 import { claimPromotion } from '../../../server/core/arbiter/claim.ts';
 import { EvenkeelError } from '../../../server/core/error.ts';
-import { type Cut, findCut } from '../../../server/core/promotion/cut.ts';
+import { findCut, type PromotionCut } from '../../../server/core/promotion/cut.ts';
 import { loadSurvivor, type Survivor } from '../../../server/core/promotion/survivor.ts';
 import { farServerOf } from '../../drills/roles.ts';
 import type { Host } from '../../world/host.ts';
 import { foundSuccessor } from '../../world/successor.ts';
 import { CLUSTER_ID, type World } from '../../world/world.ts';
-import type { Promote } from '../faults.ts';
-import type { Processes } from './processes.ts';
+import type { PromoteFault } from '../faults.ts';
+import type { Supervisor } from './supervisor.ts';
 
-const LOOK_US = 10_000;
+const POLL_US = 10_000;
 /**
  * Error codes with which a disaster promotion may legitimately be refused. Any other fails the run.
  */
@@ -20,20 +20,20 @@ const REFUSALS: readonly string[] = ['books_beyond_cut', 'not_all_units', 'log_d
 export interface PromotionEvents {
   refused(host: Host, code: string, text: string): void;
   /** Called when the promoted server's files are written, before its process starts. */
-  promoted(survivor: Survivor, cut: Cut): void;
+  promoted(survivor: Survivor, cut: PromotionCut): void;
 }
 
 /**
  * Simulates a disaster promotion of the far city's server, using the core code of `evenkeel
  * promote`.
  */
-export class Promotion {
+export class SimPromotion {
   readonly #world: World;
-  readonly #processes: Processes;
+  readonly #processes: Supervisor;
   events: PromotionEvents | null = null;
   #state: 'none' | 'under way' | 'ended' = 'none';
 
-  constructor(world: World, processes: Processes) {
+  constructor(world: World, processes: Supervisor) {
     this.#world = world;
     this.#processes = processes;
   }
@@ -46,36 +46,36 @@ export class Promotion {
    * Starts the promotion. With `whenAloneMs` it first waits until the server has been isolated for
    * that long, and gives up if `isWanted` turns false.
    */
-  begin(order: Promote, isWanted: () => boolean): void {
+  begin(fault: PromoteFault, isWanted: () => boolean): void {
     const host = farHost(this.#world);
     if (host === undefined) return;
     const { scheduler } = this.#world;
-    const { whenAloneMs } = order;
+    const { whenAloneMs } = fault;
     let heardUs = scheduler.nowUs;
-    const look = () => {
+    const poll = () => {
       if (!isWanted()) return;
       if (host.server?.isCutOff !== true) heardUs = scheduler.nowUs;
-      if (scheduler.nowUs - heardUs >= (whenAloneMs ?? 0) * 1_000) this.#stop(host, order);
-      else scheduler.after(LOOK_US, 'is the far server alone?', look);
+      if (scheduler.nowUs - heardUs >= (whenAloneMs ?? 0) * 1_000) this.#stop(host, fault);
+      else scheduler.after(POLL_US, 'is the far server alone?', poll);
     };
-    look();
+    poll();
   }
 
-  #stop(host: Host, order: Promote): void {
+  #stop(host: Host, fault: PromoteFault): void {
     this.#state = 'under way';
     this.#processes.keepDown(host.id);
-    if (order.crash) this.#processes.crash([host.id], 'lost');
+    if (fault.crash) this.#processes.crash([host.id], 'lost');
     else this.#processes.stop([host.id], () => {});
-    const look = () => {
-      if (!host.isRunning && !host.isPaused) this.#promote(host, order);
-      else this.#world.scheduler.after(LOOK_US, 'has the far server ended?', look);
+    const poll = () => {
+      if (!host.isRunning && !host.isPaused) this.#promote(host, fault);
+      else this.#world.scheduler.after(POLL_US, 'has the far server ended?', poll);
     };
-    look();
+    poll();
   }
 
-  #promote(host: Host, order: Promote): void {
+  #promote(host: Host, fault: PromoteFault): void {
     let survivor: Survivor;
-    let cut: Cut;
+    let cut: PromotionCut;
     try {
       survivor = loadSurvivor(host.id, host.readLog(), (unit) => host.books.get(unit) ?? null);
       cut = findCut(survivor);
@@ -85,12 +85,12 @@ export class Promotion {
       return;
     }
     if (survivor.topology.layout?.arbiter === undefined) this.#found(survivor, cut);
-    else this.#claim(host, survivor, cut, order.acceptLoss === true);
+    else this.#claim(host, survivor, cut, fault.acceptLoss === true);
   }
 
   /** Asks the arbiter for permission to promote, and retries for as long as its bucket fails. */
-  #claim(host: Host, survivor: Survivor, cut: Cut, acceptsLoss: boolean): void {
-    const bucket = this.#world.bucket.from(host.id);
+  #claim(host: Host, survivor: Survivor, cut: PromotionCut, acceptsLoss: boolean): void {
+    const bucket = this.#world.bucket.clientOf(host.id);
     claimPromotion(bucket, CLUSTER_ID, survivor, acceptsLoss, (_, verdict) => {
       if (verdict === null) this.#claim(host, survivor, cut, acceptsLoss);
       else if (verdict.isClaimed) this.#found(survivor, { ...cut, isLossless: verdict.isLossless });
@@ -98,7 +98,7 @@ export class Promotion {
     });
   }
 
-  #found(survivor: Survivor, cut: Cut): void {
+  #found(survivor: Survivor, cut: PromotionCut): void {
     foundSuccessor(this.#world, survivor, cut, () => {
       this.events?.promoted(survivor, cut);
       this.#end(survivor.self);

@@ -1,6 +1,6 @@
 import type { ServerId } from '../../../consensus/types.ts';
 import type { ClusterChange } from '../../../server/core/registry/cluster-change.ts';
-import type { ServerPlace } from '../../../server/core/topology.ts';
+import type { TopologyServer } from '../../../server/core/topology.ts';
 import type { World } from '../../world/world.ts';
 import { Operator } from './operator.ts';
 
@@ -17,9 +17,9 @@ export class Replacements {
    */
   #waiting: readonly ServerId[] = [];
   /** The replacement server that has yet to be added to the cluster, or null. */
-  #coming: Required<Omit<ServerPlace, 'certName'>> | null = null;
+  #joining: Required<Omit<TopologyServer, 'certName'>> | null = null;
   /** The id of each lost server's replacement. */
-  readonly #successors = new Map<ServerId, ServerId>();
+  readonly #replacedBy = new Map<ServerId, ServerId>();
 
   constructor(world: World) {
     this.#world = world;
@@ -49,9 +49,9 @@ export class Replacements {
   /**
    * Returns the server that now stands in for `id`, which is `id` itself if it was never replaced.
    */
-  successorOf(id: ServerId): ServerId {
-    const next = this.#successors.get(id);
-    return next === undefined ? id : this.successorOf(next);
+  currentIdOf(id: ServerId): ServerId {
+    const next = this.#replacedBy.get(id);
+    return next === undefined ? id : this.currentIdOf(next);
   }
 
   #next(): ClusterChange | null {
@@ -60,28 +60,29 @@ export class Replacements {
     // Placement limits and commit rules may forbid having one server fewer, so add the new one
     // first.
     const isPlaced = this.#world.topology.layout !== undefined;
-    if (isPlaced && id !== undefined && this.#coming === null) this.#bring(id);
+    if (isPlaced && id !== undefined && this.#joining === null) this.#provision(id);
     // A server that was lost before it became a voter blocks all changes except its own removal.
-    const isInTheWay = id !== undefined && isPlaced && this.#operator.refusals % 4 === 3;
-    if (this.#coming !== null && !isInTheWay) return { change: 'addServer', server: this.#coming };
+    const isBlocking = id !== undefined && isPlaced && this.#operator.refusals % 4 === 3;
+    if (this.#joining !== null && !isBlocking)
+      return { change: 'addServer', server: this.#joining };
     return id === undefined ? null : { change: 'removeServers', ids: [id] };
   }
 
   #made({ change }: ClusterChange): void {
     if (change === 'addServer') {
-      this.#coming = null;
+      this.#joining = null;
       return;
     }
     const [id, ...others] = this.#waiting;
     this.#waiting = others;
     this.#world.retire(id!);
-    this.#bring(id!);
+    this.#provision(id!);
   }
 
-  #bring(lost: ServerId): void {
-    if (this.#successors.has(lost)) return;
-    this.#coming = this.#world.addHost(this.#world.host(lost).zone);
-    this.#successors.set(lost, this.#coming.id);
-    this.#world.startLater(this.#coming.id);
+  #provision(lost: ServerId): void {
+    if (this.#replacedBy.has(lost)) return;
+    this.#joining = this.#world.addHost(this.#world.host(lost).zone);
+    this.#replacedBy.set(lost, this.#joining.id);
+    this.#world.startLater(this.#joining.id);
   }
 }

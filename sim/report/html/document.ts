@@ -50,7 +50,7 @@ svg .panel { fill: var(--ink); font-weight: 600 } svg .grid { stroke: var(--line
   * { print-color-adjust: exact; -webkit-print-color-adjust: exact }
 }`;
 
-export interface Page {
+export interface HtmlPage {
   readonly title: string;
   /** CSS of this page, added to the shared style sheet. */
   readonly style: string;
@@ -62,7 +62,7 @@ export interface Page {
 /**
  * Renders a self-contained HTML document, whose content security policy forbids loading anything.
  */
-export function documentOf({ title, style, body, script }: Page): string {
+export function documentOf({ title, style, body, script }: HtmlPage): string {
   const scripts = script === undefined ? '' : `<script>${script}</script>\n`;
   return `<!doctype html>
 <html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width">

@@ -1,4 +1,4 @@
-import { timeText } from './figure-text.ts';
+import { timeText } from './format.ts';
 
 /** A chart axis: `at` maps a value to a coordinate, clamped to the axis's range. */
 export interface Scale {
@@ -31,7 +31,7 @@ const TIME_STEPS_MS = [
 export function linear(min: number, max: number, from: number, to: number): Scale['at'] {
   return (value) => {
     const share = Math.min(1, Math.max(0, (value - min) / (max - min)));
-    return place(from + share * (to - from));
+    return roundCoord(from + share * (to - from));
   };
 }
 
@@ -83,7 +83,7 @@ export function timeScale(
 }
 
 /** Rounds a coordinate to 0.1. */
-export function place(value: number): number {
+export function roundCoord(value: number): number {
   return Math.round(value * 10) / 10;
 }
 

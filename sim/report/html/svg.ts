@@ -1,5 +1,5 @@
 import { escaped } from './html.ts';
-import { place, type Scale } from './scales.ts';
+import { roundCoord, type Scale } from './scales.ts';
 
 /** The attributes of an SVG element. Those that are undefined are left out. */
 type Attributes = Readonly<Record<string, string | number | undefined>>;
@@ -11,7 +11,7 @@ type Attributes = Readonly<Record<string, string | number | undefined>>;
 export function element(name: string, attributes: Attributes, content = ''): string {
   const pairs = Object.entries(attributes).map(([key, value]) => {
     if (value === undefined) return '';
-    return ` ${key}="${typeof value === 'number' ? place(value) : escaped(value)}"`;
+    return ` ${key}="${typeof value === 'number' ? roundCoord(value) : escaped(value)}"`;
   });
   return `<${name}${pairs.join('')}${content === '' ? '/>' : `>${content}</${name}>`}`;
 }

@@ -1,12 +1,12 @@
 import { TARGETS, type YearCost } from '../budget.ts';
-import { percent, timeText } from '../html/figure-text.ts';
+import { percent, timeText } from '../html/format.ts';
 import { type Cell, section, table } from '../html/html.ts';
-import type { Report } from '../report.ts';
+import type { RunReport } from '../report.ts';
 
 /**
  * Renders the error budget: how much of it the run used, and how much a year of such faults would.
  */
-export function budgetSection({ budget, record }: Report): string {
+export function budgetSection({ budget, record }: RunReport): string {
   const { downMs, targets, year, yearTotal } = budget;
   const spent = targets.map(
     ({ target, allowedMs, spent: times, yearAllowedMs, yearSpent }): Cell[] => [

@@ -1,4 +1,4 @@
-import type { Series } from './series.ts';
+import type { TimeSeries } from './series.ts';
 
 /**
  * Browser script that shows the values at the pointer's position below each timeline. The page is
@@ -23,7 +23,7 @@ for (const svg of document.querySelectorAll('figure[data-series] svg')) {
  * Returns a timeline's series as JSON for the hover script. The caller must escape it for an HTML
  * attribute.
  */
-export function hoverData(series: Series): string {
+export function hoverData(series: TimeSeries): string {
   const columns = {
     'offered/s': series.offered,
     'answered/s': series.served,

@@ -3,9 +3,9 @@ import type { RunRecord } from '../../run/record.ts';
 import { jsonOf } from '../json.ts';
 import { reportOf } from '../report.ts';
 import { failover, faultSeen, HEALTHY } from '../testing/failover.ts';
-import { checksOf } from '../testing/page-figures.ts';
+import { checksOf } from '../testing/parse-page.ts';
 import { logOf, PLAN } from '../testing/records.ts';
-import { expectSameFigures } from '../testing/same-figures.ts';
+import { expectSameMetrics } from '../testing/same-metrics.ts';
 import { pageOf } from './page.ts';
 
 const reportFor = (change: Partial<RunRecord> = {}) =>
@@ -33,7 +33,7 @@ describe('the page of a run', () => {
     ['without a request', { requests: logOf([]) }],
   ])('shows the metrics of the JSON line: %s', (_, change) => {
     const report = reportFor(change);
-    expectSameFigures(pageOf(report), jsonOf(report));
+    expectSameMetrics(pageOf(report), jsonOf(report));
   });
 
   it('begins with the verdict and the timeline, and has the checks below them', () => {
@@ -53,7 +53,7 @@ describe('the page of a run', () => {
   it('notices a metric that differs', () => {
     const report = reportFor();
     const json = { ...jsonOf(report), longest_gap_ms: 450.1 };
-    expect(() => expectSameFigures(pageOf(report), json)).toThrow();
+    expect(() => expectSameMetrics(pageOf(report), json)).toThrow();
   });
 
   it('opens without a network, and is complete without its script', () => {

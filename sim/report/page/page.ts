@@ -1,12 +1,12 @@
 import { documentOf } from '../html/document.ts';
-import { timeText } from '../html/figure-text.ts';
+import { timeText } from '../html/format.ts';
 import { escaped, section } from '../html/html.ts';
 import type { Incident } from '../incidents.ts';
 import { jsonLine } from '../json.ts';
-import { MARK_NAMES, type Marks } from '../marks.ts';
-import type { Report } from '../report.ts';
+import { MILESTONES, type Milestones } from '../milestones.ts';
+import type { RunReport } from '../report.ts';
 import { budgetSection } from './budget.ts';
-import { figuresSection, headOf } from './head.ts';
+import { headerOf, metricsSection } from './header.ts';
 import { HOVER, hoverData } from './hover.ts';
 import {
   coverageSection,
@@ -16,20 +16,20 @@ import {
   moneySection,
 } from './proofs.ts';
 import { HATCHES, STYLE } from './style.ts';
-import { checksSection, faultsSection, marksSection, unitsSection } from './tables.ts';
-import { marksWithin, type Stretch, timelineOf } from './timeline.ts';
+import { checksSection, faultsSection, milestonesSection, unitsSection } from './tables.ts';
+import { marksWithin, type TimeRange, timelineOf } from './timeline.ts';
 
 /** Renders a run's report as one self-contained HTML page, which can be printed or filed. */
-export function pageOf(report: Report): string {
+export function pageOf(report: RunReport): string {
   const { record, again, isSafetyOnly } = report;
   const verdict = isSafetyOnly && report.verdict === 'pass' ? 'safe' : report.verdict;
   const body = [
-    HATCHES + headOf(report),
+    HATCHES + headerOf(report),
     timelineSection(report),
     checksSection(report),
     findingsSection(report),
-    figuresSection(report),
-    marksSection(report),
+    metricsSection(report),
+    milestonesSection(report),
     faultsSection(report),
     unitsSection(report),
     lossSection(report),
@@ -37,7 +37,7 @@ export function pageOf(report: Report): string {
     budgetSection(report),
     coverageSection(report),
     logSection(report),
-    againSection(report, again),
+    repeatSection(report, again),
   ];
   return documentOf({
     title: `Evenkeel drill ${record.plan.drill}, seed ${record.plan.seed}: ${verdict}`,
@@ -47,7 +47,7 @@ export function pageOf(report: Report): string {
   });
 }
 
-function timelineSection(report: Report): string {
+function timelineSection(report: RunReport): string {
   const { record, marks, advice } = report;
   const change = advice === null ? '' : `<p><b>What to change.</b> ${escaped(advice)}</p>`;
   const whole = figure(report, {
@@ -72,10 +72,10 @@ function timelineSection(report: Report): string {
  * Renders one timeline chart with its caption. The web console finds the data by the exact text
  * `<figure data-series="`: see server/console/drill/.
  */
-function figure(report: Report, stretch: Stretch): string {
-  const { svg, series } = timelineOf(report, stretch);
-  const key = marksWithin(stretch.marks, stretch).map(
-    ({ id }) => `<span class="nowrap"><b>${id}</b> ${MARK_NAMES[id]}</span>`,
+function figure(report: RunReport, range: TimeRange): string {
+  const { svg, series } = timelineOf(report, range);
+  const key = marksWithin(range.marks, range).map(
+    ({ id }) => `<span class="nowrap"><b>${id}</b> ${MILESTONES[id]}</span>`,
   );
   const step = `<span class="nowrap">one step is ${timeText(series.bucketMs)}</span>`;
   return `<figure data-series="${escaped(hoverData(series))}">${svg}
@@ -84,14 +84,14 @@ function figure(report: Report, stretch: Stretch): string {
 
 interface Marked {
   readonly incident: Incident;
-  readonly marks: Marks;
+  readonly marks: Milestones;
 }
 
 /**
  * Returns the incident with the longest time until every unit answered again, or null if there is
  * none.
  */
-function worstIncident({ marks, record }: Report): Marked | null {
+function worstIncident({ marks, record }: RunReport): Marked | null {
   const lasted = ({ incident, marks: of }: Marked) => {
     if (of.T4.atMs !== null) return of.T4.atMs - incident.atMs;
     return of.T4.missing ? record.endedMs - incident.atMs : 0;
@@ -109,7 +109,11 @@ const CLOSE_MS_MIN = 600;
  * Returns the time range for an incident's close-up: from shortly before the fault to well after
  * errors were normal again.
  */
-function closeUp({ atMs }: Incident, { T3, T4, T5 }: Marks, endedMs: number): [number, number] {
+function closeUp(
+  { atMs }: Incident,
+  { T3, T4, T5 }: Milestones,
+  endedMs: number,
+): [number, number] {
   const ends = [T3.atMs, T4.atMs, T5.atMs].filter((ms) => ms !== null);
   const lengthMs = Math.max(CLOSE_MS_MIN, ...ends.map((ms) => ms - atMs));
   const stepMs = 100;
@@ -118,7 +122,7 @@ function closeUp({ atMs }: Incident, { T3, T4, T5 }: Marks, endedMs: number): [n
   return [Math.max(0, fromMs), Math.min(toMs, endedMs)];
 }
 
-function againSection(report: Report, again: string): string {
+function repeatSection(report: RunReport, again: string): string {
   return section(
     'Repeating this run',
     '<p>This command repeats the run. A simulated run gives the same run hash each time.</p>',

@@ -1,12 +1,12 @@
-import { count, timeText } from '../html/figure-text.ts';
+import { count, timeText } from '../html/format.ts';
 import { countScale, logScale, type Scale, type TimeScale } from '../html/scales.ts';
 import { path, yAxis } from '../html/svg.ts';
-import type { Frame, LegendEntry, Panel } from './frame.ts';
-import type { Series } from './series.ts';
+import type { ChartFrame, LegendEntry, Panel } from './frame.ts';
+import type { TimeSeries } from './series.ts';
 
 const CHART_HEIGHT = 92;
 
-export function throughputPanel(series: Series, time: TimeScale, frame: Frame): Panel {
+export function throughputPanel(series: TimeSeries, time: TimeScale, frame: ChartFrame): Panel {
   const legend: LegendEntry[] = [
     ['box', 'area served', 'answered'],
     ['line', 'line offered', 'offered'],
@@ -21,7 +21,7 @@ export function throughputPanel(series: Series, time: TimeScale, frame: Frame): 
   });
 }
 
-export function latencyPanel(series: Series, time: TimeScale, frame: Frame): Panel {
+export function latencyPanel(series: TimeSeries, time: TimeScale, frame: ChartFrame): Panel {
   const { p50Ms, p99Ms } = series;
   const legend: LegendEntry[] = [
     ['line', 'line p99', 'p99 of answered requests'],
@@ -37,7 +37,7 @@ export function latencyPanel(series: Series, time: TimeScale, frame: Frame): Pan
   });
 }
 
-export function errorPanel(series: Series, time: TimeScale, frame: Frame): Panel {
+export function errorPanel(series: TimeSeries, time: TimeScale, frame: ChartFrame): Panel {
   const legend: LegendEntry[] = [['box', 'area errors', 'retried or abandoned by the client']];
   return chart('errors', 'per second', legend, (top) => {
     const axis = countScale(most(series.errors), top + CHART_HEIGHT, top);
@@ -49,7 +49,12 @@ export function errorPanel(series: Series, time: TimeScale, frame: Frame): Panel
  * Renders the error rate as a stepped area. A step rises only at its bucket's first error, because
  * the bucket may begin before the fault, and errors must not appear to precede their cause.
  */
-function errorArea(series: Series, time: TimeScale, { at: y }: Scale, frame: Frame): string {
+function errorArea(
+  series: TimeSeries,
+  time: TimeScale,
+  { at: y }: Scale,
+  frame: ChartFrame,
+): string {
   const { fromMs, bucketMs, errors, firstErrorMs } = series;
   const edges = [...errors, 0].map((rate, i) => {
     const before = errors[i - 1] ?? 0;
@@ -59,7 +64,7 @@ function errorArea(series: Series, time: TimeScale, { at: y }: Scale, frame: Fra
   return path('area errors', `M${frame.left} ${y(0)}${edges.join('')}H${frame.right}`);
 }
 
-export function openPanel(series: Series, time: TimeScale, frame: Frame): Panel {
+export function openPanel(series: TimeSeries, time: TimeScale, frame: ChartFrame): Panel {
   const legend: LegendEntry[] = [['box', 'area open', 'waiting for an answer']];
   return chart('in flight', 'requests', legend, (top) => {
     const axis = countScale(most(series.open), top + CHART_HEIGHT, top);
@@ -74,16 +79,28 @@ function chart(title: string, unit: string, legend: Panel['legend'], draw: Panel
 }
 
 /** Renders a step line with one step per time bucket, and a gap where a bucket has no value. */
-function steps(series: Series, values: Float64Array, time: TimeScale, axis: Scale, name: string) {
+function steps(
+  series: TimeSeries,
+  values: Float64Array,
+  time: TimeScale,
+  axis: Scale,
+  name: string,
+) {
   return path(`line ${name}`, stepPath(series, values, time, axis));
 }
 
-function area(series: Series, values: Float64Array, time: TimeScale, axis: Scale, name: string) {
+function area(
+  series: TimeSeries,
+  values: Float64Array,
+  time: TimeScale,
+  axis: Scale,
+  name: string,
+) {
   return path(`area ${name}`, stepPath(series, values, time, axis, axis.at(0)));
 }
 
 function stepPath(
-  { fromMs, bucketMs }: Series,
+  { fromMs, bucketMs }: TimeSeries,
   values: Float64Array,
   time: TimeScale,
   { at: y }: Scale,

@@ -1,14 +1,14 @@
 import type { MoneyProof } from '../../check/checker.ts';
 import { cityFacts } from '../cities.ts';
-import { count, timeText } from '../html/figure-text.ts';
+import { count, timeText } from '../html/format.ts';
 import { type Cell, escaped, passed, section, table } from '../html/html.ts';
-import type { Report } from '../report.ts';
+import type { RunReport } from '../report.ts';
 
 /**
  * Renders the section that compares the acknowledged transfers with those found afterwards, and
  * lists lost ids.
  */
-export function lossSection({ record, metrics }: Report): string {
+export function lossSection({ record, metrics }: RunReport): string {
   const { acknowledged, acknowledgedLost } = metrics;
   const { lost, found } = record.acknowledged;
   const rows: Cell[][] = [
@@ -42,7 +42,7 @@ export function lossSection({ record, metrics }: Report): string {
  */
 const MONEY_ROWS_MAX = 12;
 
-export function moneySection({ record: { money } }: Report): string {
+export function moneySection({ record: { money } }: RunReport): string {
   const ledgers = [...new Set(money.map(({ ledger }) => ledger))].sort((a, b) => a - b);
   const totals = ledgers.map((ledger) => {
     const rows = money.filter((row) => row.ledger === ledger);
@@ -96,7 +96,7 @@ const PATH_WORDS: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Renders how often the run took each rare code path, or nothing if there are no counters. */
-export function coverageSection({ record: { coverage } }: Report): string {
+export function coverageSection({ record: { coverage } }: RunReport): string {
   const rows = Object.entries(coverage).map(([what, times]): Cell[] => [
     PATH_WORDS.get(what) ?? what,
     count(times),
@@ -112,7 +112,7 @@ export function coverageSection({ record: { coverage } }: Report): string {
 const FINDINGS_MAX = 100;
 const LOG_LINES_MAX = 60;
 
-export function findingsSection({ record: { findings } }: Report): string {
+export function findingsSection({ record: { findings } }: RunReport): string {
   if (findings.length === 0) return '';
   const rows = findings.slice(0, FINDINGS_MAX).map(({ check, text }): Cell[] => [check, text]);
   const rest =
@@ -122,10 +122,10 @@ export function findingsSection({ record: { findings } }: Report): string {
   return section('Violations', table('', ['check', 'found'], rows, [1]), rest);
 }
 
-export function logSection({ record: { log } }: Report): string {
-  const told = log.filter(({ level }) => level !== 'info').slice(0, LOG_LINES_MAX);
-  if (told.length === 0) return '';
-  const rows = told.map(({ atMs, server, level, text }): Cell[] => [
+export function logSection({ record: { log } }: RunReport): string {
+  const warnings = log.filter(({ level }) => level !== 'info').slice(0, LOG_LINES_MAX);
+  if (warnings.length === 0) return '';
+  const rows = warnings.map(({ atMs, server, level, text }): Cell[] => [
     timeText(atMs),
     `server ${server}`,
     level,
@@ -133,6 +133,6 @@ export function logSection({ record: { log } }: Report): string {
   ]);
   return section(
     'Server warnings',
-    `<details><summary>${told.length === LOG_LINES_MAX ? 'the first ' : ''}${told.length} ${told.length === 1 ? 'line' : 'lines'}</summary>${table('', ['at', 'by', 'level', 'text'], rows, [1, 2, 3])}</details>`,
+    `<details><summary>${warnings.length === LOG_LINES_MAX ? 'the first ' : ''}${warnings.length} ${warnings.length === 1 ? 'line' : 'lines'}</summary>${table('', ['at', 'by', 'level', 'text'], rows, [1, 2, 3])}</details>`,
   );
 }

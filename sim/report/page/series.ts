@@ -5,7 +5,7 @@ import { erredMs, servedMs } from '../requests.ts';
 /**
  * Time series for a run's charts: equal time buckets from `fromMs` on, with one value per bucket.
  */
-export interface Series {
+export interface TimeSeries {
   readonly fromMs: number;
   readonly bucketMs: number;
   /** Requests scheduled per second, by bucket. */
@@ -43,7 +43,7 @@ function bucketMsFor(fromMs: number, toMs: number, perMs: number): number {
   return Math.max(atLeast(lengthMs / BUCKETS_MAX), atLeast(wanted));
 }
 
-export function seriesOf(log: RequestLog, fromMs: number, toMs: number): Series {
+export function seriesOf(log: RequestLog, fromMs: number, toMs: number): TimeSeries {
   const perMs = log.count / Math.max(1, log.dueMs[log.count - 1] ?? 1);
   const bucketMs = bucketMsFor(fromMs, toMs, perMs);
   const count = Math.max(1, Math.ceil((toMs - fromMs) / bucketMs));

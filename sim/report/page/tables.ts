@@ -1,15 +1,15 @@
-import type { FaultSeen } from '../../plan/plan.ts';
-import { count, timeText } from '../html/figure-text.ts';
+import type { FaultRecord } from '../../plan/plan.ts';
+import { count, timeText } from '../html/format.ts';
 import { type Cell, escaped, passed, section, table } from '../html/html.ts';
-import { MARK_NAMES, type Mark, type MarkId, type RunMarks } from '../marks.ts';
-import type { Report } from '../report.ts';
-import type { Check } from '../verdict.ts';
+import { MILESTONES, type Milestone, type MilestoneId, type RunMilestones } from '../milestones.ts';
+import type { RunReport } from '../report.ts';
+import type { VerdictRow } from '../verdict.ts';
 
-const IDS = Object.keys(MARK_NAMES) as MarkId[];
+const IDS = Object.keys(MILESTONES) as MilestoneId[];
 
 /** Renders the table of checks. Failed ones come first, and passed ones are collapsed. */
-export function checksSection({ checks, isSafetyOnly }: Report): string {
-  const tableOf = (some: readonly Check[]): string =>
+export function checksSection({ checks, isSafetyOnly }: RunReport): string {
+  const tableOf = (some: readonly VerdictRow[]): string =>
     table(
       '',
       ['check', 'bound', 'measured', ''],
@@ -28,15 +28,15 @@ export function checksSection({ checks, isSafetyOnly }: Report): string {
   );
 }
 
-export function marksSection({ marks }: Report): string {
+export function milestonesSection({ marks }: RunReport): string {
   const { run, incidents } = marks;
   const rows = IDS.map((id): Cell[] => {
     const mark = run[id];
     const { atMs } = mark;
     const sinceMs = atMs === null || run.T0.atMs === null ? null : atMs - run.T0.atMs;
-    if (mark.atMs === null) return [`${id} ${MARK_NAMES[id]}`, { html: whyNot(mark) }, ''];
+    if (mark.atMs === null) return [`${id} ${MILESTONES[id]}`, { html: whyNot(mark) }, ''];
     return [
-      `${id} ${MARK_NAMES[id]}`,
+      `${id} ${MILESTONES[id]}`,
       { html: `<span class="nowrap">${timeText(mark.atMs)}</span>` },
       sinceMs === null ? '' : `+${timeText(sinceMs)}`,
     ];
@@ -49,7 +49,7 @@ export function marksSection({ marks }: Report): string {
   );
 }
 
-function whyNot(mark: Mark & { atMs: null }): string {
+function whyNot(mark: Milestone & { atMs: null }): string {
   const style = mark.missing ? 'wrong' : 'quiet';
   return `<span class="${style}">did not happen: ${escaped(mark.why)}</span>`;
 }
@@ -58,9 +58,9 @@ function whyNot(mark: Mark & { atMs: null }): string {
  * Renders one row of recovery milestones per incident. Footnotes explain those that weren't
  * reached.
  */
-function incidentTable({ incidents }: RunMarks): string {
+function incidentTable({ incidents }: RunMilestones): string {
   const notes: string[] = [];
-  const note = (mark: Mark & { atMs: null }) => {
+  const note = (mark: Milestone & { atMs: null }) => {
     if (!notes.includes(mark.why)) notes.push(mark.why);
     const number = notes.indexOf(mark.why) + 1;
     const style = mark.missing ? ' class="wrong"' : '';
@@ -84,7 +84,7 @@ function incidentTable({ incidents }: RunMarks): string {
   )}<ol class="notes">${list}</ol>`;
 }
 
-export function faultsSection({ record }: Report): string {
+export function faultsSection({ record }: RunReport): string {
   const { faults } = record;
   if (faults.length === 0) return section('Faults', '<p>This run had no faults.</p>');
   const rows = faults.map((fault, i): Cell[] => [
@@ -101,7 +101,7 @@ export function faultsSection({ record }: Report): string {
 }
 
 /** Formats the units whose leader a fault hit, with ranges, as in `1–4, 7`. */
-function unitsText({ unitsHit }: FaultSeen): string {
+function unitsText({ unitsHit }: FaultRecord): string {
   const runs: [number, number][] = [];
   for (const unit of [...unitsHit].sort((a, b) => a - b)) {
     const last = runs.at(-1);
@@ -114,7 +114,7 @@ function unitsText({ unitsHit }: FaultSeen): string {
 
 const UNITS_SHOWN_MAX = 16;
 
-export function unitsSection({ metrics }: Report): string {
+export function unitsSection({ metrics }: RunReport): string {
   const worst = [...metrics.units].sort(
     (a, b) => b.longestGapMs - a.longestGapMs || a.unit - b.unit,
   );

@@ -1,13 +1,13 @@
 import type { RunRecord } from '../../run/record.ts';
-import { timeText } from '../html/figure-text.ts';
+import { timeText } from '../html/format.ts';
 import { type TimeScale, timeScale } from '../html/scales.ts';
 import { element, line, svg, text, xAxis } from '../html/svg.ts';
-import { MARK_NAMES, type MarkId, type Marks } from '../marks.ts';
-import type { Report } from '../report.ts';
-import { FRAMES, type Frame, type Panel, panelHead } from './frame.ts';
-import { faultPanel, leaderPanel } from './lanes.ts';
+import { MILESTONES, type MilestoneId, type Milestones } from '../milestones.ts';
+import type { RunReport } from '../report.ts';
+import { faultPanel, leaderPanel } from './bars.ts';
+import { type ChartFrame, FRAMES, type Panel, panelHead } from './frame.ts';
 import { errorPanel, latencyPanel, openPanel, throughputPanel } from './panels.ts';
-import { type Series, seriesOf } from './series.ts';
+import { seriesOf, type TimeSeries } from './series.ts';
 
 /**
  * A rendered chart of a run: panels on one time axis, crossed by the lines of the recovery
@@ -16,29 +16,34 @@ import { type Series, seriesOf } from './series.ts';
 export interface Timeline {
   /** Markup of two SVG drawings, one for wide screens and one for narrow ones. */
   readonly svg: string;
-  readonly series: Series;
+  readonly series: TimeSeries;
 }
 
 /** A time range of a run to draw as a timeline. `id` must be unique within the page. */
-export interface Stretch {
+export interface TimeRange {
   readonly id: string;
   readonly title: string;
   readonly fromMs: number;
   readonly toMs: number;
-  readonly marks: Marks;
+  readonly marks: Milestones;
 }
 
 const PANELS_APART = 9;
 const MARKS_HEIGHT = 22;
 
-export function timelineOf({ record }: Report, stretch: Stretch): Timeline {
-  const series = seriesOf(record.requests, stretch.fromMs, stretch.toMs);
-  return { svg: FRAMES.map((frame) => drawing(record, stretch, series, frame)).join(''), series };
+export function timelineOf({ record }: RunReport, range: TimeRange): Timeline {
+  const series = seriesOf(record.requests, range.fromMs, range.toMs);
+  return { svg: FRAMES.map((frame) => drawing(record, range, series, frame)).join(''), series };
 }
 
-function drawing(record: RunRecord, stretch: Stretch, series: Series, frame: Frame): string {
-  const { title, fromMs, toMs, marks } = stretch;
-  const id = `${stretch.id}-${frame.name}`;
+function drawing(
+  record: RunRecord,
+  range: TimeRange,
+  series: TimeSeries,
+  frame: ChartFrame,
+): string {
+  const { title, fromMs, toMs, marks } = range;
+  const id = `${range.id}-${frame.name}`;
   const time = timeScale(fromMs, toMs, frame.left, frame.right, frame.timeTicksMax);
   const zones = [...new Set(record.servers.map(({ zone }) => zone))];
   const panels: readonly Panel[] = [
@@ -80,17 +85,17 @@ function drawing(record: RunRecord, stretch: Stretch, series: Series, frame: Fra
 
 /** Returns the recovery milestones that were reached within a time range, with their times. */
 export function marksWithin(
-  marks: Marks,
-  { fromMs, toMs }: Pick<Stretch, 'fromMs' | 'toMs'>,
-): { readonly id: MarkId; readonly atMs: number }[] {
-  return (Object.keys(MARK_NAMES) as MarkId[]).flatMap((id) => {
+  marks: Milestones,
+  { fromMs, toMs }: Pick<TimeRange, 'fromMs' | 'toMs'>,
+): { readonly id: MilestoneId; readonly atMs: number }[] {
+  return (Object.keys(MILESTONES) as MilestoneId[]).flatMap((id) => {
     const { atMs } = marks[id];
     return atMs !== null && atMs >= fromMs && atMs <= toMs ? [{ id, atMs }] : [];
   });
 }
 
 /** Renders a vertical line for each recovery milestone. Labels that would overlap are merged. */
-function markLines(marks: Marks, time: TimeScale, bottom: number, width: number): string {
+function markLines(marks: Milestones, time: TimeScale, bottom: number, width: number): string {
   const placed = marksWithin(marks, time)
     .map(({ id, atMs }) => ({ ids: [id], x: time.at(atMs) }))
     .sort((a, b) => a.x - b.x);
@@ -101,7 +106,7 @@ function markLines(marks: Marks, time: TimeScale, bottom: number, width: number)
     // A merged label is wider, and may now overlap the previous one.
     for (
       let last = labels.at(-1);
-      last !== undefined && meet(last, next, width);
+      last !== undefined && overlap(last, next, width);
       last = labels.at(-1)
     ) {
       labels.pop();
@@ -116,14 +121,14 @@ function markLines(marks: Marks, time: TimeScale, bottom: number, width: number)
 }
 
 interface Label {
-  readonly ids: readonly MarkId[];
+  readonly ids: readonly MilestoneId[];
   readonly fromX: number;
   readonly toX: number;
 }
 
 const LABELS_APART = 5;
 
-function meet(a: Label, b: Label, width: number): boolean {
+function overlap(a: Label, b: Label, width: number): boolean {
   return centre(a, width) + half(a) + LABELS_APART > centre(b, width) - half(b);
 }
 
@@ -136,7 +141,7 @@ function centre(label: Label, width: number): number {
 }
 
 /** Formats milestone ids with ranges: T2, T3 and T4 become `T2–T4`. */
-function span(ids: readonly MarkId[]): string {
+function span(ids: readonly MilestoneId[]): string {
   const numbers = ids.map((id) => Number(id.slice(1))).sort((a, b) => a - b);
   const runs: [number, number][] = [];
   for (const number of numbers) {

@@ -1,11 +1,11 @@
-import type { FaultSeen } from '../../plan/plan.ts';
+import type { FaultRecord } from '../../plan/plan.ts';
 import type { RunRecord } from '../../run/record.ts';
-import { PLAN, type Row, recordOf, steady } from './records.ts';
+import { PLAN, recordOf, steady, type TestRequest } from './records.ts';
 
 /**
  * Requests of a run without faults: 2 units each get one every 20 ms for 4 s, and answer in 5 ms.
  */
-export const HEALTHY: readonly Row[] = [
+export const HEALTHY: readonly TestRequest[] = [
   ...steady(1, 0, 4_000, 20, 5),
   ...steady(2, 0, 4_000, 20, 5),
 ];
@@ -14,13 +14,13 @@ export const HEALTHY: readonly Row[] = [
  * A sample failover. Zone hz1 is lost at 1,000 ms and returns at 2,500. Unit 1 has a new leader at
  * 1,400, books again at 1,450, and is slower until it fails back at 3,000.
  */
-export const FAILOVER_ROWS: readonly Row[] = HEALTHY.map((row) => {
+export const FAILOVER_ROWS: readonly TestRequest[] = HEALTHY.map((row) => {
   if (row.unit !== 1 || row.due < 1_000 || row.due >= 3_000) return row;
   if (row.due < 1_450) return { ...row, done: 1_450, retries: 1 };
   return { ...row, done: row.due + 25 };
 });
 
-export function faultSeen(change: Partial<FaultSeen> = {}): FaultSeen {
+export function faultSeen(change: Partial<FaultRecord> = {}): FaultRecord {
   return { atMs: 1_000, endedMs: 2_500, unitsHit: [1], text: 'hz1 goes', bit: true, ...change };
 }
 

@@ -1,5 +1,5 @@
 import { Outcome, type RequestLog } from '../../load/request-log.ts';
-import type { Plan } from '../../plan/plan.ts';
+import type { RunPlan } from '../../plan/plan.ts';
 import type { RunRecord } from '../../run/record.ts';
 import { testPlan } from '../../testing/plan.ts';
 
@@ -7,7 +7,7 @@ import { testPlan } from '../../testing/plan.ts';
  * A request in a test's run: its scheduled time, the time of its answer (null for never) and its
  * unit. By default it is booked on the first attempt.
  */
-export interface Row {
+export interface TestRequest {
   readonly due: number;
   readonly done: number | null;
   readonly unit?: number;
@@ -20,7 +20,7 @@ export interface Row {
   readonly transfers?: number;
 }
 
-export function logOf(rows: readonly Row[]): RequestLog {
+export function logOf(rows: readonly TestRequest[]): RequestLog {
   const sorted = [...rows].sort((a, b) => a.due - b.due);
   return {
     count: sorted.length,
@@ -51,21 +51,21 @@ export function steady(
   toMs: number,
   everyMs: number,
   latencyMs: number,
-): Row[] {
-  const rows: Row[] = [];
+): TestRequest[] {
+  const rows: TestRequest[] = [];
   for (let due = fromMs; due < toMs; due += everyMs)
     rows.push({ unit, due, done: due + latencyMs });
   return rows;
 }
 
-export const PLAN: Plan = {
+export const PLAN: RunPlan = {
   ...testPlan({ perSecond: 100, accounts: 100, crossings: 0 }, 4_000),
   drill: 'zone-loss',
   seed: 7,
 };
 
 /** Returns the record of a 4 s run with these requests, in which nothing else went wrong. */
-export function recordOf(rows: readonly Row[], change: Partial<RunRecord> = {}): RunRecord {
+export function recordOf(rows: readonly TestRequest[], change: Partial<RunRecord> = {}): RunRecord {
   return {
     mode: 'simulated',
     plan: PLAN,

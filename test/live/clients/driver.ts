@@ -6,7 +6,7 @@ import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Defer } from '../support/defer.ts';
-import { LANGUAGES, lackOf, projectOf, sh } from './projects.ts';
+import { LANGUAGES, projectOf, sh, whyMissing } from './projects.ts';
 
 export const CLIENTS = ['TypeScript', 'Java', 'Go', 'Python', 'Python, blocking'] as const;
 export type ClientName = (typeof CLIENTS)[number];
@@ -15,7 +15,7 @@ export type Programs = ReadonlyMap<ClientName, readonly string[]>;
 const DRIVERS = join(import.meta.dirname, 'drivers');
 
 /** Why the suite can't run on this machine, or null if it can. */
-export const LACK = LANGUAGES.map(lackOf).find(Boolean) ?? null;
+export const WHY_SKIPPED = LANGUAGES.map(whyMissing).find(Boolean) ?? null;
 
 export async function buildDrivers(): Promise<Programs> {
   const [java, go, python] = [

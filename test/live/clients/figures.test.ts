@@ -9,7 +9,7 @@ import { table } from '../../../tools/terminal/show.ts';
 import { connect, startCluster } from '../support/cluster.ts';
 import { tempFolder } from '../support/defer.ts';
 import { expectAllOk } from '../support/placed-accounts.ts';
-import { buildDrivers, CLIENTS, Driver, LACK, type Programs } from './driver.ts';
+import { buildDrivers, CLIENTS, Driver, type Programs, WHY_SKIPPED } from './driver.ts';
 import { INSTALL_MS } from './projects.ts';
 
 const CALLERS = 200;
@@ -31,8 +31,8 @@ function cpuUsOf(pid: number): number {
   return (Number(fields[11]) + Number(fields[12])) * 10_000;
 }
 
-describe.skipIf(LACK !== null)(
-  `with ${CALLERS} callers${LACK ? ` (${LACK})` : ''}`,
+describe.skipIf(WHY_SKIPPED !== null)(
+  `with ${CALLERS} callers${WHY_SKIPPED ? ` (${WHY_SKIPPED})` : ''}`,
   { timeout: 900_000 },
   () => {
     beforeAll(async () => {

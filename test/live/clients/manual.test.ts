@@ -21,10 +21,10 @@ import {
   INSTALL_MS,
   LANGUAGES,
   type Language,
-  lackOf,
   pomOf,
   projectOf,
   sh,
+  whyMissing,
 } from './projects.ts';
 
 const JUNIT =
@@ -60,7 +60,7 @@ test.for(LANGUAGES)(
   'the first examples in %s book, and call the bank',
   { timeout: INSTALL_MS },
   async (language, { skip }) => {
-    skip(lackOf(language) !== null, lackOf(language) ?? '');
+    skip(whyMissing(language) !== null, whyMissing(language) ?? '');
     const project = await projectOf(language);
     const { addresses } = await startBalancedCluster(onTestFinished, tempFolder(onTestFinished));
     const tutorial = readFileSync(join(CHECKOUT, 'docs/start.md'), 'utf8');
@@ -115,7 +115,7 @@ test.for([
   'with %s a hold of a week expires at once, and nothing is left behind',
   { timeout: INSTALL_MS },
   async ([runner, language], { skip }) => {
-    const lack = language && lackOf(language);
+    const lack = language && whyMissing(language);
     skip(lack !== null, lack ?? '');
     const [bin, temporary] = [tempFolder(onTestFinished), tempFolder(onTestFinished)];
     writeFileSync(
@@ -135,7 +135,7 @@ test.for([
 test("Go's generated code is that of the .proto files", { timeout: INSTALL_MS }, async ({
   skip,
 }) => {
-  skip(lackOf('Go') !== null, lackOf('Go') ?? '');
+  skip(whyMissing('Go') !== null, whyMissing('Go') ?? '');
   const folder = tempFolder(onTestFinished);
   const copy = `mkdir sdk; cp -r '${CHECKOUT}/proto' .; cp -r '${CHECKOUT}/sdk/go' sdk; cd sdk/go; rm -r v1`;
   expect(await sh(folder, `${copy}; go generate; diff -r v1 '${CHECKOUT}/sdk/go/v1'`)).toBe('');

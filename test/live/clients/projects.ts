@@ -21,7 +21,7 @@ const PROBES: Readonly<Record<Language, string>> = {
 };
 export const LANGUAGES = Object.keys(PROBES) as Language[];
 
-export function lackOf(language: Language): string | null {
+export function whyMissing(language: Language): string | null {
   const isThere = spawnSync('sh', ['-c', PROBES[language]]).status === 0;
   return isThere
     ? null

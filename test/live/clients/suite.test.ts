@@ -24,15 +24,15 @@ import { Command, run } from '../support/command.ts';
 import { type Defer, forFile, tempFolder } from '../support/defer.ts';
 import { expectAllOk, idIn } from '../support/placed-accounts.ts';
 import { freePortRange } from '../support/ports.ts';
-import { CHECKOUT, Installation, lackOfRelease, PREVIOUS_RELEASE } from '../support/releases.ts';
+import { CHECKOUT, Installation, PREVIOUS_RELEASE, whyNoRelease } from '../support/releases.ts';
 import {
   buildDrivers,
   CLIENTS,
   type ClientName,
   Driver,
   type DriverOptions,
-  LACK,
   type Programs,
+  WHY_SKIPPED,
 } from './driver.ts';
 import { blocksOf, INSTALL_MS, projectOf, sh } from './projects.ts';
 import { linkTo, scriptedServer, unreadyServer } from './stand-ins.ts';
@@ -46,7 +46,7 @@ const LIBRARIES = CLIENTS.slice(1);
 
 let programs: Programs;
 beforeAll(async () => {
-  if (LACK === null) programs = await buildDrivers();
+  if (WHY_SKIPPED === null) programs = await buildDrivers();
 }, 3 * INSTALL_MS);
 
 /** One client, with accounts of its own in all units. */
@@ -103,7 +103,7 @@ function scene(
   play: (defer: Defer) => Promise<readonly (readonly [User, unknown])[]>,
   { names = CLIENTS as readonly ClientName[], lack = null as string | null } = {},
 ): void {
-  const whyNot = LACK ?? lack;
+  const whyNot = WHY_SKIPPED ?? lack;
   describe.skipIf(whyNot !== null)(whyNot === null ? title : `${title} (${whyNot})`, () => {
     const defer = forFile();
     let seen: readonly (readonly [User, unknown])[];
@@ -254,8 +254,8 @@ scene(
   },
 );
 
-describe.skipIf(LACK !== null)(
-  `without a cluster${LACK ? ` (${LACK})` : ''}`,
+describe.skipIf(WHY_SKIPPED !== null)(
+  `without a cluster${WHY_SKIPPED ? ` (${WHY_SKIPPED})` : ''}`,
   { timeout: 2 * WAIT_MS },
   () => {
     const driverOf = (name: ClientName, address: string) =>
@@ -294,7 +294,7 @@ scene(
       for (const server of [1, 2, 3]) await cluster.restart(server).then(() => untilAllBook(users));
     });
   },
-  { lack: lackOfRelease(PREVIOUS_RELEASE) },
+  { lack: whyNoRelease(PREVIOUS_RELEASE) },
 );
 
 scene(
@@ -469,8 +469,8 @@ scene(
   },
 );
 
-test.skipIf(LACK !== null)(
-  `a plain stub reaches the next server by the name that init has given all${LACK ? ` (${LACK})` : ''}`,
+test.skipIf(WHY_SKIPPED !== null)(
+  `a plain stub reaches the next server by the name that init has given all${WHY_SKIPPED ? ` (${WHY_SKIPPED})` : ''}`,
   { timeout: 4 * WAIT_MS },
   async () => {
     const { root, servers, cards } = await startGuarded(onTestFinished);

@@ -13,7 +13,11 @@ import { errorJson } from '../../../cmd/exit-with.ts';
 import { createProgram } from '../../../cmd/program.ts';
 import { LOG_FORMAT_VERSION } from '../../../server/core/log/log.ts';
 import { openDataFolder } from '../../../server/system/files/data-folder.ts';
-import { confirmationOf, type Findings, signReport } from '../../../tools/promote/report.ts';
+import {
+  confirmationOf,
+  type PromotionFindings,
+  signReport,
+} from '../../../tools/promote/report.ts';
 import { EVENKEEL } from './command.ts';
 
 const AT_ONCE = 12;
@@ -87,7 +91,7 @@ function writeFormerCluster(): void {
   const place = { server: 1, zone: 'hz1' };
   const identity = { ...place, clusterId: '0'.repeat(32), formatVersion: LOG_FORMAT_VERSION };
   openDataFolder('old', identity, [1]).release();
-  const findings: Findings = {
+  const findings: PromotionFindings = {
     ...place,
     formerClusterId: identity.clusterId,
     city: 'hz',

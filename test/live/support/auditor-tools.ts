@@ -45,19 +45,19 @@ console.log([agent.routingNumber, ...amounts].join(' '));`,
 } as const;
 
 /** Returns why a test that needs the tool can't run here, or null if it can, as it must in CI. */
-export function lackOf(tool: Tool): string | null {
+export function whyMissing(tool: Tool): string | null {
   const isThere = spawnSync(tool, ['--version']).status === 0;
   if (isThere || process.env.CI !== undefined) return null;
   return `needs ${tool}: apt-get install ${TOOLS[tool]}`;
 }
 
-export function lackOfCamtTools(): string | null {
+export function whyNoCamtTools(): string | null {
   if (existsSync(join(CAMT_TOOLS, 'installed-2')) || process.env.CI !== undefined)
-    return lackOf('xmllint');
+    return whyMissing('xmllint');
   return 'needs the schema and parsers: test/live/support/camt-fetch.sh';
 }
 
-export interface Verdict {
+export interface ToolResult {
   readonly accepted: boolean;
   readonly message: string;
 }
@@ -66,7 +66,7 @@ export interface Verdict {
  * Checks a journal: dates in order, all transactions balanced, all accounts declared, all
  * assertions true.
  */
-export function checkJournal(path: string): Verdict {
+export function checkJournal(path: string): ToolResult {
   return verdictOf('hledger', ['-f', path, 'check', '--strict', 'ordereddates']);
 }
 
@@ -108,11 +108,11 @@ export function importStatement(path: string): string[] {
   });
 }
 
-export function checkStatements(path: string): Verdict {
+export function checkStatements(path: string): ToolResult {
   return verdictOf('xmllint', ['--noout', '--schema', SCHEMA, path]);
 }
 
-function verdictOf(tool: Tool, args: readonly string[]): Verdict {
+function verdictOf(tool: Tool, args: readonly string[]): ToolResult {
   const { status, stderr } = runTool(tool, args);
   return { accepted: status === 0, message: stderr };
 }

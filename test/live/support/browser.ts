@@ -12,7 +12,7 @@ import { expect, onTestFinished } from 'vitest';
 import type { Defer } from './defer.ts';
 
 /** Polling options with a timeout that is long enough for a busy machine. */
-export const PATIENCE = { timeout: 30_000, interval: 50 };
+export const POLLING = { timeout: 30_000, interval: 50 };
 
 const CHROMIUM = (process.env.PATH ?? '')
   .split(delimiter)
@@ -44,7 +44,7 @@ export async function openPage(
 ): Promise<Page> {
   const context = await browser.newContext({ locale: 'en-US', timezoneId: 'UTC', ...options });
   const page = await context.newPage();
-  page.setDefaultTimeout(PATIENCE.timeout);
+  page.setDefaultTimeout(POLLING.timeout);
   const faults: string[] = [];
   page.on('pageerror', (error) => faults.push(error.message));
   page.on(
@@ -74,7 +74,7 @@ export async function textsOf(elements: Locator): Promise<string[]> {
 }
 
 export function sees(elements: Locator) {
-  return expect.poll(() => textsOf(elements), PATIENCE);
+  return expect.poll(() => textsOf(elements), POLLING);
 }
 
 /** Gives the cells of a table's body and foot, row by row. */

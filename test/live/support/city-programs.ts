@@ -3,7 +3,7 @@
  *
  * `book` opens an account in each unit, and then two programs book crossings and chains over three units
  * until SIGTERM. After a promotion one of them sends again, as the manual asks, and the other does not.
- * Each answer is printed as an `Answer`. `find FILE` looks up the answers of that file, and prints `Found`.
+ * Each answer is printed as an `CityAnswer`. `find FILE` looks up the answers of that file, and prints `CityLookup`.
  */
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -24,7 +24,7 @@ const PAUSE_MS = 100;
 const IDS_AT_ONCE = 4_096;
 
 /** Big numbers are written as decimal digits. */
-export interface Answer {
+export interface CityAnswer {
   readonly id: string;
   readonly debit: string;
   readonly credit: string;
@@ -37,7 +37,7 @@ export interface Answer {
   readonly isRepeat: boolean;
 }
 
-export interface Found {
+export interface CityLookup {
   /** Each transfer that exists has its timestamp here, by id. */
   readonly timestamps: Readonly<Record<string, string>>;
   /** Each account has its posted debits and credits here, by id. */
@@ -137,7 +137,7 @@ async function book(): Promise<void> {
 }
 
 async function find(file: string): Promise<void> {
-  const answers = JSON.parse(readFileSync(file, 'utf8')) as Answer[];
+  const answers = JSON.parse(readFileSync(file, 'utf8')) as CityAnswer[];
   const client = connect();
   const ids = [...new Set(answers.map((answer) => BigInt(answer.id)))];
   const timestamps: Record<string, bigint> = {};

@@ -17,7 +17,7 @@ export function filesWith(text: string, { folder }: Pick<LocalServer, 'folder'>)
       const fd = openSync(path, 'r');
       const segment = fstatSync(fd).size > 0 ? CompressedSegment.of(fd) : null;
       const bytes =
-        segment === null ? readFileSync(fd) : Buffer.from(segment.read(0, segment.plainBytes));
+        segment === null ? readFileSync(fd) : Buffer.from(segment.read(0, segment.rawBytes));
       closeSync(fd);
       if (bytes.includes(text))
         found.push(`${relative(folder, path)}${segment ? ' compressed' : ''}`);

@@ -16,7 +16,7 @@ import {
 import { freePorts } from '../../../live/cluster/free-ports.ts';
 import type { LocalCluster } from '../../../live/cluster/local-cluster.ts';
 import { until } from '../../../live/until.ts';
-import { COLUMNS, type Row, rowOf } from '../../../tools/feed/row.ts';
+import { COLUMNS, type EventRow, rowOf } from '../../../tools/feed/row.ts';
 import type { Random } from '../../../tools/migrate/generate/random.ts';
 import { connect, startCluster } from './cluster.ts';
 import { Command } from './command.ts';
@@ -37,7 +37,7 @@ const SWEEP = 2n ** 100n;
 
 type Env = Readonly<Record<string, string>>;
 /** A row as a target gives it back. Each value must be null, or read as the row's own as a text. */
-export type StoredRow = { readonly [Name in keyof Row]?: unknown };
+export type StoredRow = { readonly [Name in keyof EventRow]?: unknown };
 
 /**
  * A cluster that books all kinds of events, for tests of the feed's targets:
@@ -174,9 +174,9 @@ export class FeedLedger {
   }
 
   /** Reads the rows of all events from the ledger itself, unit after unit. */
-  async rows(): Promise<Row[]> {
+  async rows(): Promise<EventRow[]> {
     const rowsOf = async (unit: number) => {
-      const rows: Row[] = [];
+      const rows: EventRow[] = [];
       for await (const { events, isCaughtUp } of this.client.watchBatches({ unit })) {
         rows.push(...events.map((event) => rowOf(unit, event)));
         if (isCaughtUp) break;
@@ -260,7 +260,7 @@ function lineOf(row: StoredRow): string {
   return COLUMNS.map(({ name }) => `${name}=${String(row[name])}`).join(' ');
 }
 
-function sumsOf(rows: readonly Row[]): Record<string, bigint> {
+function sumsOf(rows: readonly EventRow[]): Record<string, bigint> {
   const sums: Record<string, bigint> = {};
   const add = (key: string, amount: bigint) => {
     if (amount > 0n) sums[key] = (sums[key] ?? 0n) + amount;

@@ -10,14 +10,14 @@ const [FETCH, LIST_OFFSETS, API_VERSIONS] = [1, 2, 18];
 const READS = [FETCH, LIST_OFFSETS];
 
 /** With `unanswered` the broker does what was asked. With `late` it gets the request later. */
-export type Mishap = 'lost' | 'unanswered' | 'late';
+export type RelayFault = 'lost' | 'unanswered' | 'late';
 
 /** Stands between a feed and the broker, to break a chosen request or give old answers. */
 export class KafkaRelay {
   readonly address: string;
   readonly #brokerPort: number;
   readonly #sockets = new Set<Socket>();
-  #next: { key: number; mishap: Mishap } | null = null;
+  #next: { key: number; mishap: RelayFault } | null = null;
   #late: Buffer | null = null;
   /** The last answer to each read, by the request without its correlation id. */
   readonly #answers = new Map<string, Buffer>();
@@ -43,7 +43,7 @@ export class KafkaRelay {
     this.#brokerPort = ports.RELAYED;
   }
 
-  breakAt(key: number, mishap: Mishap): void {
+  breakAt(key: number, mishap: RelayFault): void {
     this.#next = { key, mishap };
   }
 
@@ -84,7 +84,7 @@ export class KafkaRelay {
     });
   }
 
-  async #break(client: Socket, request: Buffer, mishap: Mishap): Promise<void> {
+  async #break(client: Socket, request: Buffer, mishap: RelayFault): Promise<void> {
     this.#next = null;
     if (mishap === 'late') this.#late = request;
     if (mishap === 'unanswered') await this.#ask(request);

@@ -14,7 +14,7 @@ export const PREVIOUS_RELEASE = RELEASE_0_4;
 export const SETTINGS_0_2 = { consensus: {} };
 
 /** Returns why a test that needs the release can't run here, or null if it can. */
-export function lackOfRelease(commit: string): string | null {
+export function whyNoRelease(commit: string): string | null {
   const isThere = spawnSync('git', ['cat-file', '-e', commit], { cwd: CHECKOUT }).status === 0;
   return isThere ? null : `this checkout lacks the history with commit ${commit}`;
 }

@@ -1,4 +1,4 @@
-import { StateWord } from '../../../ledger/audit-layout.ts';
+import { SealedAccountWord } from '../../../ledger/audit-layout.ts';
 import { IdIndex } from '../../../ledger/ids/index.ts';
 import { equal } from '../../../ledger/u128.ts';
 import { copyWords, WordBuffer } from '../../../ledger/words.ts';
@@ -23,12 +23,12 @@ export class AccountCodes {
   }
 
   #add(words: Uint32Array, at: number): void {
-    const id = at + StateWord.id;
+    const id = at + SealedAccountWord.id;
     // Each unit has its own part of a spread account, and all parts have the same code.
     if (this.codeOf(words, id) !== null) return;
     const row = this.#rows.addRow(ROW_WORDS);
     copyWords(words, id, this.#rows.words, row, CODE);
-    this.#rows.words[row + CODE] = words[at + StateWord.codeAndUnit]! & 0xffff;
+    this.#rows.words[row + CODE] = words[at + SealedAccountWord.codeAndUnit]! & 0xffff;
     this.#index.add(this.#index.hashOf(words, id), row + 1);
   }
 

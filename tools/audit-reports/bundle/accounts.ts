@@ -1,5 +1,5 @@
 import type { Balances } from '../../../client/index.ts';
-import { STATE_WORDS, StateWord } from '../../../ledger/audit-layout.ts';
+import { SEALED_ACCOUNT_WORDS, SealedAccountWord } from '../../../ledger/audit-layout.ts';
 import { isSpreadId } from '../../../ledger/spread.ts';
 import { equal } from '../../../ledger/u128.ts';
 import { u128At } from '../../../server/books/verify/words.ts';
@@ -8,7 +8,7 @@ import type { Bundle, BundleUnit } from './bundle.ts';
 import { RowFile } from './row-file.ts';
 
 /** An account with its balances at the start and end of an audit bundle's period. */
-export interface Account {
+export interface BundleAccount {
   /** 0 for clearing accounts, whose ids have no meaning outside their unit. */
   readonly id: bigint;
   readonly ledger: number;
@@ -18,7 +18,7 @@ export interface Account {
   readonly closing: Balances;
 }
 
-const NOTHING: Balances = {
+const ZERO_BALANCES: Balances = {
   debitsPending: 0n,
   debitsPosted: 0n,
   creditsPending: 0n,
@@ -30,12 +30,12 @@ const NOTHING: Balances = {
  * (sharded) accounts, each as the sum of its parts, and one sum of clearing accounts per ledger,
  * which is the money in transit between units.
  */
-export function* accountsOf(bundle: Bundle): Generator<Account, void, undefined> {
-  const sums = new Map<string, Account>();
+export function* accountsOf(bundle: Bundle): Generator<BundleAccount, void, undefined> {
+  const sums = new Map<string, BundleAccount>();
   for (const unit of bundle.units) {
     for (const { from, to } of statesOf(unit)) {
       const account = accountAt(from, to);
-      const isPart = account.code === 0 || isSpreadId(to.words, to.at + StateWord.id);
+      const isPart = account.code === 0 || isSpreadId(to.words, to.at + SealedAccountWord.id);
       if (!isPart) {
         yield account;
         continue;
@@ -55,8 +55,8 @@ export function* statesOf({
   statesFrom,
   statesTo,
 }: BundleUnit): Generator<{ from: RowFile | null; to: RowFile }, void, undefined> {
-  const to = new RowFile(statesTo, STATE_WORDS);
-  const from = statesFrom === null ? null : new RowFile(statesFrom, STATE_WORDS);
+  const to = new RowFile(statesTo, SEALED_ACCOUNT_WORDS);
+  const from = statesFrom === null ? null : new RowFile(statesFrom, SEALED_ACCOUNT_WORDS);
   try {
     // Both files are in the order of creation.
     let isFrom = from?.next() === true;
@@ -66,7 +66,7 @@ export function* statesOf({
       if (was) isFrom = from!.next();
     }
     if (isFrom) {
-      const id = u128At(from!.words, from!.at + StateWord.id);
+      const id = u128At(from!.words, from!.at + SealedAccountWord.id);
       throw new MisuseError(`${statesTo} lacks account ${id}, which ${statesFrom} has`);
     }
   } finally {
@@ -75,20 +75,20 @@ export function* statesOf({
   }
 }
 
-function accountAt(from: RowFile | null, { words, at }: RowFile): Account {
-  const codeAndUnit = words[at + StateWord.codeAndUnit]!;
+function accountAt(from: RowFile | null, { words, at }: RowFile): BundleAccount {
+  const codeAndUnit = words[at + SealedAccountWord.codeAndUnit]!;
   const isClearing = codeAndUnit >>> 16 !== 0;
   return {
-    id: isClearing ? 0n : u128At(words, at + StateWord.id),
-    ledger: words[at + StateWord.ledger]!,
+    id: isClearing ? 0n : u128At(words, at + SealedAccountWord.id),
+    ledger: words[at + SealedAccountWord.ledger]!,
     code: isClearing ? 0 : codeAndUnit,
-    opening: from === null ? NOTHING : balancesAt(from),
+    opening: from === null ? ZERO_BALANCES : balancesAt(from),
     closing: balancesAt({ words, at }),
   };
 }
 
 function balancesAt({ words, at }: { words: Uint32Array; at: number }): Balances {
-  const balances = at + StateWord.balances;
+  const balances = at + SealedAccountWord.balances;
   return {
     debitsPending: u128At(words, balances),
     debitsPosted: u128At(words, balances + 4),
@@ -97,7 +97,7 @@ function balancesAt({ words, at }: { words: Uint32Array; at: number }): Balances
   };
 }
 
-function added(sum: Account | undefined, part: Account): Account {
+function added(sum: BundleAccount | undefined, part: BundleAccount): BundleAccount {
   if (sum === undefined) return part;
   const { opening, closing } = part;
   return { ...sum, opening: plus(sum.opening, opening), closing: plus(sum.closing, closing) };

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { MisuseError } from '../../terminal/exit.ts';
 import { BundleFixture } from '../testing/bundle-fixture.ts';
 import { openBundle } from './bundle.ts';
-import { survey } from './transfers.ts';
+import { surveyBundle } from './transfers.ts';
 
 let folder = '';
 beforeEach(() => {
@@ -55,7 +55,7 @@ describe('a folder that is not a bundle for reports', () => {
   });
 
   it('one with files that are cut short or missing', async () => {
-    const read = () => survey(openBundle(folder), async () => {});
+    const read = () => surveyBundle(openBundle(folder), async () => {});
     const records = join(folder, 'unit-2', 'records.bin');
     appendFileSync(records, 'x');
     expect(await messageOf(read)).toContain(

@@ -18,7 +18,7 @@ const NS = z
   .transform(BigInt);
 
 /** The fields of bundle.json that reports need. docs/reference/audit-format.md describes all of them. */
-const FORM = z.object({
+const BUNDLE_SCHEMA = z.object({
   version: z.literal([1, 2, 3, 4]),
   /**
    * Printable ASCII only, because reports embed the name in text where a line break could inject
@@ -102,7 +102,7 @@ export interface Bundle {
  */
 export function openBundle(folder: string): Bundle {
   const text = readText(join(folder, 'bundle.json'));
-  const { cluster, scope, toEpoch, ledgers, units, made, notes } = parseForm(folder, text);
+  const { cluster, scope, toEpoch, ledgers, units, made, notes } = parseBundleJson(folder, text);
   if (!SCOPES.includes(scope.kind)) {
     throw new MisuseError(
       `the bundle proves a ${scope.kind} and has no entries to report: export one of all accounts, of a ledger or of an account`,
@@ -153,14 +153,14 @@ function readText(path: string): string {
   }
 }
 
-function parseForm(folder: string, text: string): z.infer<typeof FORM> {
+function parseBundleJson(folder: string, text: string): z.infer<typeof BUNDLE_SCHEMA> {
   let json: unknown;
   try {
     json = parseJson(text);
   } catch (error) {
     throw noBundle(error);
   }
-  const parsed = FORM.safeParse(json);
+  const parsed = BUNDLE_SCHEMA.safeParse(json);
   if (parsed.success) return parsed.data;
   throw new MisuseError(
     `${join(folder, 'bundle.json')} is not in a format that this release can read:\n${z.prettifyError(parsed.error)}`,

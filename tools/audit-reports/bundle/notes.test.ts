@@ -9,7 +9,7 @@ import { filesOf } from '../../../server/audit/testing/small-bank.ts';
 import { outcomeOf } from '../../../server/audit/testing/tampering.ts';
 import { type Bundle, openBundle } from './bundle.ts';
 import { BundleNotes } from './notes.ts';
-import { legsByTime } from './unit-transfers.ts';
+import { legsByTime } from './transfer-cursor.ts';
 
 const ledgers = [{ ledger: 1, currency: 'minibank', scale: 2, currencyCode: 'CNY' }];
 const logs = { ...madeUpLogs(notedBank(), 3), ledgers };

@@ -15,7 +15,7 @@ import { MisuseError } from '../../terminal/exit.ts';
 import { storedNote } from '../../terminal/note.ts';
 import type { Bundle } from './bundle.ts';
 import { RowFile } from './row-file.ts';
-import { legsByTime, type UnitTransfers } from './unit-transfers.ts';
+import { legsByTime, type TransferCursor } from './transfer-cursor.ts';
 
 /** Size of a row of entries.bin in 32-bit words: an 8-byte leaf index, then the audit-log entry. */
 const ROW_WORDS = (8 + ENTRY_BYTES) / WORD_BYTES;
@@ -26,7 +26,7 @@ const PENDING = TransferFlag.pending << 16;
  * Where a transfer note is stored: at byte `at` of `contents` (its folder's contents.bin), prefixed
  * by its length.
  */
-interface Place {
+interface NoteLocation {
   readonly contents: Buffer;
   readonly at: number;
   readonly valueDay: number;
@@ -37,7 +37,7 @@ interface Place {
  * a bundle has at most 1 million.
  */
 export class BundleNotes {
-  readonly #notes = new Map<string, Place>();
+  readonly #notes = new Map<string, NoteLocation>();
   /**
    * For each pending transfer with a note: maps its id and debit account to its key in `#notes`.
    */
@@ -53,15 +53,15 @@ export class BundleNotes {
    * Returns the note of the cursor's current transfer. As in the client, a post or void without a
    * note gets the note of its pending transfer. Null if there is none, or the bundle has no notes.
    */
-  of({ words, body }: Pick<UnitTransfers, 'words' | 'body'>): Note | null {
+  of({ words, body }: Pick<TransferCursor, 'words' | 'body'>): Note | null {
     if (this.#notes.size === 0) return null;
     let key: string | undefined;
     if (isNoted(words, body)) key = keyOfTransfer(words, body);
     else if (resolves(words, body))
       key = this.#holds.get(holdKey(words, body, TransferWord.pendingId));
-    const place = key === undefined ? undefined : this.#notes.get(key);
-    if (place === undefined) return null;
-    const { contents, at, valueDay } = place;
+    const location = key === undefined ? undefined : this.#notes.get(key);
+    if (location === undefined) return null;
+    const { contents, at, valueDay } = location;
     const length = contents.readUInt32LE(at);
     const content = contents.subarray(at + 4 + NONCE_BYTES, at + 4 + length);
     try {

@@ -21,9 +21,9 @@ export class RowFile {
   readonly #path: string;
   readonly #rowWords: number;
   /** Index of the first row in the buffer `words`. */
-  #from = 0;
+  #firstRow = 0;
   /** Number of rows in the buffer `words`. */
-  #held = 0;
+  #buffered = 0;
 
   /**
    * Opens the file. With a `chunkBytes` (buffer size) of 0, each row is read singly, which suits
@@ -53,9 +53,9 @@ export class RowFile {
   }
 
   goTo(row: number): void {
-    if (row < this.#from || row >= this.#from + this.#held) this.#load(row);
+    if (row < this.#firstRow || row >= this.#firstRow + this.#buffered) this.#load(row);
     this.row = row;
-    this.at = (row - this.#from) * this.#rowWords;
+    this.at = (row - this.#firstRow) * this.#rowWords;
   }
 
   close(): void {
@@ -66,8 +66,8 @@ export class RowFile {
     const rowBytes = this.#rowWords * WORD_BYTES;
     const read = readSync(this.#fd, this.words, 0, this.words.byteLength, row * rowBytes);
     if (read < rowBytes) throw new MisuseError(`${this.#path}: row ${row} can't be read`);
-    this.#from = row;
-    this.#held = Math.floor(read / rowBytes);
+    this.#firstRow = row;
+    this.#buffered = Math.floor(read / rowBytes);
   }
 }
 

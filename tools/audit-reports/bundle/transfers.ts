@@ -1,6 +1,6 @@
 import { RowKind, TransferWord, WORD_BYTES } from '../../../ledger/layout.ts';
 import type { Bundle } from './bundle.ts';
-import { LEGS_AT_ONCE, legsByTime, type UnitTransfers } from './unit-transfers.ts';
+import { LEGS_PER_PAUSE, legsByTime, type TransferCursor } from './transfer-cursor.ts';
 
 /**
  * Size of the key that identifies a transfer: its id and its debit account's id, which are adjacent
@@ -9,7 +9,7 @@ import { LEGS_AT_ONCE, legsByTime, type UnitTransfers } from './unit-transfers.t
 const KEY_BYTES = 32;
 
 /** What a first pass over an audit bundle finds out about its transfers. */
-export interface Survey {
+export interface BundleSurvey {
   /** Number of transfers. A cross-unit transfer counts once. */
   readonly transfers: number;
   /**
@@ -24,10 +24,10 @@ export interface Survey {
  * in it. `pause` is awaited periodically with the number of legs read, for progress and
  * cancellation.
  */
-export async function survey(
+export async function surveyBundle(
   bundle: Bundle,
   pause: (legs: number) => Promise<void>,
-): Promise<Survey> {
+): Promise<BundleSurvey> {
   const units = unitsOf(bundle);
   const halves = new Set<string>();
   let transfers = 0;
@@ -38,7 +38,7 @@ export async function survey(
       transfers += 1;
     }
     legs += 1;
-    if (legs % LEGS_AT_ONCE === 0) await pause(legs);
+    if (legs % LEGS_PER_PAUSE === 0) await pause(legs);
   }
   return { transfers, halves };
 }
@@ -47,9 +47,9 @@ export async function survey(
  * A transfer of an audit bundle, as `transfersOf` yields it. Valid only until the next one is
  * yielded.
  */
-export interface Transfer {
+export interface BundleTransfer {
   /** A cursor at the transfer's leg (one unit's record of it) that was booked first. */
-  readonly leg: UnitTransfers;
+  readonly leg: TransferCursor;
   /**
    * Whether the debit was booked within the bundle's period. At least one of `movesDebit` and
    * `movesCredit` is true.
@@ -64,19 +64,19 @@ export interface Transfer {
  */
 export function* transfersOf(
   bundle: Bundle,
-  { halves }: Survey,
-): Generator<Transfer, void, undefined> {
+  { halves }: BundleSurvey,
+): Generator<BundleTransfer, void, undefined> {
   const units = unitsOf(bundle);
   const waiting = new Set<string>();
   for (const leg of legsByTime(bundle)) {
     const key = hasOtherLeg(leg, units) ? keyOf(leg) : null;
     if (key !== null && waiting.delete(key)) continue;
-    const isWhole = leg.leg === RowKind.both || (key !== null && !halves.has(key));
+    const isWhole = leg.rowKind === RowKind.both || (key !== null && !halves.has(key));
     if (key !== null && isWhole) waiting.add(key);
     yield {
       leg,
-      movesDebit: isWhole || leg.leg === RowKind.debitSide,
-      movesCredit: isWhole || leg.leg === RowKind.creditSide,
+      movesDebit: isWhole || leg.rowKind === RowKind.debitSide,
+      movesCredit: isWhole || leg.rowKind === RowKind.creditSide,
     };
   }
 }
@@ -86,11 +86,11 @@ function unitsOf({ units }: Bundle): ReadonlySet<number> {
 }
 
 /** Whether this is one leg of a cross-unit transfer whose other unit is also in the bundle. */
-function hasOtherLeg(leg: UnitTransfers, units: ReadonlySet<number>): boolean {
-  return leg.leg !== RowKind.both && units.has(leg.otherUnit);
+function hasOtherLeg(leg: TransferCursor, units: ReadonlySet<number>): boolean {
+  return leg.rowKind !== RowKind.both && units.has(leg.otherUnit);
 }
 
-function keyOf({ words, body }: UnitTransfers): string {
+function keyOf({ words, body }: TransferCursor): string {
   const from = words.byteOffset + (body + TransferWord.id) * WORD_BYTES;
   return Buffer.from(words.buffer, from, KEY_BYTES).toString('latin1');
 }

@@ -6,7 +6,7 @@ import { FailedError, MisuseError } from '../../terminal/exit.ts';
 /** Allowed form of a path in an audit bundle. It keeps a sender from writing outside the folder. */
 const PATH = /^\w[\w.-]*(\/\w[\w.-]*)?$/;
 /** The last file of an audit bundle. A folder without it is incomplete. */
-const LAST = 'MANIFEST';
+const LAST_FILE = 'MANIFEST';
 
 export interface WrittenBundle {
   readonly files: number;
@@ -20,27 +20,27 @@ export interface WrittenBundle {
  */
 export async function writeBundle(
   folder: string,
-  pieces: AsyncIterable<BundlePart>,
-  told: (path: string, bytes: number) => void,
+  chunks: AsyncIterable<BundlePart>,
+  onChunk: (path: string, bytes: number) => void,
 ): Promise<WrittenBundle> {
-  const made = await prepare(folder);
+  const made = await prepareFolder(folder);
   const written = new Set<string>();
   let bytes = 0;
   let path = '';
   let handle: FileHandle | null = null;
   try {
-    for await (const piece of pieces) {
-      if (piece.path !== path) {
+    for await (const chunk of chunks) {
+      if (chunk.path !== path) {
         await handle?.close();
         handle = null;
-        handle = await openFile(folder, piece.path, written);
-        path = piece.path;
+        handle = await openFile(folder, chunk.path, written);
+        path = chunk.path;
       }
-      await handle!.appendFile(piece.bytes);
-      bytes += piece.bytes.length;
-      told(path, bytes);
+      await handle!.appendFile(chunk.bytes);
+      bytes += chunk.bytes.length;
+      onChunk(path, bytes);
     }
-    if (!written.has(LAST)) throw new FailedError(`the bundle ended before ${LAST}`);
+    if (!written.has(LAST_FILE)) throw new FailedError(`the bundle ended before ${LAST_FILE}`);
     await handle?.close();
     return { files: written.size, bytes };
   } catch (error) {
@@ -56,7 +56,7 @@ export async function writeBundle(
 const folderOf = (path: string) => path.slice(0, path.indexOf('/'));
 
 /** Creates the folder, or checks that it is empty. Returns true if it was created. */
-async function prepare(folder: string): Promise<boolean> {
+async function prepareFolder(folder: string): Promise<boolean> {
   try {
     await mkdir(dirname(folder), { recursive: true });
     // A `recursive` mkdir hangs where nothing can be created, such as in /proc.

@@ -11,7 +11,7 @@ import { transferFieldsAt } from '../../../server/core/gateway/bank-rights.ts';
 import { accountsOf } from '../bundle/accounts.ts';
 import type { Bundle } from '../bundle/bundle.ts';
 import { BundleNotes } from '../bundle/notes.ts';
-import { LEGS_AT_ONCE, legsByTime, type UnitTransfers } from '../bundle/unit-transfers.ts';
+import { LEGS_PER_PAUSE, legsByTime, type TransferCursor } from '../bundle/transfer-cursor.ts';
 import { BusinessDays, DAY_CODES } from './business-days.ts';
 
 /**
@@ -20,7 +20,7 @@ import { BusinessDays, DAY_CODES } from './business-days.ts';
  */
 export interface BankRecords {
   readonly days: BusinessDays;
-  readonly names: Names;
+  readonly names: AccountNames;
   readonly notes: BundleNotes;
   /**
    * The overdraft limits at the start of the bundle's period, keyed by `ledger/id` of the account
@@ -32,7 +32,7 @@ export interface BankRecords {
 type Pause = (done: number) => Promise<void>;
 
 /** The names (IBANs and account numbers) registered for each account. */
-class Names {
+class AccountNames {
   readonly #names = new Map<string, readonly string[]>();
 
   /**
@@ -59,14 +59,14 @@ class Names {
  * Collects business days, account names, notes and overdraft limits from an audit bundle alone. It
  * finds only the days and names recorded during its period, and none in a bundle of one account.
  */
-export async function recordsIn(bundle: Bundle, pause: Pause): Promise<BankRecords> {
-  const [days, names, notes] = [new BusinessDays(), new Names(), new BundleNotes(bundle)];
+export async function recordsFromBundle(bundle: Bundle, pause: Pause): Promise<BankRecords> {
+  const [days, names, notes] = [new BusinessDays(), new AccountNames(), new BundleNotes(bundle)];
   const claimed = new Set<bigint>();
   const onControlAccounts: Booking[] = [];
   let legs = 0;
   for (const leg of legsByTime(bundle)) {
     legs += 1;
-    if (legs % LEGS_AT_ONCE === 0) await pause(legs);
+    if (legs % LEGS_PER_PAUSE === 0) await pause(legs);
     const { words, body } = leg;
     const code = words[body + TransferWord.codeAndFlags]! & 0xffff;
     if (code !== TransferCode.name && !DAY_CODES.includes(code)) continue;
@@ -96,7 +96,7 @@ function limitsIn(bundle: Bundle): Map<string, bigint> {
  * Asks the cluster for the opening overdraft limit of a single-account bundle, which does not
  * include the account that lends the limit.
  */
-async function limitAt(client: EvenkeelClient, bundle: Bundle): Promise<Map<string, bigint>> {
+async function fetchLimit(client: EvenkeelClient, bundle: Bundle): Promise<Map<string, bigint>> {
   const ids = Array.from(accountsOf(bundle), ({ id }) => limitAccountId(id));
   const [lender] = await client.lookupAccounts(ids);
   if (lender === undefined || lender.timestamp >= bundle.fromTime) return new Map();
@@ -108,13 +108,13 @@ async function limitAt(client: EvenkeelClient, bundle: Bundle): Promise<Map<stri
  * Reads the business days and account names of these ledgers from a running cluster, and the
  * transfer notes from the audit bundle.
  */
-export async function recordsAt(
+export async function recordsFromCluster(
   client: EvenkeelClient,
   bundle: Bundle,
   ledgers: ReadonlySet<number>,
   pause: Pause,
 ): Promise<BankRecords> {
-  const [days, names] = [new BusinessDays(), new Names()];
+  const [days, names] = [new BusinessDays(), new AccountNames()];
   const { units } = await client.topology();
   let done = 0;
   for (const number of ledgers) {
@@ -128,11 +128,11 @@ export async function recordsAt(
     for (const record of await institution.controlRecords.entries({})) days.add(record);
     await pause(done);
   }
-  const limits = bundle.isWhole ? limitsIn(bundle) : await limitAt(client, bundle);
+  const limits = bundle.isWhole ? limitsIn(bundle) : await fetchLimit(client, bundle);
   return { days, names, notes: new BundleNotes(bundle), limits };
 }
 
-export function bookingOf(leg: UnitTransfers, notes: BundleNotes): Booking {
+export function bookingOf(leg: TransferCursor, notes: BundleNotes): Booking {
   const { words, body } = leg;
   const note = notes.of(leg);
   return {

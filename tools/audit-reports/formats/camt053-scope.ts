@@ -7,12 +7,12 @@ import { isLimitId } from '../../../proto/statement.ts';
 import { u128At } from '../../../server/books/verify/words.ts';
 import { FailedError, MisuseError } from '../../terminal/exit.ts';
 import { formatId } from '../../terminal/parse.ts';
-import { type Account, accountsOf } from '../bundle/accounts.ts';
+import { accountsOf, type BundleAccount } from '../bundle/accounts.ts';
 import { type Bundle, ledgerOf } from '../bundle/bundle.ts';
-import { LEGS_AT_ONCE, legsByTime, type UnitTransfers } from '../bundle/unit-transfers.ts';
+import { LEGS_PER_PAUSE, legsByTime, type TransferCursor } from '../bundle/transfer-cursor.ts';
 import type { BusinessDays } from './business-days.ts';
 import { CURRENCY, currencyOf, MINOR_MAX, SCALE_MAX } from './camt053-xml.ts';
-import { type Part, PostingIndex } from './posting-index.ts';
+import { PostingIndex, type PostingKind } from './posting-index.ts';
 
 const ID_BYTES = 16;
 
@@ -43,7 +43,7 @@ export interface CamtScope {
 export function* camtAccounts(
   bundle: Bundle,
   scope: CamtScope,
-): Generator<Account, void, undefined> {
+): Generator<BundleAccount, void, undefined> {
   for (const account of accountsOf(bundle)) {
     const isWanted = scope.account === null || account.id === scope.account;
     const isOfLedger = scope.ledger === null || account.ledger === scope.ledger;
@@ -55,7 +55,7 @@ export function* camtAccounts(
  * Returns the ledgers of the accounts in `scope`. Throws `MisuseError` if there are none, or if
  * camt.053 can't represent an account's currency or amounts. Call it before writing anything.
  */
-export function checkScope(bundle: Bundle, scope: CamtScope): ReadonlySet<number> {
+export function checkCamtScope(bundle: Bundle, scope: CamtScope): ReadonlySet<number> {
   const ledgers = new Set<number>();
   for (const account of camtAccounts(bundle, scope)) {
     if (!ledgers.has(account.ledger)) {
@@ -77,13 +77,18 @@ export function checkScope(bundle: Bundle, scope: CamtScope): ReadonlySet<number
   );
 }
 
-function checkLedger(ledger: Ledger, asked: string | undefined): void {
+function checkLedger(ledger: Ledger, wanted: string | undefined): void {
   const { number, currency: name, scale } = ledger;
-  if (asked !== undefined && !CURRENCY.test(asked))
-    throw new MisuseError(`--currency takes three letters such as CNY, got '${asked}'`);
-  if (asked !== undefined && CURRENCY.test(name) && isoScale(name) !== undefined && name !== asked)
-    throw new MisuseError(`--currency: ledger ${number} is in ${name}, not in ${asked}`);
-  if ((asked ?? currencyOf(ledger)) !== null && scale <= SCALE_MAX) return;
+  if (wanted !== undefined && !CURRENCY.test(wanted))
+    throw new MisuseError(`--currency takes three letters such as CNY, got '${wanted}'`);
+  if (
+    wanted !== undefined &&
+    CURRENCY.test(name) &&
+    isoScale(name) !== undefined &&
+    name !== wanted
+  )
+    throw new MisuseError(`--currency: ledger ${number} is in ${name}, not in ${wanted}`);
+  if ((wanted ?? currencyOf(ledger)) !== null && scale <= SCALE_MAX) return;
   throw refusal(
     `ledger ${number} (${name}, ${scale} decimals): it takes currencies of three letters and up to ${SCALE_MAX} decimals. Choose another by --ledger${scale > SCALE_MAX ? '' : ', or name its currency by --currency'}`,
   );
@@ -99,7 +104,7 @@ function refusal(what: string): MisuseError {
  * Returns an upper bound, in minor units, on every balance, sum and entry in the account's
  * statement.
  */
-function largestOf({ opening, closing }: Account): bigint {
+function largestOf({ opening, closing }: BundleAccount): bigint {
   const turnover =
     closing.creditsPosted - opening.creditsPosted + closing.debitsPosted - opening.debitsPosted;
   const balances = [opening, closing].map((at) => at.creditsPosted - at.debitsPosted);
@@ -112,7 +117,7 @@ function largestOf({ opening, closing }: Account): bigint {
  * The booking times (ns) that the requested days cover in one ledger and unit: `after` is
  * exclusive, `through` inclusive.
  */
-interface Span {
+interface BookingSpan {
   readonly after: bigint;
   readonly through: bigint;
 }
@@ -121,11 +126,11 @@ interface Span {
  * Returns the booking times of the requested days, keyed by `ledger/unit`. Empty if no days were
  * requested. Throws if the bundle does not cover the days completely.
  */
-function spansOf(bundle: Bundle, scope: CamtScope, days: BusinessDays): Map<string, Span> {
+function spansOf(bundle: Bundle, scope: CamtScope, days: BusinessDays): Map<string, BookingSpan> {
   const { from, to } = scope;
-  const spans = new Map<string, Span>();
+  const spans = new Map<string, BookingSpan>();
   if (from === undefined && to === undefined) return spans;
-  for (const ledger of checkScope(bundle, scope)) {
+  for (const ledger of checkCamtScope(bundle, scope)) {
     for (const { unit, fromTime, toTime } of bundle.units) {
       const after = from === undefined ? fromTime - 1n : days.endOf(ledger, unit, from - 1);
       const through = to === undefined ? toTime : days.endOf(ledger, unit, to);
@@ -137,9 +142,9 @@ function spansOf(bundle: Bundle, scope: CamtScope, days: BusinessDays): Map<stri
         after > toTime ||
         through < fromTime
       ) {
-        const asked = [from, to].map((day) => (day === undefined ? '...' : formatDay(day)));
+        const wanted = [from, to].map((day) => (day === undefined ? '...' : formatDay(day)));
         throw new MisuseError(
-          `--from, --to: the bundle lacks a part of the days ${asked.join(' to ')} in ledger ${ledger}; when they have ended, export them with --ledger and the same dates, and add --look-up here`,
+          `--from, --to: the bundle lacks a part of the days ${wanted.join(' to ')} in ledger ${ledger}; when they have ended, export them with --ledger and the same dates, and add --look-up here`,
         );
       }
       spans.set(`${ledger}/${unit}`, { after, through });
@@ -160,11 +165,11 @@ export async function indexPostings(
 ): Promise<PostingIndex> {
   const { account, ledger } = scope;
   const spans = spansOf(bundle, scope, days);
-  const partOf = (
-    { words, body, unit, booked }: UnitTransfers,
+  const kindOf = (
+    { words, body, unit, booked }: TransferCursor,
     at: number,
     isCredit: 0 | 1,
-  ): Part => {
+  ): PostingKind => {
     const span = spans.get(`${words[body + TransferWord.ledger]}/${unit}`);
     if (span !== undefined && booked > span.through) return 'after';
     const other = u128At(
@@ -176,24 +181,24 @@ export async function indexPostings(
   };
   const only = account === null ? null : idBytes(account);
   const postings = new PostingIndex();
-  const add = (leg: UnitTransfers, at: number, isCredit: 0 | 1) => {
+  const add = (leg: TransferCursor, at: number, isCredit: 0 | 1) => {
     const { words, body, unit, entry } = leg;
     const id = Buffer.from(words.buffer, (body + at) * WORD_BYTES, ID_BYTES);
     if (only !== null && !only.equals(id)) return;
     const minor = u128At(words, body + TransferWord.amount);
-    if (minor > MINOR_MAX) throw contradiction(u128At(words, body + at));
+    if (minor > MINOR_MAX) throw balanceMismatch(u128At(words, body + at));
     const code = words[body + TransferWord.codeAndFlags]! & 0xffff;
     if (minor === 0n && REVERSAL_CODES.includes(code)) postings.reversals.add(u128At(words, body));
-    if (minor > 0n) postings.add(id, { unit, entry, isCredit }, minor, partOf(leg, at, isCredit));
+    if (minor > 0n) postings.add(id, { unit, entry, isCredit }, minor, kindOf(leg, at, isCredit));
   };
   let legs = 0;
   for (const leg of legsByTime(bundle)) {
     legs += 1;
-    if (legs % LEGS_AT_ONCE === 0) await pause(legs);
+    if (legs % LEGS_PER_PAUSE === 0) await pause(legs);
     const isOfLedger = ledger === null || leg.words[leg.body + TransferWord.ledger] === ledger;
     if (!leg.isPosted || !isOfLedger) continue;
-    if (leg.leg !== RowKind.creditSide) add(leg, TransferWord.debitAccountId, 0);
-    if (leg.leg !== RowKind.debitSide) add(leg, TransferWord.creditAccountId, 1);
+    if (leg.rowKind !== RowKind.creditSide) add(leg, TransferWord.debitAccountId, 0);
+    if (leg.rowKind !== RowKind.debitSide) add(leg, TransferWord.creditAccountId, 1);
   }
   postings.finish();
   return postings;
@@ -203,7 +208,7 @@ export async function indexPostings(
  * Returns the error for an audit bundle whose transfers don't add up to an account's closing
  * balance.
  */
-export function contradiction(account: bigint): FailedError {
+export function balanceMismatch(account: bigint): FailedError {
   return new FailedError(
     `the entries of account ${formatId(account)} do not lead from its opening to its closing balance; \`evenkeel audit verify\` tells what is wrong with the bundle`,
   );

@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
 import { BankError } from '../../../bank/basics/error.ts';
-import { isIban, parseName, plainName } from '../../../bank/names/name.ts';
-import { type Booking, type Dates, wordsOf } from '../../../bank/statements/line.ts';
+import { isIban, normalName, parseName } from '../../../bank/names/name.ts';
+import { type Booking, type LineDates, labelOf } from '../../../bank/statements/line.ts';
 import {
-  type Directory,
-  type Party,
+  type NameDirectory,
   partiesOf,
+  type StatementParty,
   shownName,
 } from '../../../bank/statements/parties.ts';
 import { isReversal, transactionCodeOf } from '../../../bank/statements/transaction-code.ts';
@@ -29,13 +29,13 @@ export const STATEMENT_END = '</Stmt>\n';
 export const DOCUMENT_END = '</BkToCstmrStmt></Document>\n';
 
 /** The number and the sum (in minor units) of a statement's credits, or of its debits. */
-export interface Side {
+export interface SideTotal {
   readonly count: number;
   readonly minor: bigint;
 }
 
 /** The header of one account's camt.053 statement: period, opening balance and totals. */
-export interface Summary {
+export interface StatementSummary {
   readonly id: string;
   readonly made: string;
   readonly accountId: bigint;
@@ -54,11 +54,11 @@ export interface Summary {
   readonly opening: bigint;
   /** The overdraft limit at the end of the period. It is not included in the balances or totals. */
   readonly limit: bigint;
-  readonly credits: Side;
-  readonly debits: Side;
+  readonly credits: SideTotal;
+  readonly debits: SideTotal;
 }
 
-export interface Entry extends Dates {
+export interface StatementEntry extends LineDates {
   readonly booking: Booking;
   readonly isCredit: boolean;
 }
@@ -72,11 +72,11 @@ export function currencyOf(ledger: Ledger): string | null {
 }
 
 /** Hashes `subject` into a message or statement id within camt.053's limit of 35 characters. */
-export function identification(subject: string): string {
+export function camtId(subject: string): string {
   return `EK${createHash('sha256').update(subject).digest('hex').slice(0, 32)}`;
 }
 
-export function documentHead(id: string, made: string): string {
+export function documentHeader(id: string, made: string): string {
   return `<?xml version="1.0" encoding="UTF-8"?>
 <Document xmlns="${NAMESPACE}"><BkToCstmrStmt>
 <GrpHdr><MsgId>${id}</MsgId><CreDtTm>${made}</CreDtTm></GrpHdr>
@@ -90,19 +90,19 @@ export function documentHead(id: string, made: string): string {
 export class StatementWriter {
   readonly #ledger: Ledger;
   readonly #currency: string;
-  readonly #directory: Directory;
+  readonly #directory: NameDirectory;
 
-  constructor(ledger: Ledger, currency: string, directory: Directory) {
+  constructor(ledger: Ledger, currency: string, directory: NameDirectory) {
     this.#ledger = ledger;
     this.#currency = currency;
     this.#directory = directory;
   }
 
-  head(summary: Summary): string {
+  header(summary: StatementSummary): string {
     const { id, made, accountId, from, to, firstDay, lastDay, opening, limit, credits, debits } =
       summary;
     const net = credits.minor - debits.minor;
-    const side = ({ count, minor }: Side) =>
+    const side = ({ count, minor }: SideTotal) =>
       `<NbOfNtries>${count}</NbOfNtries><Sum>${this.#decimal(minor)}</Sum>`;
     const all = { count: credits.count + debits.count, minor: credits.minor + debits.minor };
     const account = accountText({
@@ -126,16 +126,16 @@ ${this.#balance('CLBD', opening + net, lastDay)}${limit > 0n ? this.#balance('IN
   }
 
   entry(
-    { booking, isCredit, bookingDay, valueDay }: Entry,
+    { booking, isCredit, bookingDay, valueDay }: StatementEntry,
     reversals?: ReadonlySet<bigint>,
   ): string {
     const { id, amount, code, note = {} } = booking;
     const { holder, other, isInternal } = partiesOf(booking, isCredit, this.#directory);
-    const isBack = isReversal(booking, reversals);
+    const reverses = isReversal(booking, reversals);
     const [debtor, creditor] = isCredit ? [other, holder] : [holder, other];
-    const words = wordsOf(booking);
+    const words = labelOf(booking);
     const [domain, family, subfamily] = transactionCodeOf(booking, isCredit, isInternal);
-    return `<Ntry>${this.#amount(amount)}${indicator(isCredit)}${isBack ? '<RvslInd>true</RvslInd>' : ''}<Sts><Cd>BOOK</Cd></Sts>\
+    return `<Ntry>${this.#amount(amount)}${indicator(isCredit)}${reverses ? '<RvslInd>true</RvslInd>' : ''}<Sts><Cd>BOOK</Cd></Sts>\
 <BookgDt><Dt>${bookingDay}</Dt></BookgDt><ValDt><Dt>${valueDay}</Dt></ValDt><AcctSvcrRef>${formatId(id)}</AcctSvcrRef>\
 <BkTxCd><Domn><Cd>${domain}</Cd><Fmly><Cd>${family}</Cd><SubFmlyCd>${subfamily}</SubFmlyCd></Fmly></Domn><Prtry><Cd>${code}</Cd></Prtry></BkTxCd>\
 <NtryDtls><TxDtls>${element(note.reference, 'Refs', 'EndToEndId')}\
@@ -168,7 +168,7 @@ function indicator(isCredit: boolean): string {
   return `<CdtDbtInd>${isCredit ? 'CRDT' : 'DBIT'}</CdtDbtInd>`;
 }
 
-function partyText(role: 'Dbtr' | 'Cdtr', party: Party): string {
+function partyText(role: 'Dbtr' | 'Cdtr', party: StatementParty): string {
   const account = accountText(party);
   return `${element(party.name, role, 'Pty', 'Nm')}${account && `<${role}Acct>${account}</${role}Acct>`}`;
 }
@@ -177,7 +177,7 @@ function partyText(role: 'Dbtr' | 'Cdtr', party: Party): string {
  * Returns an account's `<Id>` element: its IBAN, else its other number, else its id, which always
  * fits the 34 characters allowed.
  */
-function accountText({ accountId, number }: Omit<Party, 'name'>): string {
+function accountText({ accountId, number }: Omit<StatementParty, 'name'>): string {
   if (number === null)
     return element(accountId === null ? null : formatId(accountId), 'Id', 'Othr', 'Id');
   return element(ibanIn(number), 'Id', 'IBAN') || element(number, 'Id', 'Othr', 'Id');
@@ -189,7 +189,7 @@ function accountText({ accountId, number }: Omit<Party, 'name'>): string {
  */
 function ibanIn(text: string): string | null {
   try {
-    return isIban(plainName(text) ?? '') ? parseName('', text) : null;
+    return isIban(normalName(text) ?? '') ? parseName('', text) : null;
   } catch (error) {
     if (error instanceof BankError) return null;
     throw error;

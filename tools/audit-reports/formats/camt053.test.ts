@@ -18,9 +18,9 @@ import { openBundle } from '../bundle/bundle.ts';
 import { BundleFixture } from '../testing/bundle-fixture.ts';
 import { randomBooks } from '../testing/random-books.ts';
 import { readStatements } from '../testing/read-statements.ts';
-import { recordsIn } from './bank-records.ts';
+import { recordsFromBundle } from './bank-records.ts';
 import { camt053 } from './camt053.ts';
-import { type CamtScope, checkScope, indexPostings } from './camt053-scope.ts';
+import { type CamtScope, checkCamtScope, indexPostings } from './camt053-scope.ts';
 
 const ALL: CamtScope = { account: null, ledger: null };
 const folder = mkdtempSync(join(tmpdir(), 'evenkeel-camt-'));
@@ -28,8 +28,8 @@ afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
 async function written(scope: CamtScope): Promise<string> {
   const bundle = openBundle(folder);
-  checkScope(bundle, scope);
-  const records = await recordsIn(bundle, async () => {});
+  checkCamtScope(bundle, scope);
+  const records = await recordsFromBundle(bundle, async () => {});
   const postings = await indexPostings(bundle, scope, records.days, async () => {});
   return [...camt053(bundle, scope, postings, records)].join('');
 }

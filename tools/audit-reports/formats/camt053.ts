@@ -3,18 +3,18 @@ import { datesOfLine, utcDayOf } from '../../../bank/statements/line.ts';
 import { type Balances, limitAccountId } from '../../../client/index.ts';
 import { timeText } from '../../terminal/show.ts';
 import { type Bundle, ledgerOf } from '../bundle/bundle.ts';
-import { beginOf, UnitTransfers } from '../bundle/unit-transfers.ts';
+import { periodStart, TransferCursor } from '../bundle/transfer-cursor.ts';
 import { type BankRecords, bookingOf } from './bank-records.ts';
-import { type CamtScope, camtAccounts, contradiction, idBytes } from './camt053-scope.ts';
+import { balanceMismatch, type CamtScope, camtAccounts, idBytes } from './camt053-scope.ts';
 import {
+  camtId,
   currencyOf,
   DOCUMENT_END,
-  documentHead,
-  identification,
+  documentHeader,
   STATEMENT_END,
   StatementWriter,
 } from './camt053-xml.ts';
-import type { Part, PostingIndex } from './posting-index.ts';
+import type { PostingIndex, PostingKind } from './posting-index.ts';
 
 /**
  * Yields the XML of an ISO 20022 document (camt.053.001.08) with a statement for each account in
@@ -27,8 +27,8 @@ export function* camt053(
   { days, names, notes, limits }: BankRecords,
 ): Generator<string, void, undefined> {
   const { digest, made } = bundle;
-  const units = new Map(bundle.units.map((unit) => [unit.unit, new UnitTransfers(unit, 0)]));
-  const begin = beginOf(bundle);
+  const units = new Map(bundle.units.map((unit) => [unit.unit, new TransferCursor(unit, 0)]));
+  const begin = periodStart(bundle);
   const { from, to } = scope;
   const source = from === undefined && to === undefined ? digest : `${digest} ${from} ${to}`;
   const writerOf = (number: number) => {
@@ -56,21 +56,21 @@ export function* camt053(
   const writers = new Map<number, ReturnType<typeof writerOf>>();
   try {
     // Ids are deterministic: equal for the same bundle and scope, and different otherwise.
-    yield documentHead(identification(`${source} message ${scope.account} ${scope.ledger}`), made);
+    yield documentHeader(camtId(`${source} message ${scope.account} ${scope.ledger}`), made);
     for (const account of camtAccounts(bundle, scope)) {
       const { id: accountId, ledger: number } = account;
       if (!writers.has(number)) writers.set(number, writerOf(number));
       const { writer, ...period } = writers.get(number)!;
       const key = idBytes(accountId);
-      const side = postings.sidesOf(key);
-      const net = (part: Part) => side(part, 1).minor - side(part, 0).minor;
+      const side = postings.totalsOf(key);
+      const net = (part: PostingKind) => side(part, 1).minor - side(part, 0).minor;
       const change = net('before') + net('entry') + net('after') + net('limit');
       // Neither the schema nor an importer checks that the entries add up, so check it here.
       if (balanceOf(account.opening) + change !== balanceOf(account.closing))
-        throw contradiction(accountId);
+        throw balanceMismatch(accountId);
       const lent = limits.get(`${number}/${limitAccountId(accountId)}`) ?? 0n;
-      yield writer.head({
-        id: identification(`${source} statement ${accountId} ${number}`),
+      yield writer.header({
+        id: camtId(`${source} statement ${accountId} ${number}`),
         made,
         accountId,
         ...period,

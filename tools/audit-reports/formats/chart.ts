@@ -3,11 +3,11 @@ import { currencyCodeOf } from '../../../proto/currency.ts';
 import { u128At } from '../../../server/books/verify/words.ts';
 import { formatId } from '../../terminal/parse.ts';
 import { AccountCodes } from '../bundle/account-codes.ts';
-import type { Account } from '../bundle/accounts.ts';
+import type { BundleAccount } from '../bundle/accounts.ts';
 import type { Bundle } from '../bundle/bundle.ts';
 
 /** Matches the characters that hledger does not accept in an unquoted name. */
-const NOT_PLAIN = /[^\p{L}\p{N}._-]+/gu;
+const UNSAFE_CHARS = /[^\p{L}\p{N}._-]+/gu;
 
 const LETTERS = /^\p{L}+$/u;
 
@@ -15,7 +15,7 @@ const LETTERS = /^\p{L}+$/u;
  * Names the accounts and commodities of an audit bundle in an hledger journal. An account is
  * LEDGER:CODE:ID, whichever unit holds it.
  */
-export class Chart {
+export class JournalChart {
   readonly #codes: AccountCodes;
   readonly #ledgers: ReadonlyMap<number, string>;
   readonly #currencies: ReadonlyMap<number, string | null>;
@@ -33,7 +33,7 @@ export class Chart {
     return LETTERS.test(name) ? name : `"${name}"`;
   }
 
-  of({ ledger, code, id }: Account): string {
+  of({ ledger, code, id }: BundleAccount): string {
     return code === 0 ? this.rest(ledger) : this.#account(ledger, code, id);
   }
 
@@ -64,15 +64,15 @@ export class Chart {
  * ambiguous or has characters that hledger refuses.
  */
 export function ledgerNames(ledgers: readonly Ledger[]): Map<number, string> {
-  const plain = ledgers.map(({ currency }) => currency.replace(NOT_PLAIN, '-'));
-  const numbered = ledgers.map(({ number }, i) => `${plain[i]}-${number}`);
+  const safe = ledgers.map(({ currency }) => currency.replace(UNSAFE_CHARS, '-'));
+  const numbered = ledgers.map(({ number }, i) => `${safe[i]}-${number}`);
   return new Map(
     ledgers.map(({ number, currency }, i) => {
-      const isClear =
-        plain[i] === currency &&
-        plain.indexOf(currency) === plain.lastIndexOf(currency) &&
+      const isUnique =
+        safe[i] === currency &&
+        safe.indexOf(currency) === safe.lastIndexOf(currency) &&
         !numbered.includes(currency);
-      return [number, isClear ? currency : numbered[i]!];
+      return [number, isUnique ? currency : numbered[i]!];
     }),
   );
 }

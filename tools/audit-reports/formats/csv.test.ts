@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import { afterAll, expect, it } from 'vitest';
 import { parseId } from '../../terminal/parse.ts';
 import { openBundle } from '../bundle/bundle.ts';
-import { survey } from '../bundle/transfers.ts';
+import { surveyBundle } from '../bundle/transfers.ts';
 import { BundleFixture } from '../testing/bundle-fixture.ts';
 import { randomBooks } from '../testing/random-books.ts';
 import { csv } from './csv.ts';
@@ -15,7 +15,7 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 async function rowsOf(): Promise<Record<string, string>[]> {
   const bundle = openBundle(folder);
-  const text = [...csv(bundle, await survey(bundle, async () => {}))].join('');
+  const text = [...csv(bundle, await surveyBundle(bundle, async () => {}))].join('');
   expect(text).toMatch(/\r\n$/);
   const [header = [], ...rows] = text
     .slice(0, -2)
@@ -63,7 +63,7 @@ it.each([
     rmSync(folder, { recursive: true });
     books.write(folder, null, books.cut());
     const bundle = openBundle(folder);
-    const [, row] = [...csv(bundle, await survey(bundle, async () => {}))];
+    const [, row] = [...csv(bundle, await surveyBundle(bundle, async () => {}))];
     expect(row).toContain(`,7,${text},3,340282366920938463463374607431768211455,`);
   },
 );

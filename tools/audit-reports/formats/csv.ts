@@ -5,8 +5,8 @@ import { u128At } from '../../../server/books/verify/words.ts';
 import { csvText } from '../../terminal/csv.ts';
 import { type Bundle, ledgerOf } from '../bundle/bundle.ts';
 import { BundleNotes } from '../bundle/notes.ts';
-import { type Survey, type Transfer, transfersOf } from '../bundle/transfers.ts';
-import { Times } from './times.ts';
+import { type BundleSurvey, type BundleTransfer, transfersOf } from '../bundle/transfers.ts';
+import { TimeFormatter } from './time-formatter.ts';
 
 /** The CSV's columns. Programs rely on this order, so new columns must come last. */
 const COLUMNS = [
@@ -45,8 +45,8 @@ const LINE_END = '\r\n';
  * Yields an audit bundle's transfers as lines of CSV (RFC 4180), after a header. Amounts are whole
  * numbers of minor units.
  */
-export function* csv(bundle: Bundle, survey: Survey): Generator<string, void, undefined> {
-  const times = new Times();
+export function* csv(bundle: Bundle, survey: BundleSurvey): Generator<string, void, undefined> {
+  const times = new TimeFormatter();
   const notes = bundle.noteFolders === null ? null : new BundleNotes(bundle);
   yield [...COLUMNS, ...(notes === null ? [] : NOTE_COLUMNS)].join(',') + LINE_END;
   for (const transfer of transfersOf(bundle, survey)) {
@@ -62,7 +62,11 @@ export function noteCells(note: Note): string {
   return [...texts.map((one) => csvText(one ?? '')), erased ? 'true' : ''].join(',');
 }
 
-function row(bundle: Bundle, { leg, movesDebit, movesCredit }: Transfer, times: Times): string {
+function row(
+  bundle: Bundle,
+  { leg, movesDebit, movesCredit }: BundleTransfer,
+  times: TimeFormatter,
+): string {
   const { words, body } = leg;
   const id = (at: number) => idText(u128At(words, body + at));
   const ledger = ledgerOf(bundle, words[body + TransferWord.ledger]!);

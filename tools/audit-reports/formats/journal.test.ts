@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
 import { openBundle } from '../bundle/bundle.ts';
-import { survey } from '../bundle/transfers.ts';
+import { surveyBundle } from '../bundle/transfers.ts';
 import { BundleFixture } from '../testing/bundle-fixture.ts';
 import { randomBooks } from '../testing/random-books.ts';
 import { readJournal } from '../testing/read-journal.ts';
@@ -17,7 +17,7 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 async function written(isRunning = false): Promise<string> {
   const bundle = openBundle(folder);
-  const found = await survey(bundle, async () => {});
+  const found = await surveyBundle(bundle, async () => {});
   return [...journal(bundle, found, isRunning)].join('');
 }
 

@@ -7,10 +7,10 @@ import { validText } from '../../terminal/text.ts';
 import { accountsOf } from '../bundle/accounts.ts';
 import { type Bundle, ledgerOf } from '../bundle/bundle.ts';
 import { BundleNotes } from '../bundle/notes.ts';
-import { type Survey, type Transfer, transfersOf } from '../bundle/transfers.ts';
-import { beginOf } from '../bundle/unit-transfers.ts';
-import { Chart } from './chart.ts';
-import { Times } from './times.ts';
+import { periodStart } from '../bundle/transfer-cursor.ts';
+import { type BundleSurvey, type BundleTransfer, transfersOf } from '../bundle/transfers.ts';
+import { JournalChart } from './chart.ts';
+import { TimeFormatter } from './time-formatter.ts';
 
 /**
  * Yields an audit bundle as an hledger journal: opening balances, a transaction for each posted
@@ -20,11 +20,11 @@ import { Times } from './times.ts';
  */
 export function* journal(
   bundle: Bundle,
-  survey: Survey,
+  survey: BundleSurvey,
   isRunning: boolean,
 ): Generator<string, void, undefined> {
   const writer = new JournalWriter(bundle, isRunning);
-  yield* writer.head();
+  yield* writer.header();
   if (bundle.fromTime > 0n) yield* writer.opening();
   for (const transfer of transfersOf(bundle, survey)) {
     if (transfer.leg.isPosted) yield writer.transaction(transfer);
@@ -34,9 +34,9 @@ export function* journal(
 
 class JournalWriter {
   readonly #bundle: Bundle;
-  readonly #chart: Chart;
+  readonly #chart: JournalChart;
   readonly #notes: BundleNotes;
-  readonly #times = new Times();
+  readonly #times = new TimeFormatter();
   /**
    * The running balance of each account, by journal name. Null if balances are asserted only at the
    * end.
@@ -45,12 +45,12 @@ class JournalWriter {
 
   constructor(bundle: Bundle, isRunning: boolean) {
     this.#bundle = bundle;
-    this.#chart = new Chart(bundle);
+    this.#chart = new JournalChart(bundle);
     this.#notes = new BundleNotes(bundle);
     this.#running = isRunning ? new Map() : null;
   }
 
-  *head(): Generator<string, void, undefined> {
+  *header(): Generator<string, void, undefined> {
     const { cluster, toEpoch, toTime, ledgers } = this.#bundle;
     yield `; Evenkeel cluster ${cluster}, books as sealed in epoch ${toEpoch}, ${this.#times.text(toTime)}
 ; Posted amounts, debits positive. Accounts: LEDGER:CODE:ID
@@ -73,7 +73,7 @@ decimal-mark .
 
   *opening(): Generator<string, void, undefined> {
     const sums = new Map<number, bigint>();
-    yield `\n${this.#times.day(beginOf(this.#bundle))} opening balances\n`;
+    yield `\n${this.#times.day(periodStart(this.#bundle))} opening balances\n`;
     for (const account of accountsOf(this.#bundle)) {
       const { ledger } = account;
       const posted = postedOf(account.opening);
@@ -89,7 +89,7 @@ decimal-mark .
     }
   }
 
-  transaction({ leg, movesDebit, movesCredit }: Transfer): string {
+  transaction({ leg, movesDebit, movesCredit }: BundleTransfer): string {
     const { words, body } = leg;
     const ledger = words[body + TransferWord.ledger]!;
     const code = words[body + TransferWord.codeAndFlags]! & 0xffff;
@@ -98,9 +98,9 @@ decimal-mark .
       moves ? this.#chart.ofId(ledger, words, body + at) : this.#chart.rest(ledger);
     const debit = account(movesDebit, TransferWord.debitAccountId);
     const credit = account(movesCredit, TransferWord.creditAccountId);
-    const head = `${this.#times.day(leg.booked)} (${code}) ${formatId(u128At(words, body))}`;
+    const header = `${this.#times.day(leg.booked)} (${code}) ${formatId(u128At(words, body))}`;
     const note = this.#notes.of(leg);
-    return `\n${head}\n${note === null ? '' : noteComments(note)}${this.#posting(ledger, debit, amount)}${this.#posting(ledger, credit, -amount)}`;
+    return `\n${header}\n${note === null ? '' : noteComments(note)}${this.#posting(ledger, debit, amount)}${this.#posting(ledger, credit, -amount)}`;
   }
 
   *closing(): Generator<string, void, undefined> {

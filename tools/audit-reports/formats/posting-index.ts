@@ -1,11 +1,11 @@
 import Database from 'better-sqlite3';
-import type { Side } from './camt053-xml.ts';
+import type { SideTotal } from './camt053-xml.ts';
 
 /**
  * Points to a debit or credit in an audit bundle: its unit, and its record's index in that unit's
  * file.
  */
-export interface Posting {
+export interface PostingRef {
   readonly unit: number;
   readonly entry: number;
   readonly isCredit: 0 | 1;
@@ -15,7 +15,7 @@ export interface Posting {
  * How a posting relates to a statement. Only an `entry` is listed. `before` and `after` are outside
  * the requested days, and `limit` changes the overdraft limit.
  */
-export type Part = 'before' | 'entry' | 'after' | 'limit';
+export type PostingKind = 'before' | 'entry' | 'after' | 'limit';
 
 /**
  * An index of millions of postings by account, each account's in the order of adding. It is a
@@ -61,9 +61,14 @@ export class PostingIndex {
    * Adds a posting. `account` is the id as 16 little-endian bytes. `minor` is the amount, and must
    * be below 2^63.
    */
-  add(account: Buffer, { unit, entry, isCredit }: Posting, minor: bigint, part: Part): void {
-    this.#insert.run(account, unit, entry, isCredit, minor, part);
-    if (part === 'entry') this.count += 1;
+  add(
+    account: Buffer,
+    { unit, entry, isCredit }: PostingRef,
+    minor: bigint,
+    kind: PostingKind,
+  ): void {
+    this.#insert.run(account, unit, entry, isCredit, minor, kind);
+    if (kind === 'entry') this.count += 1;
   }
 
   /** Builds the index. Call it once, after the last `add` and before the first query. */
@@ -77,17 +82,17 @@ export class PostingIndex {
       COMMIT`);
   }
 
-  of(account: Buffer): IterableIterator<Posting> {
-    return this.#select.iterate(account) as IterableIterator<Posting>;
+  of(account: Buffer): IterableIterator<PostingRef> {
+    return this.#select.iterate(account) as IterableIterator<PostingRef>;
   }
 
   /**
    * Returns a function that gives the count and sum of the account's credits or debits of one kind.
    */
-  sidesOf(account: Buffer): (part: Part, isCredit: 0 | 1) => Side {
-    const rows = this.#sum.all(account) as [Part, bigint, bigint, bigint][];
-    return (part, isCredit) => {
-      const row = rows.find((one) => one[0] === part && Number(one[1]) === isCredit);
+  totalsOf(account: Buffer): (kind: PostingKind, isCredit: 0 | 1) => SideTotal {
+    const rows = this.#sum.all(account) as [PostingKind, bigint, bigint, bigint][];
+    return (kind, isCredit) => {
+      const row = rows.find((one) => one[0] === kind && Number(one[1]) === isCredit);
       return { count: Number(row?.[2] ?? 0), minor: row?.[3] ?? 0n };
     };
   }

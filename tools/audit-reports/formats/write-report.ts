@@ -12,18 +12,18 @@ const CHUNK_LENGTH = 1 << 16;
  * @param pause is awaited after each buffered write, with the number of texts so far
  */
 export async function writeReport(
-  pieces: Iterable<string>,
+  texts: Iterable<string>,
   file: string | undefined,
-  pause: (pieces: number) => Promise<void>,
+  pause: (texts: number) => Promise<void>,
 ): Promise<void> {
   if (file === undefined) {
-    await printing((closed) => inChunks(pieces, (chunk) => printText(chunk, closed), pause));
+    await printing((closed) => inChunks(texts, (chunk) => printText(chunk, closed), pause));
     return;
   }
   const draft = `${file}.part`;
   const handle = await openDraft(file, draft);
   try {
-    await inChunks(pieces, (chunk) => handle.writeFile(chunk), pause);
+    await inChunks(texts, (chunk) => handle.writeFile(chunk), pause);
     await handle.close();
     await rename(draft, file);
   } catch (error) {
@@ -34,14 +34,14 @@ export async function writeReport(
 }
 
 async function inChunks(
-  pieces: Iterable<string>,
+  texts: Iterable<string>,
   write: (chunk: string) => Promise<void>,
-  pause: (pieces: number) => Promise<void>,
+  pause: (texts: number) => Promise<void>,
 ): Promise<void> {
   let chunk = '';
   let count = 0;
-  for (const piece of pieces) {
-    chunk += piece;
+  for (const text of texts) {
+    chunk += text;
     count += 1;
     if (chunk.length < CHUNK_LENGTH) continue;
     await write(chunk);

@@ -7,8 +7,8 @@ import {
   AuditRecordWord,
   RECORD_KIND,
   SALT_BYTES,
-  STATE_WORDS,
-  StateWord,
+  SEALED_ACCOUNT_WORDS,
+  SealedAccountWord,
 } from '../../../ledger/audit-layout.ts';
 import { RowKind, TransferFlag, TransferWord, WORD_BYTES } from '../../../ledger/layout.ts';
 import { writeU64 } from '../../../ledger/words.ts';
@@ -199,7 +199,7 @@ function entryOf(
   const entry = new Uint32Array(SALT_WORDS + AUDIT_RECORD_WORDS).fill(0x5a17, 0, SALT_WORDS);
   const record = entry.subarray(SALT_WORDS);
   record[AuditRecordWord.head] = (RECORD_KIND.transfer << 8) | AUDIT_VERSION;
-  record[AuditRecordWord.leg] = (otherUnit << 16) | leg;
+  record[AuditRecordWord.rowKind] = (otherUnit << 16) | leg;
   writeU64(record, AuditRecordWord.time, booked);
   const body = record.subarray(AuditRecordWord.body);
   writeU128(body, TransferWord.id, id);
@@ -216,12 +216,12 @@ function entryOf(
 }
 
 function packed({ id, ledger, code, otherUnit, balances }: State): Uint32Array {
-  const state = new Uint32Array(STATE_WORDS);
-  writeU128(state, StateWord.id, id);
-  state[StateWord.ledger] = ledger;
-  state[StateWord.codeAndUnit] = (otherUnit << 16) | code;
+  const state = new Uint32Array(SEALED_ACCOUNT_WORDS);
+  writeU128(state, SealedAccountWord.id, id);
+  state[SealedAccountWord.ledger] = ledger;
+  state[SealedAccountWord.codeAndUnit] = (otherUnit << 16) | code;
   balances.forEach((balance, i) => {
-    writeU128(state, StateWord.balances + i * 4, balance);
+    writeU128(state, SealedAccountWord.balances + i * 4, balance);
   });
   return state;
 }

@@ -2,25 +2,25 @@ import { toBase64 } from '../../../ledger/audit/base64.ts';
 import { Frontier } from '../../../ledger/audit/frontier.ts';
 import { Hasher } from '../../../ledger/audit/hasher.ts';
 import { CutFile } from '../../../ledger/backup/cut.ts';
-import { Erasures } from '../../../ledger/backup/notes.ts';
+import { BackupErasures } from '../../../ledger/backup/notes.ts';
 import type { CutAbout } from '../../../server/audit/export/cut-about.ts';
-import type { Store } from '../../../server/system/store/store.ts';
-import { type AskForCut, UNIT_FILE, wholeFiles } from '../add-cut.ts';
-import { type Base, chunksIn, erasing } from '../base.ts';
-import type { Chain } from '../chain.ts';
-import { bytesOf64, type Cut, parseAbout } from '../cut.ts';
-import { cutShort, foreign, noBase } from '../errors.ts';
+import type { FileStore } from '../../../server/system/store/store.ts';
+import { type FetchCut, UNIT_FILE, wholeFiles } from '../add-cut.ts';
+import { type BaseBackup, chunksIn, eraseTexts } from '../base.ts';
+import type { BackupChain } from '../chain.ts';
+import { type BackupCut, fromBase64, parseCutAbout } from '../cut.ts';
+import { decompress } from '../decompress.ts';
+import { backupForeign, cutShort, noBase } from '../errors.ts';
 import type { Recipients } from '../keys.ts';
 import { lastCut } from '../last-cut.ts';
-import { unpack } from '../unpack.ts';
-import { BaseWriter, type Listeners } from './write.ts';
+import { type BaseListeners, BaseWriter } from './write.ts';
 
-export interface CopyOptions extends Listeners {
+export interface CopyBaseOptions extends BaseListeners {
   /**
    * Reaches the cluster that will back up to the new location, to learn of recently erased notes.
    * Undefined if the user named no cluster.
    */
-  readonly ask?: AskForCut | undefined;
+  readonly ask?: FetchCut | undefined;
 }
 
 /**
@@ -30,31 +30,31 @@ export interface CopyOptions extends Listeners {
  * books), and the errors of reading the chain and of `ask`.
  */
 export async function copyBase(
-  chain: Chain,
-  store: Store,
+  chain: BackupChain,
+  store: FileStore,
   recipients: Recipients | undefined,
-  options: CopyOptions,
-): Promise<Base> {
+  options: CopyBaseOptions,
+): Promise<BaseBackup> {
   const { base } = chain;
   const { onProgress, onWarning } = options;
   if (base === null) {
-    const what = `the newest cut in ${chain.place.store.name} has no horizon whose base is there`;
+    const what = `the newest cut in ${chain.backup.store.name} has no horizon whose base is there`;
     throw noBase(what, 'name a base with --from. A cluster that has archived nothing needs none');
   }
   const { before, readers } = await lastCut(store, recipients?.keys ?? []);
   if (before !== null && before.cluster !== '')
-    throw foreign(`${store.name} has cuts already`, 'copy the base to a new place');
+    throw backupForeign(`${store.name} has cuts already`, 'copy the base to a new place');
   const lists = await chain.erasures(onWarning);
   const later = (await hasTexts(base)) ? await laterErasures(base, chain.last, options) : [];
   const writer = new BaseWriter(store, base.cut, recipients);
   await writer.begin();
   let done = 0;
   for (const [i, { size }] of base.cut.about.units.entries()) {
-    const erasures = new Erasures(size, [...lists[i]!, ...(later[i] ?? [])]);
+    const erasures = new BackupErasures(size, [...lists[i]!, ...(later[i] ?? [])]);
     const isGone = (note: Uint32Array): boolean => erasures.cover(note, size - 1);
     let number = 0;
     for await (const file of base.filesOf(i + 1)) {
-      const chunks = chunksIn(file).map((chunk) => erasing(chunk, isGone));
+      const chunks = chunksIn(file).map((chunk) => eraseTexts(chunk, isGone));
       await writer.putChunks(i + 1, ++number, chunks);
       onProgress(done, base.cut.records);
     }
@@ -64,11 +64,11 @@ export async function copyBase(
   return base;
 }
 
-async function hasTexts(base: Base): Promise<boolean> {
+async function hasTexts(base: BaseBackup): Promise<boolean> {
   for (let unit = 1; unit <= base.about.units.length; unit += 1) {
     for await (const file of base.filesOf(unit)) {
       for (const chunk of chunksIn(file))
-        if (erasing(chunk, () => true).rows.length < chunk.rows.length) return true;
+        if (eraseTexts(chunk, () => true).rows.length < chunk.rows.length) return true;
     }
   }
   return false;
@@ -79,9 +79,9 @@ async function hasTexts(base: Base): Promise<boolean> {
  * Without a cluster it warns, and returns none.
  */
 async function laterErasures(
-  base: Base,
-  last: Cut,
-  { ask, onWarning }: CopyOptions,
+  base: BaseBackup,
+  last: BackupCut,
+  { ask, onWarning }: CopyBaseOptions,
 ): Promise<Uint32Array[][]> {
   if (ask === undefined) {
     onWarning(
@@ -103,20 +103,20 @@ async function laterErasures(
  * note erasures.
  */
 async function erasuresAfter(
-  { about }: Cut,
+  { about }: BackupCut,
   clusterId: string,
-  ask: AskForCut,
+  ask: FetchCut,
 ): Promise<Uint32Array[][]> {
   const lists = about.units.map((): Uint32Array[] => []);
-  const pieces = ask({ clusterId, fromEpoch: about.epoch, withSettings: false, willConfirm: true });
-  for await (const { path, bytes } of wholeFiles(pieces)) {
+  const stream = ask({ clusterId, fromEpoch: about.epoch, withSettings: false, willConfirm: true });
+  for await (const { path, bytes } of wholeFiles(stream)) {
     if (path === CutFile.manifest) return lists;
-    if (path === CutFile.about && !continues(parseAbout('the new cut', bytes), about)) {
+    if (path === CutFile.about && !continues(parseCutAbout('the new cut', bytes), about)) {
       const what = `the cluster's books don't continue from the cut of ${about.time}`;
-      throw foreign(what, 'name the cluster that will back up to the new place');
+      throw backupForeign(what, 'name the cluster that will back up to the new place');
     }
     const [, unit, kind] = UNIT_FILE.exec(path) ?? [];
-    if (kind === 'erasures') lists[Number(unit) - 1]?.push(unpack(path, bytes));
+    if (kind === 'erasures') lists[Number(unit) - 1]?.push(decompress(path, bytes));
   }
   throw cutShort('the server ended its list of erasures early', 'copy the base again');
 }
@@ -124,7 +124,7 @@ async function erasuresAfter(
 function continues(next: CutAbout, before: CutAbout): boolean {
   const hasher = new Hasher();
   return next.units.every(({ saltKey, fromSize, frontier }, i) => {
-    const start = new Frontier(hasher, bytesOf64(saltKey), fromSize, frontier.map(bytesOf64));
+    const start = new Frontier(hasher, fromBase64(saltKey), fromSize, frontier.map(fromBase64));
     return toBase64(start.root()) === before.units[i]?.root;
   });
 }

@@ -16,31 +16,31 @@ import {
   covers,
   horizonRefusal,
 } from '../../../server/core/registry/horizon.ts';
+import type { Backup } from '../backup.ts';
 import {
   BASE_FORMAT,
-  Base,
   type BaseAbout,
+  BaseBackup,
   type BasePlan,
-  hashOf,
+  baseFileHash,
   horizonTimeOf,
 } from '../base.ts';
-import { Chain } from '../chain.ts';
-import { bytesOf64, Cut, fingerprintOf } from '../cut.ts';
-import { type CutPoint, isUpTo, type NamedCut } from '../cuts.ts';
+import { BackupChain } from '../chain.ts';
+import { BackupCut, fingerprintOf, fromBase64 } from '../cut.ts';
+import { type CutPoint, isUpTo, type NamedCut } from '../folder-names.ts';
 import type { Recipients } from '../keys.ts';
 import { lastCut } from '../last-cut.ts';
-import type { Place } from '../place.ts';
 import { buildUnits, inWorkFolder } from '../replay/threads.ts';
 import type { BuiltUnit } from '../replay/unit.ts';
-import { BaseWriter, type Listeners } from './write.ts';
+import { type BaseListeners, BaseWriter } from './write.ts';
 
 /**
  * A rule for the transfers (by account and code) that archiving keeps on the servers, without its
  * start time.
  */
-export type Kept = Omit<KeepRule, 'since'>;
+export type NewKeepRule = Omit<KeepRule, 'since'>;
 
-export interface BaseOptions extends Listeners {
+export interface MakeBaseOptions extends BaseListeners {
   /** Selects the increment at which the base backup is made: the last one up to this point. */
   readonly before: CutPoint;
   /** Selects the earlier base backup to build from. With null it is chosen automatically. */
@@ -48,7 +48,7 @@ export interface BaseOptions extends Listeners {
   /**
    * Rules for transfers that archiving must keep, in addition to those of the previous base backup.
    */
-  readonly rules: readonly Kept[];
+  readonly rules: readonly NewKeepRule[];
   /**
    * Whether the ids of archived transfers stay in the id index, instead of being retired (dropped,
    * and their range refused).
@@ -67,13 +67,13 @@ const FILE_BYTES = 8 << 20;
  * Throws `no_cut`, `ids_not_timed`, `too_many_rules`, and the errors of reading and restoring a
  * backup.
  */
-export async function makeBase(place: Place, options: BaseOptions): Promise<Base> {
+export async function makeBase(backup: Backup, options: MakeBaseOptions): Promise<BaseBackup> {
   const { recipients, onProgress } = options;
-  const { readers } = await lastCut(place.store, recipients?.keys ?? []);
-  const { chain, cut, former, rules } = await startOf(place, options);
-  await place.assertAllRead(readers);
-  const plan = await planOf(chain, former, rules, options.keepsIds);
-  const writer = new BaseWriter(place.store, chain.last, recipients);
+  const { readers } = await lastCut(backup.store, recipients?.keys ?? []);
+  const { chain, cut, prior, rules } = await chooseStart(backup, options);
+  await backup.assertRecipients(readers);
+  const plan = await planOf(chain, prior, rules, options.keepsIds);
+  const writer = new BaseWriter(backup.store, chain.last, recipients);
   await writer.begin();
   const erasures = await chain.erasures(options.onWarning);
   return inWorkFolder(async (folder) => {
@@ -88,7 +88,7 @@ export async function makeBase(place: Place, options: BaseOptions): Promise<Base
         for (const chunks of inFiles(reader.chunks())) {
           for (const { table, rows } of chunks)
             counts.set(table, (counts.get(table) ?? 0) + rows.length / SNAPSHOT_ROW_WORDS[table]!);
-          await writer.putChunks(unit, files.push(hashOf(chunks)), chunks);
+          await writer.putChunks(unit, files.push(baseFileHash(chunks)), chunks);
           onProgress(chain.records, chain.records);
         }
       } finally {
@@ -98,7 +98,7 @@ export async function makeBase(place: Place, options: BaseOptions): Promise<Base
       units.push({ state, files });
     }
     const ends = chain.last.about.units.map(({ root }, i) => {
-      return { row: `${built[i]!.row}`, root: bytesOf64(root).toString('hex') };
+      return { row: `${built[i]!.row}`, root: fromBase64(root).toString('hex') };
     });
     const count = (table: number): number => counts.get(table) ?? 0;
     const { accounts, keptTransfers, keptIds } = SnapshotTable;
@@ -111,9 +111,9 @@ export async function makeBase(place: Place, options: BaseOptions): Promise<Base
       units,
     };
     const text = Buffer.from(`${JSON.stringify(about, null, 2)}\n`);
-    const files = place.filesOf(cut);
+    const files = backup.filesOf(cut);
     await writer.finish(files, text, readers);
-    return new Base(files, new Cut(writer.folder, chain.last.texts), text, about);
+    return new BaseBackup(files, new BackupCut(writer.folder, chain.last.texts), text, about);
   });
 }
 
@@ -122,27 +122,33 @@ export async function makeBase(place: Place, options: BaseOptions): Promise<Base
  * previous base. If the cluster has not adopted that base, and it has dropped something that must
  * now be kept, the chain starts where a restore would.
  */
-async function startOf(
-  place: Place,
-  { before, from, rules: asked, keepsIds }: BaseOptions,
-): Promise<{ chain: Chain; cut: NamedCut; former?: ClusterHorizon | undefined; rules: Kept[] }> {
-  const { folders } = place;
+async function chooseStart(
+  backup: Backup,
+  { before, from, rules: requested, keepsIds }: MakeBaseOptions,
+): Promise<{
+  chain: BackupChain;
+  cut: NamedCut;
+  prior?: ClusterHorizon | undefined;
+  rules: NewKeepRule[];
+}> {
+  const { folders } = backup;
   const newest = await folders.newest();
-  const given = [...asked, REMOTE_NOTES];
-  const adopted = (await Cut.read(place.filesOf(newest), newest)).about.registry.horizon;
+  const given = [...requested, REMOTE_NOTES];
+  const adopted = (await BackupCut.read(backup.filesOf(newest), newest)).about.registry.horizon;
   const after = adopted?.epoch ?? 0;
-  const cut = await folders.findOnLine(
+  const cut = await folders.findAncestor(
     newest,
     (one) => !one.isBase && one.epoch > after && isUpTo(one, before),
   );
   const previous =
-    cut && (await folders.findOnLine(cut, ({ isBase, epoch }) => isBase && epoch < cut.epoch));
-  const start = cut && (from === null ? (previous?.epoch ?? 0) : await place.epochOf(from, cut));
+    cut && (await folders.findAncestor(cut, ({ isBase, epoch }) => isBase && epoch < cut.epoch));
+  const start =
+    cut && (from === null ? (previous?.epoch ?? 0) : await backup.startEpoch(from, cut));
   if (cut === undefined || start === undefined || start >= cut.epoch) {
-    const text = `no_cut: ${place.store.name} has no such cut after epoch ${start ?? after}; 'evenkeel backup --list' shows all`;
+    const text = `no_cut: ${backup.store.name} has no such cut after epoch ${start ?? after}; 'evenkeel backup --list' shows all`;
     throw new EvenkeelError('no_cut', text);
   }
-  let chain = await Chain.of(place, cut, { epoch: start }, adopted);
+  let chain = await BackupChain.of(backup, cut, { epoch: start }, adopted);
   const last = chain.base?.horizon;
   const rules = [...(last?.rules ?? []), ...given];
   const fits =
@@ -151,30 +157,30 @@ async function startOf(
       (!keepsIds || last.idsToMs === (adopted?.idsToMs ?? last.idsFromMs)) &&
       horizonRefusal(last, adopted ?? null, last.units.length) === null);
   if (!fits && from === null) {
-    const epoch = Math.min(start, await place.epochOf('horizon', cut, after));
-    chain = await Chain.of(place, cut, { epoch }, adopted);
+    const epoch = Math.min(start, await backup.startEpoch('horizon', cut, after));
+    chain = await BackupChain.of(backup, cut, { epoch }, adopted);
   }
-  return { chain, cut, former: chain.base?.horizon ?? adopted, rules };
+  return { chain, cut, prior: chain.base?.horizon ?? adopted, rules };
 }
 
 async function planOf(
-  chain: Chain,
-  former: ClusterHorizon | undefined,
-  wanted: readonly Kept[],
+  chain: BackupChain,
+  prior: ClusterHorizon | undefined,
+  wanted: readonly NewKeepRule[],
   keepsIds: boolean,
 ): Promise<BasePlan> {
   const { epoch, time } = chain.last.about;
   const ms = Date.parse(time);
-  const rules = [...(former?.rules ?? [])];
+  const rules = [...(prior?.rules ?? [])];
   for (const rule of wanted) {
-    if (!covers(rules, rule)) rules.push({ ...rule, since: former?.time ?? '0' });
+    if (!covers(rules, rule)) rules.push({ ...rule, since: prior?.time ?? '0' });
   }
   if (rules.length > KEEP_RULES_MAX) {
     const text = `too_many_rules: a base keeps at most ${KEEP_RULES_MAX} ranges of codes, and this one would have ${rules.length}; join some`;
     throw new EvenkeelError('too_many_rules', text);
   }
-  const idsFromMs = former?.idsFromMs ?? Math.max(0, (await firstAccountMs(chain, ms)) - DAY_MS);
-  const idsToMs = Math.max(former?.idsToMs ?? idsFromMs, keepsIds ? 0 : ms - DAY_MS);
+  const idsFromMs = prior?.idsFromMs ?? Math.max(0, (await firstAccountMs(chain, ms)) - DAY_MS);
+  const idsToMs = Math.max(prior?.idsToMs ?? idsFromMs, keepsIds ? 0 : ms - DAY_MS);
   return { epoch, time: horizonTimeOf(chain.last), idsFromMs, idsToMs, rules };
 }
 
@@ -182,7 +188,7 @@ async function planOf(
  * Returns the creation time (ms) of the first account in the chain's records, or `latest` if there
  * is none.
  */
-async function firstAccountMs(chain: Chain, latest: number): Promise<number> {
+async function firstAccountMs(chain: BackupChain, latest: number): Promise<number> {
   const firstIn = async (unit: number): Promise<number> => {
     for await (const { records } of chain.blocksOf(unit)) {
       for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS) {

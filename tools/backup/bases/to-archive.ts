@@ -1,11 +1,11 @@
 import { EvenkeelError } from '../../../server/core/error.ts';
 import { tooNearRefusal } from '../../../server/core/registry/horizon.ts';
-import type { Base } from '../base.ts';
-import { Cut } from '../cut.ts';
-import { type CutPoint, isUpTo } from '../cuts.ts';
-import { foreign, noBase } from '../errors.ts';
+import type { Backup } from '../backup.ts';
+import type { BaseBackup } from '../base.ts';
+import { BackupCut } from '../cut.ts';
+import { backupForeign, noBase } from '../errors.ts';
+import { type CutPoint, isUpTo } from '../folder-names.ts';
 import { noCut } from '../folders.ts';
-import type { Place } from '../place.ts';
 
 /**
  * What a cluster reports about its archiving: its id, the minimum age of what it archives, and its
@@ -26,20 +26,20 @@ export interface ArchivingCluster {
  * `no_cut`, and `no_base`, whose message suggests a command with these `flags`.
  */
 export async function baseToArchive(
-  place: Place,
+  backup: Backup,
   point: NonNullable<CutPoint>,
   cluster: ArchivingCluster,
   flags: readonly string[],
-): Promise<Base> {
-  const { store, folders } = place;
+): Promise<BaseBackup> {
+  const { store, folders } = backup;
   const isEpoch = 'epoch' in point;
   const ms = isEpoch ? 0 : Number(point.timeNs / 1_000_000n);
   assertFarEnough(ms, cluster);
   const newest = await folders.newest();
-  const { about } = await Cut.read(place.filesOf(newest), newest);
+  const { about } = await BackupCut.read(backup.filesOf(newest), newest);
   if (about.cluster !== cluster.clusterId) {
     const what = `${store.name} is a backup of cluster ${about.cluster}, and this is ${cluster.clusterId}`;
-    throw foreign(what, "give this cluster's own backup");
+    throw backupForeign(what, "give this cluster's own backup");
   }
   if (isEpoch ? point.epoch > newest.epoch : ms > Date.parse(newest.time)) {
     const text = `${store.name} ends with the cut of ${newest.time}, epoch ${newest.epoch}; run 'evenkeel backup' first, or give an earlier date`;
@@ -51,13 +51,13 @@ export async function baseToArchive(
     throw refused('horizon_goes_back', text);
   }
   // Overlapping runs leave dead-end cuts, which get no base.
-  const cut = await folders.findOnLine(newest, (one) => isUpTo(one, point));
+  const cut = await folders.findAncestor(newest, (one) => isUpTo(one, point));
   if (cut === undefined) throw noCut(store, folders.all[0]);
   const { epoch, time } = cut;
   assertFarEnough(Date.parse(time), cluster);
-  if (await place.hasBaseAt(epoch))
-    return place.baseAt(epoch, [], epoch === cluster.epoch ? cluster.baseHash : undefined);
-  const recipients = (await place.readersOf(newest)).flatMap((key) => ['--recipient', key]);
+  if (await backup.hasBaseAt(epoch))
+    return backup.baseAt(epoch, [], epoch === cluster.epoch ? cluster.baseHash : undefined);
+  const recipients = (await backup.readersOf(newest)).flatMap((key) => ['--recipient', key]);
   const words = [store.name, '--base', '--before', `${epoch}`, ...flags, ...recipients].map(
     (word) => (/^[\w./:@+-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`),
   );

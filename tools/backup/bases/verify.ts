@@ -7,10 +7,10 @@ import {
   SnapshotTable,
 } from '../../../server/core/books/snapshot.ts';
 import type { ClusterHorizon } from '../../../server/core/registry/horizon.ts';
-import { type Base, chunksIn, erasing } from '../base.ts';
-import { Chain } from '../chain.ts';
+import type { Backup } from '../backup.ts';
+import { type BaseBackup, chunksIn, eraseTexts } from '../base.ts';
+import { BackupChain } from '../chain.ts';
 import { baseDiffers, noBase } from '../errors.ts';
-import type { Place } from '../place.ts';
 import { buildUnits, inWorkFolder } from '../replay/threads.ts';
 
 type OnProgress = (done: number, total: number) => void;
@@ -21,15 +21,15 @@ type OnProgress = (done: number, total: number) => void;
  * before it. Returns how many were checked and rebuilt. Throws `base_differs`.
  */
 export async function verifyBases(
-  chain: Chain,
+  chain: BackupChain,
   isDeep: boolean,
   onProgress: OnProgress,
 ): Promise<{ bases: number; remade: number }> {
-  const { place, last } = chain;
+  const { backup, last } = chain;
   const start = chain.base?.epoch ?? 0;
-  const end = await place.folders.choose({ epoch: last.about.epoch });
-  const line = (await Array.fromAsync(place.folders.lineTo(end, start))).reverse();
-  const epochs = new Set(line.filter(({ isBase }) => isBase).map(({ epoch }) => epoch));
+  const end = await backup.folders.choose({ epoch: last.about.epoch });
+  const folders = (await Array.fromAsync(backup.folders.lineage(end, start))).reverse();
+  const epochs = new Set(folders.filter(({ isBase }) => isBase).map(({ epoch }) => epoch));
   let remade = 0;
   for (const epoch of epochs) {
     const base = await chain.baseAt(epoch);
@@ -37,8 +37,8 @@ export async function verifyBases(
     const { from } = base.about;
     const isThere = from === null ? start === 0 : epochs.has(from.epoch);
     if (!isDeep || !isThere) continue;
-    const former = from && (await place.baseAt(from.epoch, [], from.hash));
-    await remake(chain.between(former, base), base, onProgress);
+    const previous = from && (await backup.baseAt(from.epoch, [], from.hash));
+    await remake(chain.between(previous, base), base, onProgress);
     remade += 1;
   }
   return { bases: epochs.size, remade };
@@ -51,24 +51,24 @@ export async function verifyBases(
  * Throws `base_differs`, and the errors of reading a backup.
  */
 export async function verifyToArchive(
-  place: Place,
-  base: Base,
-  present: Pick<ClusterHorizon, 'epoch' | 'baseHash'>,
+  backup: Backup,
+  base: BaseBackup,
+  current: Pick<ClusterHorizon, 'epoch' | 'baseHash'>,
   isDeep: boolean,
   onProgress: OnProgress,
 ): Promise<number> {
-  if (base.epoch <= present.epoch) return 0;
-  const start = { epoch: (await place.hasBaseAt(present.epoch)) ? present.epoch : 0 };
-  const chain = await Chain.of(
-    place,
-    await place.folders.choose({ epoch: base.epoch }),
+  if (base.epoch <= current.epoch) return 0;
+  const start = { epoch: (await backup.hasBaseAt(current.epoch)) ? current.epoch : 0 };
+  const chain = await BackupChain.of(
+    backup,
+    await backup.folders.choose({ epoch: base.epoch }),
     start,
-    present,
+    current,
   );
-  await place.baseAt(base.epoch, [chain.last], base.horizon.baseHash);
+  await backup.baseAt(base.epoch, [chain.last], base.horizon.baseHash);
   // The base's cut has the same roots as the chain's last cut, which the policy covers.
   await base.cut.verify(null);
-  await base.cut.verifyManifest(base.cut.texts.policy, place.policy);
+  await base.cut.verifyManifest(base.cut.texts.policy, backup.policy);
   await chain.verify(onProgress);
   await checkBase(chain, base, onProgress);
   if (isDeep) await remake(chain, base, onProgress);
@@ -79,8 +79,8 @@ export async function verifyToArchive(
  * Verifies the chain's base backup, and returns the older folders, oldest first. They can be
  * deleted, because nothing from that base on needs them.
  */
-export async function foldersBefore(chain: Chain, onProgress: OnProgress): Promise<string[]> {
-  const { base, place, last } = chain;
+export async function foldersBefore(chain: BackupChain, onProgress: OnProgress): Promise<string[]> {
+  const { base, backup, last } = chain;
   if (base === null) return [];
   const horizon = last.about.registry.horizon?.epoch;
   if (horizon !== undefined && horizon < base.epoch) {
@@ -88,13 +88,17 @@ export async function foldersBefore(chain: Chain, onProgress: OnProgress): Promi
     throw noBase(what, `give ${horizon}, or archive up to this base and back up first`);
   }
   await checkBase(chain, base, onProgress);
-  const older = place.folders.all.filter(
+  const older = backup.folders.all.filter(
     ({ epoch, isBase }) => epoch + Number(isBase) <= base.epoch,
   );
   return older.map(({ folder }) => folder);
 }
 
-async function checkBase(chain: Chain, base: Base, onProgress: OnProgress): Promise<void> {
+async function checkBase(
+  chain: BackupChain,
+  base: BaseBackup,
+  onProgress: OnProgress,
+): Promise<void> {
   await inWorkFolder((folder) =>
     buildUnits(chain.between(base, base), { folder, onProgress }, () => null),
   );
@@ -102,12 +106,15 @@ async function checkBase(chain: Chain, base: Base, onProgress: OnProgress): Prom
   await chain.settings(base.cut);
 }
 
-async function remake(chain: Chain, base: Base, onProgress: OnProgress): Promise<void> {
+async function remake(chain: BackupChain, base: BaseBackup, onProgress: OnProgress): Promise<void> {
   await inWorkFolder(async (folder) => {
     const built = await buildUnits(chain, { folder, onProgress }, () => ({ plan: base.horizon }));
     for (const { unit, file } of built) {
       const reader = new SnapshotReader(file, null, null);
-      const [made, stored] = [new Digest(reader.offer.state), new Digest(base.stateOf(unit))];
+      const [made, stored] = [
+        new SnapshotDigest(reader.offer.state),
+        new SnapshotDigest(base.stateOf(unit)),
+      ];
       try {
         made.add(reader.chunks());
       } finally {
@@ -124,7 +131,7 @@ async function remake(chain: Chain, base: Base, onProgress: OnProgress): Promise
  * Hashes a snapshot of a unit's books so that two can be compared. Chunk sizes, the order of ids
  * and the texts of transfer notes don't affect the result.
  */
-class Digest {
+class SnapshotDigest {
   readonly #state: string;
   readonly #tables = new Map<number, Hash>();
   #ids = 0n;
@@ -142,7 +149,7 @@ class Digest {
       if (table === SnapshotTable.keptIds) this.#addIds(rows);
       else if (rows.length > 0) {
         const sum = this.#tables.get(table) ?? createHash('sha256');
-        this.#tables.set(table, sum.update(erasing({ table, rows }, () => true).rows));
+        this.#tables.set(table, sum.update(eraseTexts({ table, rows }, () => true).rows));
       }
     }
   }

@@ -1,11 +1,11 @@
 import { zstdCompressSync } from 'node:zlib';
 import { CutFile } from '../../../ledger/backup/cut.ts';
 import type { BooksChunk } from '../../../server/core/books/snapshot.ts';
-import type { Files, Store } from '../../../server/system/store/store.ts';
+import type { FileStore, StoreReader } from '../../../server/system/store/store.ts';
 import { chunksFile, encodeChunks } from '../base.ts';
-import type { Cut } from '../cut.ts';
-import { ENCRYPTED_ENDING, encodeIndex, INDEX_FILE } from '../cut-index.ts';
-import { BASE_FILE, newFolderOf } from '../cuts.ts';
+import type { BackupCut } from '../cut.ts';
+import { ENCRYPTED_SUFFIX, encodeIndex, INDEX_FILE } from '../cut-index.ts';
+import { BASE_FILE, newFolderOf } from '../folder-names.ts';
 import type { Recipients } from '../keys.ts';
 
 /**
@@ -13,12 +13,12 @@ import type { Recipients } from '../keys.ts';
  */
 export class BaseWriter {
   readonly folder: string;
-  readonly #store: Store;
-  readonly #cut: Cut;
+  readonly #store: FileStore;
+  readonly #cut: BackupCut;
   readonly #recipients: Recipients | undefined;
   readonly #paths: string[] = [];
 
-  constructor(store: Store, cut: Cut, recipients: Recipients | undefined) {
+  constructor(store: FileStore, cut: BackupCut, recipients: Recipients | undefined) {
     this.folder = newFolderOf(cut.about, recipients !== undefined, true);
     this.#store = store;
     this.#cut = cut;
@@ -41,7 +41,11 @@ export class BaseWriter {
    * Copies the increment's metadata files from `files`, and writes base.json and, if encrypted, the
    * index. `readers` are the public keys that can decrypt the whole backup.
    */
-  async finish(files: Files, manifest: Uint8Array, readers: readonly string[]): Promise<void> {
+  async finish(
+    files: StoreReader,
+    manifest: Uint8Array,
+    readers: readonly string[],
+  ): Promise<void> {
     const cut = this.#cut;
     for (const path of cut.files.keys()) {
       if (!/-\d+\.zst$/.test(path)) await this.#put(path, await cut.get(files, path));
@@ -53,13 +57,13 @@ export class BaseWriter {
 
   async #put(path: string, bytes: Uint8Array): Promise<void> {
     this.#paths.push(path);
-    const ending = this.#recipients === undefined ? '' : ENCRYPTED_ENDING;
+    const suffix = this.#recipients === undefined ? '' : ENCRYPTED_SUFFIX;
     const content = (await this.#recipients?.encrypt(bytes)) ?? bytes;
-    await this.#store.put(`${this.folder}/${path}${ending}`, content);
+    await this.#store.put(`${this.folder}/${path}${suffix}`, content);
   }
 }
 
-export interface Listeners {
+export interface BaseListeners {
   /** Progress callback. It may throw to cancel the work. */
   readonly onProgress: (done: number, total: number) => void;
   readonly onWarning: (text: string) => void;

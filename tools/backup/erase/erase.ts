@@ -3,11 +3,11 @@ import { withoutTexts } from '../../../ledger/backup/notes.ts';
 import { isErased, NoteForm, NoteWord } from '../../../ledger/note.ts';
 import { toBigInt } from '../../../ledger/u128.ts';
 import type { SharedStore } from '../../../server/system/store/store.ts';
-import { decodeChunks, encodeChunks, erasing } from '../base.ts';
+import { decodeChunks, encodeChunks, eraseTexts } from '../base.ts';
 import type { Recipients } from '../keys.ts';
-import { encodeRewritten } from '../rewritten.ts';
-import { idTest } from './copies.ts';
-import { filesIn, type Scope } from './files.ts';
+import { encodeRewritten } from '../rewritten-notes.ts';
+import { type EraseScope, scanFiles } from './files.ts';
+import { idTest } from './note-copies.ts';
 
 /**
  * Matches the temporary files that a killed writer may have left, which can contain texts of
@@ -24,7 +24,7 @@ const DRAFT = /\/(notes|books)-[^/]*\.tmp$/;
  * of reading a backup.
  */
 export async function eraseInBackup(
-  scope: Scope,
+  scope: EraseScope,
   store: SharedStore,
   recipients: Recipients | undefined,
   ids: readonly bigint[],
@@ -41,16 +41,16 @@ export async function eraseInBackup(
     erased.push(toBigInt(note, NoteWord.id));
     return true;
   };
-  for await (const { named, storedPath, words } of filesIn(scope, 'notes')) {
+  for await (const { named, storedPath, words } of scanFiles(scope, 'notes')) {
     const before = erased.length;
     const left = named.isBase
-      ? encodeChunks(decodeChunks(words).map((chunk) => erasing(chunk, isGone)))
+      ? encodeChunks(decodeChunks(words).map((chunk) => eraseTexts(chunk, isGone)))
       : withoutTexts(words, isGone, NoteForm.archived);
     if (erased.length === before) continue;
     const bytes = left instanceof Uint32Array ? encodeRewritten(left) : zstdCompressSync(left);
     await store.put(storedPath, named.isEncrypted ? await recipients!.encrypt(bytes) : bytes);
   }
-  for (const { folder } of scope.place.folders.all)
+  for (const { folder } of scope.backup.folders.all)
     for (const path of await store.list(folder)) if (DRAFT.test(path)) await store.remove(path);
   return new Set(erased);
 }

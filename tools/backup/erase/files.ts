@@ -1,13 +1,13 @@
-import { Cut, getFile } from '../cut.ts';
-import { ENCRYPTED_ENDING } from '../cut-index.ts';
-import type { NamedCut } from '../cuts.ts';
-import { foreign } from '../errors.ts';
-import type { Place } from '../place.ts';
-import { unpack } from '../unpack.ts';
+import type { Backup } from '../backup.ts';
+import { BackupCut, getFile } from '../cut.ts';
+import { ENCRYPTED_SUFFIX } from '../cut-index.ts';
+import { decompress } from '../decompress.ts';
+import { backupForeign } from '../errors.ts';
+import type { NamedCut } from '../folder-names.ts';
 
 /** The backup, clusters and ledgers in which transfer notes may be erased. */
-export interface Scope {
-  readonly place: Place;
+export interface EraseScope {
+  readonly backup: Backup;
   /**
    * The clusters that the backup's increments may belong to. Any other is refused, because it may
    * have used the same transfer ids.
@@ -23,19 +23,19 @@ export interface Scope {
  * It visits all folders, because interrupted and overlapping runs leave texts of notes too. Throws
  * `backup_foreign`, and the errors of reading a backup.
  */
-export async function* filesIn(
-  { place, clusterIds, onFolder }: Scope,
+export async function* scanFiles(
+  { backup, clusterIds, onFolder }: EraseScope,
   kind: 'block' | 'notes',
 ): AsyncGenerator<{ named: NamedCut; storedPath: string; words: Uint32Array }> {
-  const { store, folders } = place;
-  const wanted = new RegExp(`/(unit-\\d+/(?:${kind}|books)-\\d+\\.zst)(?:\\${ENCRYPTED_ENDING})?$`);
+  const { store, folders } = backup;
+  const wanted = new RegExp(`/(unit-\\d+/(?:${kind}|books)-\\d+\\.zst)(?:\\${ENCRYPTED_SUFFIX})?$`);
   for (const [i, named] of folders.all.entries()) {
     onFolder(i, folders.all.length);
-    const files = place.filesOf(named);
-    const cut = (await folders.isFinished(named)) ? await Cut.read(files, named) : null;
+    const files = backup.filesOf(named);
+    const cut = (await folders.isFinished(named)) ? await BackupCut.read(files, named) : null;
     if (cut !== null && !clusterIds.includes(cut.about.cluster)) {
       const todo = `if this cluster was restored or promoted from it, give --former-cluster ${cut.about.cluster}`;
-      throw foreign(`${named.folder} is of another cluster`, todo);
+      throw backupForeign(`${named.folder} is of another cluster`, todo);
     }
     for (const storedPath of await store.list(named.folder)) {
       const [, path] = wanted.exec(storedPath) ?? [];
@@ -43,7 +43,7 @@ export async function* filesIn(
       const bytes = cut?.files.has(path)
         ? await cut.get(files, path)
         : await getFile(files, `${named.folder}/${path}`);
-      yield { named, storedPath, words: unpack(storedPath, bytes) };
+      yield { named, storedPath, words: decompress(storedPath, bytes) };
     }
   }
 }

@@ -1,17 +1,18 @@
 // Detects backup runs that race with an erasure: a run that read a note's text before the erasure
 // may store it afterwards.
-import type { NamedCut } from '../cuts.ts';
-import type { Place } from '../place.ts';
+
+import type { Backup } from '../backup.ts';
+import type { NamedCut } from '../folder-names.ts';
 
 /**
  * Returns a backup folder that a run may still be writing, if any: an unfinished base backup, or
  * the newest increment if no run has finished it.
  */
-export async function unfinishedRun(place: Place): Promise<string | undefined> {
-  const { folders } = place;
+export async function unfinishedRun(backup: Backup): Promise<string | undefined> {
+  const { folders } = backup;
   const cuts = folders.all.filter(({ isBase }) => !isBase);
   const newestCuts = cuts.filter(({ epoch }) => epoch === cuts.at(-1)!.epoch);
-  for (const runs of [newestCuts, ...basesOf(place).map((base) => [base])]) {
+  for (const runs of [newestCuts, ...basesOf(backup).map((base) => [base])]) {
     const finished = await Promise.all(runs.map((one) => folders.isFinished(one)));
     if (runs.length > 0 && !finished.includes(true)) return runs[0]!.folder;
   }
@@ -22,11 +23,11 @@ export async function unfinishedRun(place: Place): Promise<string | undefined> {
  * Returns the folder of a base backup that was started between two listings, if any. It may contain
  * just-erased note texts, because it copies them from the backup and not from the cluster.
  */
-export function baseSince(before: Place, after: Place): string | undefined {
+export function baseSince(before: Backup, after: Backup): string | undefined {
   const known = new Set(basesOf(before).map(({ folder }) => folder));
   return basesOf(after).find(({ folder }) => !known.has(folder))?.folder;
 }
 
-function basesOf({ folders }: Place): NamedCut[] {
+function basesOf({ folders }: Backup): NamedCut[] {
   return folders.all.filter(({ isBase }) => isBase);
 }

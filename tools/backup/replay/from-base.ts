@@ -1,4 +1,4 @@
-import { imageOf, PartKind } from '../../../ledger/audit/base.ts';
+import { BasePartKind, baseImageOf } from '../../../ledger/audit/base.ts';
 import { toBase64 } from '../../../ledger/audit/base64.ts';
 import { Frontier } from '../../../ledger/audit/frontier.ts';
 import { type HashStore, TILE_HASHES } from '../../../ledger/audit/hash-store.ts';
@@ -14,7 +14,7 @@ import type { CheckedFile } from '../../../server/books/file/checked-file.ts';
 import { RowReader } from '../../../server/books/read/row-reader.ts';
 import type { BooksState } from '../../../server/core/books/snapshot.ts';
 import { u64At } from '../../../server/core/words.ts';
-import { bytesOf64 } from '../cut.ts';
+import { fromBase64 } from '../cut.ts';
 
 /**
  * One unit's metadata in a base backup. `end` has the signed size and Merkle root of its audit log,
@@ -39,12 +39,12 @@ export function checkSeal(file: CheckedFile, hasher: Hasher, { end, horizon }: U
   const hashes: HashStore = {
     write: () => {},
     read(level, index, count) {
-      const tile = stored.read(PartKind.tile + level, 0, Math.floor(index / TILE_HASHES))!;
+      const tile = stored.read(BasePartKind.tile + level, 0, Math.floor(index / TILE_HASHES))!;
       const from = (index % TILE_HASHES) * HASH_BYTES;
       return bytesOf(tile).subarray(from, from + count * HASH_BYTES);
     },
   };
-  const [image, saltKey] = [imageOf(stored), bytesOf64(end.saltKey)];
+  const [image, saltKey] = [baseImageOf(stored), fromBase64(end.saltKey)];
   const { size } = new AuditLog({ saltKey, hashes, hasher }, image);
   const frontier = new Frontier(hasher, saltKey, image.leaf, frontierAt(hashes, image.leaf));
   frontier.add(image.record);

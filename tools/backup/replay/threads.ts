@@ -7,10 +7,10 @@ import { RESTORE_WORKER } from '../../../package/files.ts';
 import { booksFile, lockToWrite } from '../../../server/books/file/connection.ts';
 import { EvenkeelError } from '../../../server/core/error.ts';
 import { horizonOfUnit } from '../../../server/core/registry/horizon.ts';
-import type { Chain } from '../chain.ts';
+import type { BackupChain } from '../chain.ts';
 import { restoreFailed } from '../errors.ts';
 import type { BuiltUnit, UnitPart, UnitTask } from './unit.ts';
-import type { FromBuild, ToBuild } from './worker.ts';
+import type { BuildRequest, BuildResponse } from './worker.ts';
 
 export interface BuildOptions {
   /** The folder in which the units' SQLite books are created. */
@@ -34,7 +34,7 @@ const WORK_PREFIX = 'evenkeel-base-';
  * `restore_failed`, and the errors of reading a backup.
  */
 export async function buildUnits(
-  chain: Chain,
+  chain: BackupChain,
   { folder, clusterId = chain.last.about.cluster, erasures, onProgress }: BuildOptions,
   goalOf: (unit: number) => UnitTask['goal'],
 ): Promise<BuiltUnit[]> {
@@ -60,18 +60,18 @@ export async function buildUnits(
     yield* chain.partsOf(unit);
   }
   const work = async (thread: BuildThread): Promise<void> => {
-    const add = async (unit: number, part: ToBuild): Promise<void> => {
-      const records = (await thread.ask(unit, part)) as number;
+    const add = async (unit: number, part: BuildRequest): Promise<void> => {
+      const records = (await thread.request(unit, part)) as number;
       done += records;
     };
     for (let unit = units.shift(); unit !== undefined; unit = units.shift()) {
       const parts = partsOf(unit);
-      for (let part: ToBuild | undefined = taskOf(unit); part !== undefined; ) {
+      for (let part: BuildRequest | undefined = taskOf(unit); part !== undefined; ) {
         const [next] = await Promise.all([parts.next(), add(unit, part)]);
         part = next.value as UnitPart | undefined;
       }
       onProgress(done, records);
-      built[unit - 1] = (await thread.ask(unit, null)) as BuiltUnit;
+      built[unit - 1] = (await thread.request(unit, null)) as BuiltUnit;
     }
   };
   const length = Math.min(units.length, availableParallelism());
@@ -91,16 +91,16 @@ export async function buildUnits(
 class BuildThread {
   readonly #stop = new Int32Array(new SharedArrayBuffer(4));
   readonly #worker = new Worker(RESTORE_WORKER, { workerData: this.#stop });
-  #answered: Promise<[FromBuild]> | null = null;
+  #response: Promise<[BuildResponse]> | null = null;
 
-  async ask(unit: number, message: ToBuild): Promise<number | BuiltUnit> {
+  async request(unit: number, message: BuildRequest): Promise<number | BuiltUnit> {
     const failed = (error: unknown) => restoreFailed(`no books of unit ${unit} were made`, error);
     if (this.#stop[0] !== 0) throw failed(new Error('the work has ended'));
     this.#worker.postMessage(message);
-    this.#answered = once(this.#worker, 'message') as Promise<[FromBuild]>;
-    const [answer] = await this.#answered.catch((error: unknown) => Promise.reject(failed(error)));
-    if ('result' in answer) return answer.result;
-    throw answer.code === null ? failed(answer) : new EvenkeelError(answer.code, answer.message);
+    this.#response = once(this.#worker, 'message') as Promise<[BuildResponse]>;
+    const [reply] = await this.#response.catch((error: unknown) => Promise.reject(failed(error)));
+    if ('result' in reply) return reply.result;
+    throw reply.code === null ? failed(reply) : new EvenkeelError(reply.code, reply.message);
   }
 
   /**
@@ -109,7 +109,7 @@ class BuildThread {
    */
   async close(): Promise<void> {
     Atomics.store(this.#stop, 0, 1);
-    await this.#answered?.catch(() => {});
+    await this.#response?.catch(() => {});
     await this.#worker.terminate();
   }
 }

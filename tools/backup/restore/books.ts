@@ -1,10 +1,10 @@
 import { encodeMembership } from '../../../consensus/membership.ts';
 import type { Membership } from '../../../consensus/types.ts';
 import { crossingsForBooks } from '../../../ledger/backup/crossings.ts';
-import type { Chain } from '../chain.ts';
+import type { BackupChain } from '../chain.ts';
 import { buildUnits } from '../replay/threads.ts';
 
-export interface BooksOptions {
+export interface RestoreOptions {
   /** The folder in which the units' SQLite books are created. */
   readonly folder: string;
   readonly clusterId: string;
@@ -28,7 +28,10 @@ export interface RestoredBooks {
  * `evenkeel verify-books` does. Throws `restore_failed` and the errors of reading a backup; the
  * files are then unusable.
  */
-export async function restoreBooks(chain: Chain, options: BooksOptions): Promise<RestoredBooks[]> {
+export async function restoreBooks(
+  chain: BackupChain,
+  options: RestoreOptions,
+): Promise<RestoredBooks[]> {
   const crossings = crossingsForBooks(await chain.crossings());
   const erasures = await chain.erasures(options.onWarning);
   const membership = encodeMembership(options.membership);

@@ -16,7 +16,7 @@ import type { RestoredBooks } from './books.ts';
 const POLL_MS = 5;
 
 /** The initial state of a restored cluster, identical on all its servers. */
-export interface Beginning {
+export interface RestoredState {
   readonly books: readonly RestoredBooks[];
   readonly membership: Membership;
   readonly registry: readonly RegistryEntry[];
@@ -29,21 +29,21 @@ export interface Beginning {
 export async function writeDataFolder(
   path: string,
   config: ServerConfig,
-  beginning: Beginning,
+  state: RestoredState,
 ): Promise<void> {
   const { clusterId, server, zone, limits } = config;
   const identity = { clusterId, server, zone, formatVersion: LOG_FORMAT_VERSION };
   const founders = config.servers.map(({ id }) => id);
   const folder = openDataFolder(path, identity, founders);
   try {
-    copyBooks(join(path, 'books'), beginning.books);
+    copyBooks(join(path, 'books'), state.books);
     const disk = new NodeDisk(join(path, 'log'));
     try {
       const { segmentBytes, logCacheBytes: cacheBytes } = limits;
       const log = Log.open(disk, identity, { segmentBytes, cacheBytes });
-      const { registry, books, membership } = beginning;
-      const marks = books.map(({ index }) => ({ index, term: RESTORED_TERM, membership }));
-      beginLog(log, registry, marks);
+      const { registry, books, membership } = state;
+      const snapshots = books.map(({ index }) => ({ index, term: RESTORED_TERM, membership }));
+      beginLog(log, registry, snapshots);
       await new Promise<void>((resolve, reject) =>
         log.flush((error) => (error === null ? resolve() : reject(error))),
       );

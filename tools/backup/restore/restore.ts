@@ -8,11 +8,11 @@ import { EvenkeelError } from '../../../server/core/error.ts';
 import type { Survives } from '../../../server/core/topology.ts';
 import { checkConfig } from '../../../server/system/config/config.ts';
 import type { ConfigInput } from '../../../server/system/config/schema.ts';
+import { writeAtomicText } from '../../../server/system/files/atomic-file.ts';
 import { assertNotRestoring, RESTORING_FOLDER } from '../../../server/system/files/restoring.ts';
 import { syncPath } from '../../../server/system/files/sync-path.ts';
-import { writeWholeText } from '../../../server/system/files/whole-file.ts';
-import type { Chain } from '../chain.ts';
-import { bytesOf64 } from '../cut.ts';
+import type { BackupChain } from '../chain.ts';
+import { fromBase64 } from '../cut.ts';
 import { restoreFailed } from '../errors.ts';
 import { type RestoredBooks, restoreBooks } from './books.ts';
 import { writeDataFolder } from './data-folder.ts';
@@ -26,7 +26,7 @@ export const FORMER_CHECKPOINT = 'former-checkpoint';
 const OWNER_ONLY = 0o700;
 
 /** The new cluster that a restore creates. Its server ids run from 1 to `servers`. */
-export interface Founding {
+export interface NewCluster {
   readonly clusterId: string;
   readonly servers: number;
   /** The failure that a commit must survive: that of a zone (the default) or of a city. */
@@ -64,9 +64,9 @@ function namesIn(folder: string): string[] {
  * `folder_in_use`, `restore_failed`, and the errors of reading a backup.
  */
 export async function restore(
-  chain: Chain,
+  chain: BackupChain,
   folder: string,
-  founding: Founding,
+  cluster: NewCluster,
   onProgress: (done: number, total: number) => void,
 ): Promise<string[]> {
   assertUnused(folder);
@@ -80,9 +80,9 @@ export async function restore(
     // up.
     mkdirSync(work, { mode: OWNER_ONLY });
     ours.push(work);
-    const { clusterId, survives = 'zone' } = founding;
+    const { clusterId, survives = 'zone' } = cluster;
     const { about, texts } = chain.last;
-    const voters = votersOnly(Array.from({ length: founding.servers }, (_, i) => i + 1));
+    const voters = votersOnly(Array.from({ length: cluster.servers }, (_, i) => i + 1));
     // The two-city commit rule applies from the first commit, even if only one city is started.
     const membership = survives === 'city' ? { ...voters, inTwoCities: true as const } : voters;
     const books = await restoreBooks(chain, {
@@ -94,7 +94,7 @@ export async function restore(
     });
     // Check again: building the books may have taken hours.
     assertEmpty(folder);
-    const servers = await founding
+    const servers = await cluster
       .write(secretOf(about, books))
       .finally(() => ours.push(...namesIn(folder).map((name) => join(folder, name))));
     for (const { config: input, dataFolder } of servers) {
@@ -106,7 +106,7 @@ export async function restore(
       await writeDataFolder(dataFolder, config, { books, membership, registry });
     }
     ours.push(join(folder, FORMER_CHECKPOINT));
-    writeWholeText(folder, FORMER_CHECKPOINT, Buffer.from(texts.checkpoint).toString());
+    writeAtomicText(folder, FORMER_CHECKPOINT, Buffer.from(texts.checkpoint).toString());
     rmSync(work, { recursive: true });
     syncPath(folder);
     return warnings;
@@ -114,7 +114,7 @@ export async function restore(
     // In reverse, so that the work folder, which marks an unfinished restore, is removed last.
     for (const path of ours.reverse()) rmSync(path, { recursive: true, force: true });
     for (const made of madeFolders.reverse()) if (readdirSync(made).length === 0) rmdirSync(made);
-    throw isOfDisk(error) ? restoreFailed(`${folder} can't be written`, error) : error;
+    throw isDiskError(error) ? restoreFailed(`${folder} can't be written`, error) : error;
   }
 }
 
@@ -126,7 +126,7 @@ function makeFolder(folder: string, made: string[]): void {
   made.push(folder);
 }
 
-function isOfDisk(error: unknown): boolean {
+function isDiskError(error: unknown): boolean {
   return /^(E[A-Z]+|SQLITE_\w+|disk_failed|log_failed)$/.test(
     `${(error as { code?: string }).code}`,
   );
@@ -139,7 +139,7 @@ function isOfDisk(error: unknown): boolean {
  */
 function secretOf({ units }: CutAbout, books: readonly RestoredBooks[]): string {
   const generations = 1 + Math.max(...books.map(({ keyGeneration }) => keyGeneration));
-  const salts = units.map(({ saltKey }, i) => saltLine(i + 1, bytesOf64(saltKey)));
+  const salts = units.map(({ saltKey }, i) => saltLine(i + 1, fromBase64(saltKey)));
   const lines = Array.from({ length: generations }, () => `${randomBytes(32).toString('hex')}\n`);
   return [...salts, ...lines].join('');
 }

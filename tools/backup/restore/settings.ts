@@ -2,11 +2,11 @@ import { movedConsole } from '../../../server/api/console/addresses.ts';
 import type { CutAbout } from '../../../server/audit/export/cut-about.ts';
 import type { CutSettings } from '../../../server/audit/export/cut-settings.ts';
 import type { Survives } from '../../../server/core/topology.ts';
-import { checkConfig, put } from '../../../server/system/config/config.ts';
+import { checkConfig, setPath } from '../../../server/system/config/config.ts';
 import type { ConfigInput } from '../../../server/system/config/schema.ts';
 
 /** A setting of the backed-up cluster that a restore could not carry over. */
-export interface Dropped {
+export interface DroppedSetting {
   /**
    * The setting's name in the configuration, or a keyword such as `survive` (listed in
    * docs/reference/backups.md). Scripts rely on it.
@@ -16,10 +16,10 @@ export interface Dropped {
   readonly text: string;
 }
 
-export interface Carried {
+export interface CarriedSettings {
   readonly configs: readonly ConfigInput[];
   readonly survives: Survives;
-  readonly dropped: readonly Dropped[];
+  readonly dropped: readonly DroppedSetting[];
 }
 
 type Setting = readonly [path: string, value: unknown];
@@ -31,7 +31,7 @@ const PORTS = ['consoleListen', 'httpListen'] as const;
 const isPort = (path: string): boolean => PORTS.some((port) => port === path);
 
 const ADMINISTRATORS = 'access.administrators';
-const UNRECORDED: Dropped = {
+const UNRECORDED: DroppedSetting = {
   what: 'settings',
   text: "this cut was made by a release that kept none: set 'survive', the number of replicas, leader weights, limits of units, the configured administrators, the console, tokens and any tuning again",
 };
@@ -59,13 +59,13 @@ export function carrySettings(
   settings: CutSettings | null,
   registry: CutAbout['registry'],
   keepsAdministrators: boolean,
-): Carried {
+): CarriedSettings {
   if (settings === null) {
     const dropped = [UNRECORDED, ...lostSecondPerson(given[0]!, registry)];
     return { configs: given, survives: 'zone', dropped };
   }
   let configs = given;
-  const dropped: Dropped[] = [];
+  const dropped: DroppedSetting[] = [];
   for (const [what, group] of groupsOf(settings, given[0]!)) {
     const isReplaced =
       what === ADMINISTRATORS
@@ -81,7 +81,7 @@ export function carrySettings(
       dropped.push({ what, text: `it had ${values.join(', ')}; ${outcome}` });
     } else {
       configs = outcome;
-      dropped.push(...filesOf(group));
+      dropped.push(...missingFiles(group));
     }
   }
   const { survives, dropped: layout } = carryLayout(configs[0]!, settings);
@@ -97,7 +97,7 @@ export function carryToLocal(
   zones: readonly { name: string; city: string; leaderWeight: number }[],
   settings: CutSettings | null,
   { fourEyes }: CutAbout['registry'],
-): Omit<Carried, 'configs'> {
+): Omit<CarriedSettings, 'configs'> {
   const text = `no rights are in force under 'up'${fourEyes ? ', and no four eyes' : ''}: restore with --server to keep them`;
   const rights = fourEyes || settings?.rightsInForce === true ? [{ what: 'rights', text }] : [];
   if (settings === null) return { survives: 'zone', dropped: [UNRECORDED, ...rights] };
@@ -124,12 +124,12 @@ function groupsOf(settings: CutSettings, given: ConfigInput): [string, Setting[]
   }
   for (const port of PORTS) if (given[port] !== undefined) groups.delete(port);
   if (settings.copies !== (given.copies ?? 3)) groups.set('copies', [['copies', settings.copies]]);
-  const lacking = administratorsOf(settings).filter(
+  const missing = administratorsOf(settings).filter(
     (name) => !given.access!.administrators!.includes(name),
   );
   return [
     ...groups,
-    ...lacking.map((name): [string, Setting[]] => [ADMINISTRATORS, [[ADMINISTRATORS, name]]]),
+    ...missing.map((name): [string, Setting[]] => [ADMINISTRATORS, [[ADMINISTRATORS, name]]]),
   ];
 }
 
@@ -150,7 +150,7 @@ function carryGroup(
     return configs.map((config) => {
       const next = structuredClone(config);
       for (const [path, value] of group)
-        put(next, path.split('.'), valueFor(config, path, value, settings));
+        setPath(next, path.split('.'), valueFor(config, path, value, settings));
       checkConfig(next, what);
       return next;
     });
@@ -167,15 +167,15 @@ function valueFor(
 ): unknown {
   if (path === ADMINISTRATORS) return [...config.access!.administrators!, value];
   if (!isPort(path)) return value;
-  const own = config.servers.find(({ id }) => id === config.server)!;
-  return movedConsole(String(value), address, own.address);
+  const self = config.servers.find(({ id }) => id === config.server)!;
+  return movedConsole(String(value), address, self.address);
 }
 
 /**
  * Returns a warning for each restored setting that names a file, because the backup does not
  * contain the file.
  */
-function filesOf(group: readonly Setting[]): Dropped[] {
+function missingFiles(group: readonly Setting[]): DroppedSetting[] {
   const within = ([path, value]: Setting): Setting[] =>
     typeof value === 'object' && value !== null
       ? Object.entries(value).flatMap(([name, inner]) => within([`${path}.${name}`, inner]))
@@ -192,8 +192,8 @@ function filesOf(group: readonly Setting[]): Dropped[] {
 function carryLayout(
   { zones = [], servers }: Partial<Pick<ConfigInput, 'zones' | 'servers'>>,
   settings: CutSettings,
-): Omit<Carried, 'configs'> {
-  const dropped: Dropped[] = [];
+): Omit<CarriedSettings, 'configs'> {
+  const dropped: DroppedSetting[] = [];
   const survives = new Set(zones.map(({ city }) => city)).size > 1 ? settings.survives : 'zone';
   if (survives !== settings.survives) {
     const text =
@@ -228,7 +228,7 @@ function carryLayout(
   return { survives, dropped };
 }
 
-function lostRights({ access }: ConfigInput, settings: CutSettings): Dropped[] {
+function lostRights({ access }: ConfigInput, settings: CutSettings): DroppedSetting[] {
   if (settings.rightsInForce) return [];
   const text = `none were in force, and now they are: ${access!.administrators!.join(', ')} must grant programs their roles`;
   return [{ what: 'rights', text }];
@@ -238,7 +238,10 @@ function lostRights({ access }: ConfigInput, settings: CutSettings): Dropped[] {
  * Returns a warning if the four-eyes rule is restored with only one administrator, because nobody
  * could then approve a change of rights.
  */
-function lostSecondPerson({ access }: ConfigInput, registry: CutAbout['registry']): Dropped[] {
+function lostSecondPerson(
+  { access }: ConfigInput,
+  registry: CutAbout['registry'],
+): DroppedSetting[] {
   const granted = registry.grants.filter(({ role }) => role === 'administrator');
   const all = new Set([...access!.administrators!, ...granted.map(({ name }) => name)]);
   if (!registry.fourEyes || all.size > 1) return [];

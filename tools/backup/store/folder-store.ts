@@ -17,7 +17,7 @@ import { type SharedStore, storeFailed, tooLarge } from '../../../server/system/
 const ADVICE = 'check that the folder exists, has free space, and that this user may use it';
 
 /** Options for a store that other programs read while files are being added. */
-export interface Readers {
+export interface StoreReaders {
   /** The subfolder for unfinished files, where readers don't look. */
   readonly drafts: string;
 }
@@ -39,7 +39,7 @@ export class FolderStore implements SharedStore {
   #device: number | null = null;
 
   /** Once `signal` is aborted, `list` and `get` throw, as they do in an S3 store. */
-  constructor(folder: string, readers?: Readers, signal?: AbortSignal) {
+  constructor(folder: string, readers?: StoreReaders, signal?: AbortSignal) {
     this.#signal = signal;
     this.name = folder;
     this.#root = resolve(folder);
@@ -117,11 +117,11 @@ export class FolderStore implements SharedStore {
   async #write(
     path: string,
     bytes: Uint8Array,
-    giveName: (draft: string, file: string) => Promise<void>,
+    publish: (draft: string, file: string) => Promise<void>,
   ): Promise<void> {
     const file = join(this.#root, path);
-    const ending = `${randomUUID()}.tmp`;
-    const draft = this.#drafts === null ? `${file}.${ending}` : join(this.#drafts, ending);
+    const suffix = `${randomUUID()}.tmp`;
+    const draft = this.#drafts === null ? `${file}.${suffix}` : join(this.#drafts, suffix);
     try {
       // If the volume was unmounted, the remaining files would go to the disk beneath it.
       if (this.#device !== null && this.#device !== (await stat(this.#root)).dev)
@@ -130,7 +130,7 @@ export class FolderStore implements SharedStore {
         await makeFolder(folder, this.#folderMode);
       this.#device ??= (await stat(this.#root)).dev;
       await writeFile(draft, bytes, { mode: this.#folderMode & 0o666, flush: true });
-      await giveName(draft, file);
+      await publish(draft, file);
       syncPath(dirname(file));
     } catch (error) {
       throw storeFailed(`${join(this.name, path)} can't be written`, error, ADVICE);

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, isAbsolute } from 'node:path';
 import { badStore, type SharedStore } from '../../../server/system/store/store.ts';
-import { FolderStore, type Readers } from './folder-store.ts';
+import { FolderStore, type StoreReaders } from './folder-store.ts';
 import { whyNotLocal } from './local-path.ts';
 
 const S3_URL = /^s3:\/\/([^/@]+)(?:\/(.*?))?\/*$/;
@@ -12,28 +12,28 @@ const BUCKET_FORM = 'A bucket is written s3://BUCKET/PREFIX';
  * any other address.
  */
 export async function openStore(
-  place: string,
+  location: string,
   signal: AbortSignal,
-  readers?: Readers,
+  readers?: StoreReaders,
 ): Promise<SharedStore> {
-  const [, bucket, prefix = ''] = S3_URL.exec(place) ?? [];
+  const [, bucket, prefix = ''] = S3_URL.exec(location) ?? [];
   if (bucket !== undefined) {
     // Imported lazily, because the S3 client is large.
     const { S3Store } = await import('../../../server/system/store/s3-store.ts');
     const { s3Settings } = await import('../../../server/system/store/s3-settings.ts');
     return new S3Store(bucket, prefix, await s3Settings(), signal);
   }
-  const why = place === '' ? 'the place is empty; name a folder' : whyNotLocal(place);
+  const why = location === '' ? 'the place is empty; name a folder' : whyNotLocal(location);
   if (why !== null) throw badStore(`${why}. ${BUCKET_FORM}`);
-  return new FolderStore(place, readers, signal);
+  return new FolderStore(location, readers, signal);
 }
 
 /**
  * Throws `bad_store` if the parent of an absolute path is missing, as when a volume is not mounted.
  * A writer would otherwise create it on the wrong disk.
  */
-export function assertParentExists(place: string): void {
-  if (!isAbsolute(place) || existsSync(dirname(place))) return;
-  const what = `${dirname(place)} does not exist, so a volume may be missing`;
+export function assertParentExists(location: string): void {
+  if (!isAbsolute(location) || existsSync(dirname(location))) return;
+  const what = `${dirname(location)} does not exist, so a volume may be missing`;
   throw badStore(`${what}; mount it, or make that folder first`);
 }

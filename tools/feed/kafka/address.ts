@@ -1,10 +1,10 @@
 import { FeedError } from '../error.ts';
 
 export const FORMATS = ['json', 'protobuf'] as const;
-export type Format = (typeof FORMATS)[number];
+export type MessageFormat = (typeof FORMATS)[number];
 
 const MECHANISMS = ['scram-sha-512', 'scram-sha-256', 'plain', 'oauthbearer'] as const;
-export type Mechanism = (typeof MECHANISMS)[number];
+export type SaslMechanism = (typeof MECHANISMS)[number];
 
 export const PASSWORD_VARIABLE = 'EVENKEEL_KAFKA_PASSWORD';
 export const PASSWORD_ADVICE = `Give --password-file, or set ${PASSWORD_VARIABLE}`;
@@ -20,7 +20,7 @@ const OPTIONS = ['format', 'partitions', 'replicas', 'ca', 'cert', 'key', 'sasl'
 export interface KafkaAddress {
   readonly brokers: readonly string[];
   readonly topic: string | null;
-  readonly format: Format;
+  readonly format: MessageFormat;
   readonly partitions: number | null;
   readonly replicas: number | null;
   readonly tls: TlsFiles | null;
@@ -34,7 +34,7 @@ export interface TlsFiles {
 }
 
 export interface Sasl {
-  readonly mechanism: Mechanism;
+  readonly mechanism: SaslMechanism;
   /** The SASL user name. Empty with `oauthbearer`, whose token names the user. */
   readonly user: string;
 }
@@ -46,11 +46,11 @@ export interface Sasl {
 export function parseAddress(text: string): KafkaAddress {
   // `URL` can't parse a list of hosts.
   const parts = /^kafka(\+tls)?:\/\/(?:([^?]*)@)?([^/?]+)(?:\/([^?]*))?(?:\?(.*))?$/.exec(text);
-  if (parts === null) refuse(`it must have the form ${FORM}`);
+  if (parts === null) refuseAddress(`it must have the form ${FORM}`);
   const [, secure, user = '', hosts = '', topic = '', query = ''] = parts;
-  if (user.includes(':')) refuse(`others could read a password in it. ${PASSWORD_ADVICE}`);
+  if (user.includes(':')) refuseAddress(`others could read a password in it. ${PASSWORD_ADVICE}`);
   // A password with a question mark would be parsed as options, and shown in their error message.
-  if (query.includes('@')) refuse(`it has an "@" after its "?". Write that as %40`);
+  if (query.includes('@')) refuseAddress(`it has an "@" after its "?". Write that as %40`);
   const options = optionsOf(query);
   const tls = tlsOf(options, secure !== undefined);
   return {
@@ -68,7 +68,7 @@ export function topicOf(address: KafkaAddress, feedName: string): string {
   return address.topic ?? checkedTopic(`${feedName}.events`);
 }
 
-export function refuse(problem: string): never {
+export function refuseAddress(problem: string): never {
   throw new FeedError('unknown_target', `the Kafka address can't be used: ${problem}`);
 }
 
@@ -80,9 +80,9 @@ function optionsOf(query: string): Options {
     const [name = '', ...rest] = pair.split('=');
     const value = decoded(rest.join('='));
     if (!OPTIONS.includes(name))
-      refuse(`"${name}" is not an option. The options are ${OPTIONS.join(', ')}`);
-    if (options.has(name)) refuse(`it has ${name} twice`);
-    if (value === '') refuse(`${name} has no value`);
+      refuseAddress(`"${name}" is not an option. The options are ${OPTIONS.join(', ')}`);
+    if (options.has(name)) refuseAddress(`it has ${name} twice`);
+    if (value === '') refuseAddress(`${name} has no value`);
     options.set(name, value);
   }
   return options;
@@ -90,8 +90,9 @@ function optionsOf(query: string): Options {
 
 function tlsOf(options: Options, isSecure: boolean): TlsFiles | null {
   const [ca = null, cert = null, key = null] = ['ca', 'cert', 'key'].map((n) => options.get(n));
-  if (!isSecure && (ca ?? cert ?? key) !== null) refuse('ca, cert and key need kafka+tls://');
-  if ((cert === null) !== (key === null)) refuse('cert and key must be given together');
+  if (!isSecure && (ca ?? cert ?? key) !== null)
+    refuseAddress('ca, cert and key need kafka+tls://');
+  if ((cert === null) !== (key === null)) refuseAddress('cert and key must be given together');
   return isSecure ? { ca, cert, key } : null;
 }
 
@@ -100,30 +101,30 @@ function saslOf(options: Options, user: string, isSecure: boolean): Sasl | null 
   if (given === null && user === '') return null;
   const mechanism = given ?? 'scram-sha-512';
   if (mechanism === 'oauthbearer') {
-    if (user !== '') refuse('sasl=oauthbearer takes no user, since the token names one');
+    if (user !== '') refuseAddress('sasl=oauthbearer takes no user, since the token names one');
   } else if (user === '')
-    refuse(`sasl=${mechanism} needs a user, as in kafka+tls://USER@HOST:PORT`);
+    refuseAddress(`sasl=${mechanism} needs a user, as in kafka+tls://USER@HOST:PORT`);
   if (!isSecure && !mechanism.startsWith('scram')) {
-    refuse(`sasl=${mechanism} sends the password as it is, and so needs kafka+tls://`);
+    refuseAddress(`sasl=${mechanism} sends the password as it is, and so needs kafka+tls://`);
   }
   return { mechanism, user };
 }
 
 function checkedBroker(broker: string): string {
   const port = Number(/^(?:[\w.-]+|\[[\da-f:.]+\]):(\d{1,5})$/i.exec(broker)?.[1] ?? 0);
-  if (port < 1 || port > 65_535) refuse(`the broker "${broker}" must be HOST:PORT`);
+  if (port < 1 || port > 65_535) refuseAddress(`the broker "${broker}" must be HOST:PORT`);
   return broker;
 }
 
 function checkedTopic(topic: string): string {
   if (!/^[a-z\d][\w.-]*$/i.test(topic) || topic.length > TOPIC_CHARS_MAX) {
-    refuse(
+    refuseAddress(
       `the topic "${topic}" must be up to ${TOPIC_CHARS_MAX} letters, digits, ".", "_" and "-", ` +
         'with a letter or digit first',
     );
   }
   if (topic.endsWith(CURSORS_ENDING)) {
-    refuse(`the topic "${topic}" ends in ${CURSORS_ENDING}, as only those for cursors may`);
+    refuseAddress(`the topic "${topic}" ends in ${CURSORS_ENDING}, as only those for cursors may`);
   }
   return topic;
 }
@@ -133,7 +134,7 @@ function oneOf<T extends string>(options: Options, name: string, all: readonly T
   if (value === undefined) return null;
   return (
     all.find((one) => one === value.toLowerCase()) ??
-    refuse(`${name} is "${value}", and must be one of ${all.join(', ')}`)
+    refuseAddress(`${name} is "${value}", and must be one of ${all.join(', ')}`)
   );
 }
 
@@ -141,13 +142,13 @@ function countOf(options: Options, name: string, max: number): number | null {
   const value = options.get(name);
   if (value === undefined) return null;
   if (/^[1-9]\d*$/.test(value) && Number(value) <= max) return Number(value);
-  return refuse(`${name} is "${value}", and must be a whole number from 1 to ${max}`);
+  return refuseAddress(`${name} is "${value}", and must be a whole number from 1 to ${max}`);
 }
 
 function decoded(text: string): string {
   try {
     return decodeURIComponent(text);
   } catch {
-    return refuse('it has a "%" that begins no escape. Write it as %25');
+    return refuseAddress('it has a "%" that begins no escape. Write it as %25');
   }
 }

@@ -1,10 +1,10 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { type Ask, askWith, findBrokers } from './brokers.ts';
+import { brokerProbe, findBrokers, type ProbeBroker } from './brokers.ts';
 
 /** Each broker that answers has the list of those that it believes to be alive. */
-function cluster(lists: Record<string, string>, addPartitions = 5): Ask {
+function cluster(lists: Record<string, string>, addPartitions = 5): ProbeBroker {
   return async (broker, signal) => {
     const alive = lists[broker]?.split(' ');
     if (alive !== undefined) {
@@ -62,7 +62,7 @@ it('hangs up on a broker that takes the connection and does not answer', async (
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const broker = `127.0.0.1:${(server.address() as AddressInfo).port}`;
   const over = new AbortController();
-  const asked = askWith({ clientId: 'test' })(broker, over.signal);
+  const asked = brokerProbe({ clientId: 'test' })(broker, over.signal);
   const [socket] = (await once(server, 'connection')) as [Socket];
   await once(socket, 'data');
   const closed = once(socket, 'close');

@@ -3,7 +3,7 @@ import { Base, type BaseOptions } from '@platformatic/kafka';
 import { FeedError } from '../error.ts';
 
 /** What one Kafka broker reports about itself and its cluster. */
-export interface View {
+export interface BrokerView {
   /** Addresses of the brokers that this broker believes to be alive. */
   readonly alive: readonly string[];
   /** The highest version that the broker supports of each Kafka API, by API name. */
@@ -11,7 +11,7 @@ export interface View {
 }
 
 /** Fetches one broker's view of its cluster. Rejects when `signal` is aborted. */
-export type Ask = (broker: string, signal: AbortSignal) => Promise<View>;
+export type ProbeBroker = (broker: string, signal: AbortSignal) => Promise<BrokerView>;
 
 const FIRST_ANSWER_MS_MAX = 10_000;
 const OTHER_ANSWERS_MS_MAX = 2_000;
@@ -27,27 +27,30 @@ const ADD_PARTITIONS_VERSION = 3;
  * A broker that has lost its controller still answers, with stale metadata. The other brokers no
  * longer list it as alive, so brokers are ranked by the number of responses that list them.
  */
-export async function findBrokers(given: readonly string[], ask: Ask): Promise<string[]> {
-  const first = await askUntil(FIRST_ANSWER_MS_MAX, (signal) =>
-    Promise.any(given.map(async (broker) => ({ broker, ...(await ask(broker, signal)) }))),
+export async function findBrokers(given: readonly string[], probe: ProbeBroker): Promise<string[]> {
+  const first = await withDeadline(FIRST_ANSWER_MS_MAX, (signal) =>
+    Promise.any(given.map(async (broker) => ({ broker, ...(await probe(broker, signal)) }))),
   );
   const others = first.alive.filter((broker) => broker !== first.broker);
-  const answers = await askUntil(OTHER_ANSWERS_MS_MAX, (signal) =>
+  const responses = await withDeadline(OTHER_ANSWERS_MS_MAX, (signal) =>
     Promise.allSettled(
       others
         .slice(0, ADVERTISED_BROKERS_MAX)
-        .map(async (broker) => ({ broker, ...(await ask(broker, signal)) })),
+        .map(async (broker) => ({ broker, ...(await probe(broker, signal)) })),
     ),
   );
   // The first address may be a load balancer, which leads to any broker, so it loses a tie.
-  const views = [...answers.flatMap((one) => (one.status === 'fulfilled' ? one.value : [])), first];
+  const views = [
+    ...responses.flatMap((one) => (one.status === 'fulfilled' ? one.value : [])),
+    first,
+  ];
   const votes = (broker: string) => views.filter(({ alive }) => alive.includes(broker)).length;
   views.sort((a, b) => votes(b.broker) - votes(a.broker));
   checkRelease(views[0]!.broker, views[0]!);
   return views.map(({ broker }) => broker);
 }
 
-export function askWith(options: Omit<BaseOptions, 'bootstrapBrokers'>): Ask {
+export function brokerProbe(options: Omit<BaseOptions, 'bootstrapBrokers'>): ProbeBroker {
   return async (broker, signal) => {
     const client = new Base({ ...options, bootstrapBrokers: [broker], retries: 0 });
     const silent = Promise.withResolvers<never>();
@@ -64,7 +67,7 @@ export function askWith(options: Omit<BaseOptions, 'bootstrapBrokers'>): Ask {
   };
 }
 
-async function viewOf(client: Base): Promise<View> {
+async function viewOf(client: Base): Promise<BrokerView> {
   const { brokers } = await client.metadata({ topics: [] });
   const apis = await client.listApis();
   return {
@@ -76,7 +79,7 @@ async function viewOf(client: Base): Promise<View> {
 }
 
 /** Runs `work` with a signal that is aborted after `ms`, or when the work is done. */
-async function askUntil<T>(ms: number, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+async function withDeadline<T>(ms: number, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const over = new AbortController();
   setMaxListeners(0, over.signal);
   const timer = setTimeout(() => over.abort(), ms);
@@ -88,7 +91,7 @@ async function askUntil<T>(ms: number, work: (signal: AbortSignal) => Promise<T>
   }
 }
 
-function checkRelease(broker: string, { versions }: View): void {
+function checkRelease(broker: string, { versions }: BrokerView): void {
   if ((versions.get('AddPartitionsToTxn') ?? -1) >= ADD_PARTITIONS_VERSION) return;
   throw new FeedError(
     'unknown_target',

@@ -6,13 +6,13 @@ import {
   type KafkaAddress,
   PASSWORD_ADVICE,
   PASSWORD_VARIABLE,
-  refuse,
+  refuseAddress,
   type Sasl,
   type TlsFiles,
 } from './address.ts';
 
 /** Sources of the Kafka password or token: `passwordFile` if it is given, otherwise `env`. */
-export interface Secrets {
+export interface KafkaSecrets {
   readonly passwordFile?: string | undefined;
   readonly env: Readonly<Record<string, string | undefined>>;
 }
@@ -21,9 +21,12 @@ export interface Secrets {
  * Builds the Kafka client's TLS and SASL options from the files that the address names. Throws
  * `unknown_target` if one can't be used.
  */
-export function credentialsOf({ tls, sasl }: KafkaAddress, secrets: Secrets): ConnectionOptions {
+export function credentialsOf(
+  { tls, sasl }: KafkaAddress,
+  secrets: KafkaSecrets,
+): ConnectionOptions {
   if (sasl === null && secrets.passwordFile !== undefined) {
-    refuse('--password-file needs a user in it, as in kafka+tls://USER@HOST:PORT');
+    refuseAddress('--password-file needs a user in it, as in kafka+tls://USER@HOST:PORT');
   }
   return { ...(tls && { tls: tlsOf(tls) }), ...(sasl && { sasl: saslOf(sasl, secrets) }) };
 }
@@ -42,14 +45,16 @@ function tlsOf(files: TlsFiles): NonNullable<ConnectionOptions['tls']> {
   return { secureContext };
 }
 
-function saslOf({ mechanism, user }: Sasl, { passwordFile, env }: Secrets): SASLOptions {
+function saslOf({ mechanism, user }: Sasl, { passwordFile, env }: KafkaSecrets): SASLOptions {
   // Each login rereads the file, so that a token can be replaced while the feed runs.
   const password = (): string => {
     if (passwordFile === undefined) {
-      return env[PASSWORD_VARIABLE] || refuse(`its login has no password. ${PASSWORD_ADVICE}`);
+      return (
+        env[PASSWORD_VARIABLE] || refuseAddress(`its login has no password. ${PASSWORD_ADVICE}`)
+      );
     }
     const text = read('--password-file ', passwordFile).replace(/\r?\n$/, '');
-    return text || refuse(`--password-file ${passwordFile} is empty`);
+    return text || refuseAddress(`--password-file ${passwordFile} is empty`);
   };
   password();
   if (mechanism === 'oauthbearer') return { mechanism: 'OAUTHBEARER', token: password };
@@ -65,6 +70,6 @@ function attempt<T>(problem: string, action: () => T): T {
   try {
     return action();
   } catch (error) {
-    return refuse(`${problem} (${(error as Error).message})`);
+    return refuseAddress(`${problem} (${(error as Error).message})`);
   }
 }

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { FeedError } from '../error.ts';
-import type { Position } from '../target.ts';
-import { FORMATS, type Format } from './address.ts';
+import type { TargetPosition } from '../target.ts';
+import { FORMATS, type MessageFormat } from './address.ts';
 
 /** Key of every state message in the cursor topic, so that log compaction keeps only the latest. */
 export const CURSORS_KEY = 'evenkeel-feed';
@@ -20,7 +20,7 @@ const VERSION_NOTES = 2;
  * The state that a Kafka feed needs to resume. Each of its transactions ends by writing this state
  * to the cursor topic.
  */
-export interface Cursors {
+export interface KafkaFeedState {
   readonly clusterId: string;
   readonly feedName: string;
   /**
@@ -28,13 +28,13 @@ export interface Cursors {
    * knows that it is superseded.
    */
   readonly writerId: string;
-  readonly format: Format;
+  readonly format: MessageFormat;
   readonly notes?: boolean;
   readonly topicId: string;
   readonly partitions: number;
   /** Timestamp in ns after which a unit without a position begins. */
   readonly after: bigint;
-  readonly positions: ReadonlyMap<number, Position>;
+  readonly positions: ReadonlyMap<number, TargetPosition>;
 }
 
 const Versioned = z.object({ version: z.number() });
@@ -50,7 +50,7 @@ const Stored = z.object({
   positions: z.array(z.object({ unit: z.int().positive(), cursor: z.base64(), timestamp: Time })),
 });
 
-export function encodeCursors({ notes, ...cursors }: Cursors): Buffer {
+export function encodeCursors({ notes, ...cursors }: KafkaFeedState): Buffer {
   const version = notes === true ? VERSION_NOTES : VERSION;
   const positions = [...cursors.positions].map(([unit, { cursor, timestamp }]) => ({
     unit,
@@ -63,7 +63,7 @@ export function encodeCursors({ notes, ...cursors }: Cursors): Buffer {
 export function decodeCursors(
   { key, value }: { readonly key: Buffer | null; readonly value: Buffer | null },
   cursorTopic: string,
-): Cursors {
+): KafkaFeedState {
   const json = key?.toString() === CURSORS_KEY ? parsed(value) : null;
   const version = Versioned.safeParse(json).data?.version;
   if (version !== undefined && version !== VERSION && version !== VERSION_NOTES) {
@@ -80,10 +80,12 @@ export function decodeCursors(
       `the last message in ${cursorTopic} holds no cursors of a feed. Name another topic`,
     );
   }
-  const positions = stored.positions.map(({ unit, cursor, timestamp }): [number, Position] => [
-    unit,
-    { cursor: Uint8Array.from(Buffer.from(cursor, 'base64')), timestamp },
-  ]);
+  const positions = stored.positions.map(
+    ({ unit, cursor, timestamp }): [number, TargetPosition] => [
+      unit,
+      { cursor: Uint8Array.from(Buffer.from(cursor, 'base64')), timestamp },
+    ],
+  );
   return {
     ...stored,
     positions: new Map(positions),

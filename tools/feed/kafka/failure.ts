@@ -1,7 +1,7 @@
 import { FeedError } from '../error.ts';
 
 /** An error from the Kafka client library, which wraps the root cause in several layers. */
-interface Nested extends Error {
+interface NestedError extends Error {
   readonly code?: string;
   /** The Kafka protocol's name for a broker's error code. */
   readonly apiId?: string;
@@ -73,7 +73,7 @@ export function failureOf(error: unknown, topic: string): Error {
   return new Error(`Kafka: ${[...new Set(innermost.map(describe))].join('; ')}`, options);
 }
 
-function describe({ apiId, serverErrorMessage, message, code }: Nested): string {
+function describe({ apiId, serverErrorMessage, message, code }: NestedError): string {
   if (apiId !== undefined) return `${apiId}: ${serverErrorMessage || message}`;
   if (message === 'Connection closed') {
     return 'the broker has hung up: it went down, or its port wants a certificate or a login';
@@ -84,10 +84,10 @@ function describe({ apiId, serverErrorMessage, message, code }: Nested): string 
   return message.trim() || `${code}`;
 }
 
-function causesOf(error: unknown): Nested[] {
+function causesOf(error: unknown): NestedError[] {
   return error instanceof Error ? [error, ...innerOf(error).flatMap(causesOf)] : [];
 }
 
-function innerOf(error: Nested): unknown[] {
+function innerOf(error: NestedError): unknown[] {
   return [...(error.errors ?? []), error.cause].filter((inner) => inner instanceof Error);
 }

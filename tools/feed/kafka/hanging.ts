@@ -9,7 +9,7 @@ import type { KafkaRecord } from '@platformatic/kafka';
 import { CURSORS_KEY, decodeCursors } from './cursors.ts';
 import { transactionOf } from './messages.ts';
 import type { TransactionalProducer } from './producer.ts';
-import type { Topic, Topics } from './topics.ts';
+import type { Topic, TopicAdmin } from './topics.ts';
 
 /**
  * Ends each hanging Kafka transaction (one whose markers are missing in some partitions) with the
@@ -17,7 +17,7 @@ import type { Topic, Topics } from './topics.ts';
  * before any other transaction. Returns a warning per outcome applied.
  */
 export async function endHanging(
-  topics: Topics,
+  topics: TopicAdmin,
   producer: TransactionalProducer,
   topic: Topic,
   cursorTopic: Topic,
@@ -36,7 +36,7 @@ export async function endHanging(
   const outcomes = Map.groupBy(hanging, ({ topic: name, last }) => {
     const number = transactionOf(last);
     if (number !== null && shown.has(number)) return 'commit';
-    if (name === topic.name) return isPassed(number, stored) ? 'commit' : 'abort';
+    if (name === topic.name) return isCovered(number, stored) ? 'commit' : 'abort';
     return isTakeover(last, stored, name) ? 'commit' : 'abort';
   });
   const warnings: string[] = [];
@@ -47,8 +47,8 @@ export async function endHanging(
     warnings.push(`Kafka left a transaction hanging in ${names}, and the feed has ${done} it`);
   }
   // A marker doesn't end what another producer id has written, so check that nothing still hangs.
-  await topics.settle(topic);
-  await topics.settle(cursorTopic);
+  await topics.waitUntilStable(topic);
+  await topics.waitUntilStable(cursorTopic);
   return warnings;
 }
 
@@ -56,7 +56,7 @@ export async function endHanging(
  * Whether the committed cursors (`stored`) already cover the events of the transaction with this
  * `number`.
  */
-function isPassed(number: bigint | null, stored: KafkaRecord | null): boolean {
+function isCovered(number: bigint | null, stored: KafkaRecord | null): boolean {
   if (stored === null) return false;
   const storedNumber = transactionOf(stored);
   // Releases before 0.5.0 don't number transactions. A duplicate event is better than a lost one.

@@ -1,8 +1,8 @@
 import type { KafkaRecord } from '@platformatic/kafka';
 import { expect, it } from 'vitest';
-import type { Source } from '../target.ts';
+import type { FeedSource } from '../target.ts';
 import { CURSORS_KEY, encodeCursors } from './cursors.ts';
-import { type Found, inspect } from './inspect.ts';
+import { inspectTopics, type TopicsState } from './inspect.ts';
 import type { Topic } from './topics.ts';
 
 const FEED = { clusterId: 'c', feedName: 'f', format: 'json', after: 0n } as const;
@@ -14,15 +14,15 @@ function inspected(
   odd: string,
   settings: Partial<Topic>,
   hasBegun: boolean,
-  source: Partial<Source> = {},
-): Promise<Found> {
+  source: Partial<FeedSource> = {},
+): Promise<TopicsState> {
   const last = { key: Buffer.from(CURSORS_KEY), value: encodeCursors(CURSORS) } as KafkaRecord;
   const topicOf = (name: string): Topic => ({
     ...{ name, id: name, partitions: 1, batchBytesMax: 1e6, ...SAFE },
     cleanupPolicy: name === 't' ? 'delete' : 'compact',
     ...(name === odd && settings),
   });
-  return inspect(
+  return inspectTopics(
     {
       describe: (name) => Promise.resolve(topicOf(name)),
       hasMessages: () => Promise.resolve(hasBegun),

@@ -1,13 +1,13 @@
 import { FeedError } from '../error.ts';
-import { checkNotes, continues, type Source } from '../target.ts';
+import { checkNotes, type FeedSource, mayContinue } from '../target.ts';
 import { CURSORS_ENDING, type KafkaAddress } from './address.ts';
-import { type Cursors, decodeCursors } from './cursors.ts';
-import type { Topic, Topics } from './topics.ts';
+import { decodeCursors, type KafkaFeedState } from './cursors.ts';
+import type { Topic, TopicAdmin } from './topics.ts';
 
 /**
  * The identity and fencing state of one feed process, kept across reopenings of its Kafka target.
  */
-export interface Writer {
+export interface FeedWriter {
   readonly id: string;
   /**
    * Whether this writer has stored its id in the cursor topic. Any other id found there afterwards
@@ -18,29 +18,29 @@ export interface Writer {
    * This writer's last write to the cursor topic, or null before the first. A read that ends before
    * it is stale.
    */
-  lastWrite: Write | null;
+  lastWrite: CursorWrite | null;
 }
 
 /** The location of a write to the cursor topic. */
-export interface Write {
+export interface CursorWrite {
   readonly topicId: string;
   readonly offset: bigint;
 }
 
 /** What a feed expects of its Kafka topics. */
-export interface Wanted extends Source, Pick<KafkaAddress, 'format' | 'partitions'> {
+export interface ExpectedTopic extends FeedSource, Pick<KafkaAddress, 'format' | 'partitions'> {
   readonly topic: string;
-  readonly writer: Writer;
+  readonly writer: FeedWriter;
 }
 
 /**
  * The current state of a feed's Kafka topics. A field is null if that topic, or the stored cursors,
  * don't exist yet.
  */
-export interface Found {
+export interface TopicsState {
   readonly topic: Topic | null;
   readonly cursorTopic: Topic | null;
-  readonly cursors: Cursors | null;
+  readonly cursors: KafkaFeedState | null;
   /** Warnings about topic settings that can lose committed messages. */
   readonly warnings: readonly string[];
 }
@@ -49,10 +49,10 @@ export interface Found {
  * Reads a feed's Kafka topics and stored cursors, and throws a `FeedError` unless this feed may
  * write to them.
  */
-export async function inspect(
-  topics: Pick<Topics, 'describe' | 'hasMessages' | 'lastCommitted'>,
-  wanted: Wanted,
-): Promise<Found> {
+export async function inspectTopics(
+  topics: Pick<TopicAdmin, 'describe' | 'hasMessages' | 'lastCommitted'>,
+  wanted: ExpectedTopic,
+): Promise<TopicsState> {
   const topic = await topics.describe(wanted.topic);
   // Cursors are stored before the first event. Reading in this order ensures that a feed that is
   // just starting never appears to have written events without cursors.
@@ -93,7 +93,7 @@ function risksOf({ name, replicas, inSyncReplicasMin, hasUncleanElections }: Top
   ];
 }
 
-function checkTopic({ name, cleanupPolicy, partitions }: Topic, wanted: Wanted): void {
+function checkTopic({ name, cleanupPolicy, partitions }: Topic, wanted: ExpectedTopic): void {
   if (cleanupPolicy.includes('compact')) {
     otherForm(
       `the topic ${name} is compacted, and would keep only the last movement of each account. ` +
@@ -122,9 +122,9 @@ function checkCursorTopic({ name, cleanupPolicy, partitions }: Topic): void {
   }
 }
 
-function checkCursors(cursors: Cursors, topic: Topic | null, wanted: Wanted): void {
+function checkCursors(cursors: KafkaFeedState, topic: Topic | null, wanted: ExpectedTopic): void {
   const name = wanted.topic;
-  if (!continues(wanted, cursors.clusterId)) {
+  if (!mayContinue(wanted, cursors.clusterId)) {
     throw new FeedError(
       'other_cluster',
       `the topic ${name} has the events of cluster ${cursors.clusterId}, and this is cluster ` +

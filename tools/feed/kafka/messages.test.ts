@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { LedgerEvent } from '../../../client/index.ts';
 import { FeedRowSchema } from '../../../proto/evenkeel/v1/feed_pb.ts';
-import { COLUMNS, type Row, rowJson } from '../row.ts';
+import { COLUMNS, type EventRow, rowJson } from '../row.ts';
 import { erasureAt, NOTE, notedAt, TRANSFER, transferAt } from '../testing/events.ts';
 import { messagesOf, requestsOf } from './messages.ts';
 import { partitionOf } from './partition.ts';
@@ -95,7 +95,7 @@ it('encodes the same values in protobuf as in JSON', () => {
     const value: fc.Arbitrary<unknown> = values[type];
     return [name, isNullable ? fc.option(value) : value];
   });
-  const rows = fc.record(Object.fromEntries(columns)) as unknown as fc.Arbitrary<Row>;
+  const rows = fc.record(Object.fromEntries(columns)) as unknown as fc.Arbitrary<EventRow>;
   fc.assert(
     fc.property(rows, (row) => {
       const fromJson = fromJsonString(FeedRowSchema, rowJson(row));

@@ -1,12 +1,12 @@
 import type { KafkaRecord } from '@platformatic/kafka';
 import { noteColumnsOf } from '../note-columns.ts';
-import { type Row, rowJson, rowOf } from '../row.ts';
-import type { FedEvent, Run } from '../target.ts';
-import type { Format } from './address.ts';
+import { type EventRow, rowJson, rowOf } from '../row.ts';
+import type { EventRun, FedEvent } from '../target.ts';
+import type { MessageFormat } from './address.ts';
 import { partitionOf } from './partition.ts';
 import { rowProtobuf } from './protobuf.ts';
 
-export interface Message {
+export interface KafkaMessage {
   readonly topic: string;
   readonly partition: number;
   readonly key: Buffer;
@@ -29,11 +29,11 @@ const BATCH_FRAME_BYTES = 128;
  * are. A note erasure names no account, so it goes to every partition.
  */
 export function messagesOf(
-  runs: readonly Run[],
-  format: Format,
+  runs: readonly EventRun[],
+  format: MessageFormat,
   topic: { readonly name: string; readonly partitions: number },
-): Message[] {
-  const messages: Message[] = [];
+): KafkaMessage[] {
+  const messages: KafkaMessage[] = [];
   for (const { unit, events } of runs) {
     for (const event of events) {
       const note = noteColumnsOf(event);
@@ -60,7 +60,7 @@ export function messagesOf(
  * Adds a header with the transaction's number to the last message for each partition, so that a
  * hanging transaction can be identified.
  */
-export function numbered(messages: readonly Message[], transaction: bigint): Message[] {
+export function numbered(messages: readonly KafkaMessage[], transaction: bigint): KafkaMessage[] {
   const headers = new Map([[TRANSACTION_HEADER, Buffer.from(`${transaction}`)]]);
   const lastAt = new Map<number, number>();
   for (const [at, { partition }] of messages.entries()) lastAt.set(partition, at);
@@ -82,8 +82,11 @@ export function transactionOf({ headers }: KafkaRecord): bigint | null {
  * Splits messages into produce requests with at most `batchBytesMax` per partition. The client
  * library would put all of a request's messages for a partition into one batch, however large.
  */
-export function requestsOf(messages: readonly Message[], batchBytesMax: number): Message[][] {
-  const requests: Message[][] = [];
+export function requestsOf(
+  messages: readonly KafkaMessage[],
+  batchBytesMax: number,
+): KafkaMessage[][] {
+  const requests: KafkaMessage[][] = [];
   const batchBytes = new Map<number, number>();
   const bytesIn = (partition: number) => batchBytes.get(partition) ?? BATCH_FRAME_BYTES;
   for (const message of messages) {
@@ -107,7 +110,7 @@ function sidesOf(event: FedEvent): FedEvent[] {
   ];
 }
 
-function accountOf(row: Row): bigint {
+function accountOf(row: EventRow): bigint {
   if (row.side === null) return row.id;
   return row.side === 'debit' ? row.debit_account_id! : row.credit_account_id!;
 }

@@ -1,14 +1,20 @@
 import type { BaseOptions, ConnectionOptions } from '@platformatic/kafka';
-import { endOf, type Position, type Run, type Source, type Target } from '../target.ts';
+import {
+  type EventRun,
+  endOf,
+  type FeedSource,
+  type FeedTarget,
+  type TargetPosition,
+} from '../target.ts';
 import { CURSORS_ENDING, type KafkaAddress, topicOf } from './address.ts';
-import { askWith, findBrokers } from './brokers.ts';
-import { CURSORS_KEY, type Cursors, encodeCursors } from './cursors.ts';
+import { brokerProbe, findBrokers } from './brokers.ts';
+import { CURSORS_KEY, encodeCursors, type KafkaFeedState } from './cursors.ts';
 import { failureOf } from './failure.ts';
 import { endHanging } from './hanging.ts';
-import { inspect, type Wanted, type Writer } from './inspect.ts';
+import { type ExpectedTopic, type FeedWriter, inspectTopics } from './inspect.ts';
 import { messagesOf, numbered } from './messages.ts';
 import { offsetIn, TransactionalProducer } from './producer.ts';
-import { type Topic, Topics } from './topics.ts';
+import { type Topic, TopicAdmin } from './topics.ts';
 
 const PARTITIONS = 12;
 /**
@@ -27,7 +33,7 @@ const PROBE = { partition: 0, key: Buffer.from('evenkeel-probe'), value: Buffer.
  * Timeouts and retries of the Kafka client. They need only cover a broker's brief refusals, because
  * the feed retries by itself.
  */
-const PATIENCE = {
+const TIMEOUTS = {
   connectTimeout: 10_000,
   requestTimeout: 30_000,
   timeout: 30_000,
@@ -39,19 +45,19 @@ const PATIENCE = {
 export async function openKafka(
   address: KafkaAddress,
   credentials: ConnectionOptions,
-  source: Source,
-  writer: Writer,
-): Promise<Target> {
+  source: FeedSource,
+  writer: FeedWriter,
+): Promise<FeedTarget> {
   const topic = topicOf(address, source.feedName);
   const wanted = { ...address, ...source, topic, writer };
-  const shared = { ...PATIENCE, ...credentials, clientId: `evenkeel-feed-${source.feedName}` };
-  const bootstrapBrokers = await findBrokers(address.brokers, askWith(shared)).catch(
+  const shared = { ...TIMEOUTS, ...credentials, clientId: `evenkeel-feed-${source.feedName}` };
+  const bootstrapBrokers = await findBrokers(address.brokers, brokerProbe(shared)).catch(
     (error: unknown) => {
       throw failureOf(error, topic);
     },
   );
   const options: BaseOptions = { ...shared, bootstrapBrokers };
-  const topics = new Topics(options);
+  const topics = new TopicAdmin(options);
   // The transactional id is the topic's name, so all feeds that could write to the topic fence each
   // other.
   const producer = new TransactionalProducer(options, topic);
@@ -68,13 +74,16 @@ export async function openKafka(
  * writer's id with the cursors.
  */
 async function takeOver(
-  topics: Topics,
+  topics: TopicAdmin,
   producer: TransactionalProducer,
-  wanted: Wanted,
+  wanted: ExpectedTopic,
   replicas: number | null,
-): Promise<Target> {
+): Promise<FeedTarget> {
   // Inspect first: a feed that is refused or superseded must not fence the legitimate one.
-  const before = await inspect(topics, { ...wanted, writer: await asVisible(topics, wanted) });
+  const before = await inspectTopics(topics, {
+    ...wanted,
+    writer: await asVisible(topics, wanted),
+  });
   await producer.fence();
   const cursorTopic =
     before.cursorTopic ??
@@ -97,7 +106,7 @@ async function takeOver(
   // current.
   const offset = await producer.probe({ ...PROBE, topic: cursorTopic.name });
   wanted.writer.lastWrite = { topicId: cursorTopic.id, offset };
-  const { cursors, warnings, ...now } = await inspect(topics, wanted);
+  const { cursors, warnings, ...now } = await inspectTopics(topics, wanted);
   // A lagging broker may not know the topics, which must not be mistaken for a new target.
   if (now.topic?.id !== topic.id || now.cursorTopic?.id !== cursorTopic.id) {
     throw new Error(`the brokers don't agree yet on the topic ${topic.name} and its cursors`);
@@ -127,7 +136,10 @@ async function takeOver(
  * it is treated as not having taken over. No later feed can have taken over, because it would have
  * ended that write.
  */
-async function asVisible(topics: Topics, { topic, writer }: Wanted): Promise<Writer> {
+async function asVisible(
+  topics: TopicAdmin,
+  { topic, writer }: ExpectedTopic,
+): Promise<FeedWriter> {
   const { lastWrite } = writer;
   const cursorTopic = lastWrite && (await topics.describe(topic + CURSORS_ENDING));
   if (lastWrite === null || cursorTopic?.id !== lastWrite.topicId) return writer;
@@ -138,25 +150,25 @@ async function asVisible(topics: Topics, { topic, writer }: Wanted): Promise<Wri
 
 interface Opened {
   readonly producer: TransactionalProducer;
-  readonly topics: Topics;
+  readonly topics: TopicAdmin;
   readonly topic: Topic;
   readonly warnings: readonly string[];
-  readonly writer: Writer;
+  readonly writer: FeedWriter;
 }
 
-class KafkaTarget implements Target {
+class KafkaTarget implements FeedTarget {
   readonly batchEvents = 8_192;
   readonly gatherMs = 100;
-  readonly positions: ReadonlyMap<number, Position>;
+  readonly positions: ReadonlyMap<number, TargetPosition>;
   readonly after: bigint;
   readonly warnings: readonly string[];
-  readonly #writer: Writer;
+  readonly #writer: FeedWriter;
   readonly #producer: TransactionalProducer;
-  readonly #topics: Topics;
+  readonly #topics: TopicAdmin;
   readonly #topic: Topic;
-  #cursors: Cursors;
+  #cursors: KafkaFeedState;
 
-  constructor({ producer, topics, topic, warnings, writer }: Opened, cursors: Cursors) {
+  constructor({ producer, topics, topic, warnings, writer }: Opened, cursors: KafkaFeedState) {
     this.positions = cursors.positions;
     this.after = cursors.after;
     this.warnings = warnings;
@@ -167,7 +179,7 @@ class KafkaTarget implements Target {
     this.#cursors = cursors;
   }
 
-  async write(runs: readonly Run[]): Promise<void> {
+  async write(runs: readonly EventRun[]): Promise<void> {
     const positions = new Map(this.#cursors.positions);
     for (const run of runs) positions.set(run.unit, endOf(run));
     const cursors = { ...this.#cursors, positions };

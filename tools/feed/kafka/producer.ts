@@ -6,7 +6,7 @@ import {
   kGetApi,
   Producer,
 } from '@platformatic/kafka';
-import { type Message, requestsOf } from './messages.ts';
+import { type KafkaMessage, requestsOf } from './messages.ts';
 import { retryOnlyRefusals } from './retries.ts';
 
 /**
@@ -17,7 +17,7 @@ const TRANSACTION_MS = 30_000;
 const BATCH_BYTES_MAX = 1_000_000;
 
 /** The offset that a broker assigned to the first message of a batch. */
-export interface Placed {
+export interface BatchOffset {
   readonly topic: string;
   readonly partition: number;
   readonly offset: bigint;
@@ -25,10 +25,10 @@ export interface Placed {
 
 /** Writes Kafka transactions under one transactional id. After any error it must be closed. */
 export class TransactionalProducer {
-  readonly #producer: CarefulProducer;
+  readonly #producer: PinnedApiProducer;
 
   constructor(options: BaseOptions, transactionalId: string) {
-    this.#producer = new CarefulProducer({
+    this.#producer = new PinnedApiProducer({
       ...options,
       transactionalId,
       idempotent: true,
@@ -55,7 +55,7 @@ export class TransactionalProducer {
    * it. Returns its offset, which only the current leader can assign, because all in-sync replicas
    * must confirm the write.
    */
-  async probe(message: Message): Promise<bigint> {
+  async probe(message: KafkaMessage): Promise<bigint> {
     const transaction = await this.#producer.beginTransaction();
     const sent = await transaction.send({ messages: [message] });
     await transaction.abort();
@@ -66,21 +66,21 @@ export class TransactionalProducer {
    * Writes all messages in one transaction, and returns the offsets of their batches.
    * `batchBytesMax` is the topic's `max.message.bytes`.
    */
-  async commit(messages: readonly Message[], batchBytesMax: number): Promise<Placed[]> {
+  async commit(messages: readonly KafkaMessage[], batchBytesMax: number): Promise<BatchOffset[]> {
     const transaction = await this.#producer.beginTransaction();
-    const placed: Placed[] = [];
+    const offsets: BatchOffset[] = [];
     for (const request of requestsOf(messages, Math.min(batchBytesMax, BATCH_BYTES_MAX))) {
       const sent = await transaction.send({ messages: request });
-      placed.push(...(sent.offsets ?? []));
+      offsets.push(...(sent.offsets ?? []));
     }
     await transaction.commit();
-    return placed;
+    return offsets;
   }
 
   /** Makes the brokers write a commit or abort marker, without any message, to each partition. */
   async end(
     outcome: 'commit' | 'abort',
-    partitions: readonly Pick<Message, 'topic' | 'partition'>[],
+    partitions: readonly Pick<KafkaMessage, 'topic' | 'partition'>[],
   ): Promise<void> {
     const topics = [...new Set(partitions.map(({ topic }) => topic))];
     // Refresh the metadata, because the client takes each partition modulo the count that it knows.
@@ -100,13 +100,13 @@ export class TransactionalProducer {
  * Returns the offset of the only message that a transaction wrote to `topic`. Throws if it got
  * none.
  */
-export function offsetIn(placed: readonly Placed[], topic: string): bigint {
-  const offset = placed.find((one) => one.topic === topic)?.offset ?? -1n;
+export function offsetIn(offsets: readonly BatchOffset[], topic: string): bigint {
+  const offset = offsets.find((one) => one.topic === topic)?.offset ?? -1n;
   if (offset < 0n) throw new Error(`a write to ${topic} was given no offset`);
   return offset;
 }
 
-class CarefulProducer extends Producer {
+class PinnedApiProducer extends Producer {
   /**
    * Pins AddPartitionsToTxn to version 3. Later versions are for brokers only, so the client
    * library's choice of the newest would need the ACL right ClusterAction.

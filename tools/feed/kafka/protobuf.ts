@@ -1,7 +1,7 @@
 import { create, ScalarType, toBinary } from '@bufbuild/protobuf';
 import { FeedRowSchema } from '../../../proto/evenkeel/v1/feed_pb.ts';
 import type { NoteColumns } from '../note-columns.ts';
-import type { Row } from '../row.ts';
+import type { EventRow } from '../row.ts';
 
 const WIRE_TYPES: Readonly<Record<number, number>> = {
   [ScalarType.UINT32]: 0,
@@ -12,7 +12,7 @@ const WIRE_TYPES: Readonly<Record<number, number>> = {
 const FIELDS = FeedRowSchema.fields
   .filter(({ name }) => !name.startsWith('note_'))
   .map(({ name, number, scalar }) => ({
-    name: name as keyof Row,
+    name: name as keyof EventRow,
     scalar,
     tag: (number << 3) | WIRE_TYPES[scalar!]!,
   }));
@@ -27,7 +27,7 @@ const scratch = Buffer.alloc(FIELDS.length * 42);
  * Encodes a row as a protobuf `FeedRow` by hand, to avoid the objects that the library's `toBinary`
  * would need.
  */
-export function rowProtobuf(row: Row, note: NoteColumns | null = null): Buffer {
+export function rowProtobuf(row: EventRow, note: NoteColumns | null = null): Buffer {
   let at = 0;
   for (const { name, scalar, tag } of FIELDS) {
     const value = row[name];

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { FeedError } from '../error.ts';
 import type { OpenTarget } from '../target.ts';
 import { parseAddress } from './address.ts';
-import { credentialsOf, type Secrets } from './credentials.ts';
+import { credentialsOf, type KafkaSecrets } from './credentials.ts';
 
 /**
  * Returns the opener for a target such as `kafka://HOST:PORT/TOPIC`. Throws at once if the address
@@ -11,7 +11,7 @@ import { credentialsOf, type Secrets } from './credentials.ts';
  */
 export function kafkaTarget(
   addressText: string,
-  secrets: Secrets = { env: process.env },
+  secrets: KafkaSecrets = { env: process.env },
   nodeVersion = process.versions.node,
 ): OpenTarget {
   checkNode(nodeVersion);

@@ -10,7 +10,7 @@ import {
   ListOffsetTimestamps,
 } from '@platformatic/kafka';
 import { wasRefused } from './failure.ts';
-import type { Placed } from './producer.ts';
+import type { BatchOffset } from './producer.ts';
 import { retryOnlyRefusals } from './retries.ts';
 
 export interface Topic {
@@ -55,7 +55,7 @@ const FETCH_BYTES = 1 << 20;
 const FIRST_WINDOW_OFFSETS = 8n;
 
 /** Describes and creates Kafka topics, and reads the ends of their partitions. */
-export class Topics {
+export class TopicAdmin {
   readonly #admin: Admin;
   readonly #consumer: Consumer;
 
@@ -133,18 +133,18 @@ export class Topics {
    * Waits until each of the batches is followed by a transaction marker, so that consumers can read
    * it.
    */
-  async waitForMarkers(placed: readonly Placed[]): Promise<void> {
-    const topics = [...new Set(placed.map(({ topic }) => topic))];
+  async waitForMarkers(offsets: readonly BatchOffset[]): Promise<void> {
+    const topics = [...new Set(offsets.map(({ topic }) => topic))];
     const request = { topics, timestamp: LATEST, isolationLevel: READ_COMMITTED };
     await waitFor(`Kafka to complete a commit in ${topics.join(' and ')}`, async () => {
       const ends = await this.#consumer.listOffsets(request);
-      const isStable = (one: Placed) => ends.get(one.topic)![one.partition]! > one.offset;
-      return placed.every(isStable) ? true : null;
+      const isStable = (one: BatchOffset) => ends.get(one.topic)![one.partition]! > one.offset;
+      return offsets.every(isStable) ? true : null;
     });
   }
 
   /** Waits until no transaction is open in the topic. Throws after `WAIT_MS`. */
-  async settle(topic: Topic): Promise<void> {
+  async waitUntilStable(topic: Topic): Promise<void> {
     await waitFor(`a hanging transaction in ${topic.name} to end`, async () =>
       (await this.openTransactions(topic)).length === 0 ? true : null,
     );
@@ -257,9 +257,9 @@ export class Topics {
   }
 }
 
-async function waitFor<T>(what: string, look: () => Promise<T | null>): Promise<T> {
+async function waitFor<T>(what: string, poll: () => Promise<T | null>): Promise<T> {
   for (let waitedMs = 0; waitedMs < WAIT_MS; ) {
-    const found = await look();
+    const found = await poll();
     if (found !== null) return found;
     const pauseMs = Math.min(waitedMs + 1, POLL_MS_MAX);
     await sleep(pauseMs);

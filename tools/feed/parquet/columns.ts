@@ -1,11 +1,11 @@
 import type { SchemaElement } from 'hyparquet-writer';
 import { NOTE_TEXT_COLUMNS, type NoteColumns } from '../note-columns.ts';
-import { COLUMNS, type Column, type ColumnType, type Row } from '../row.ts';
+import { COLUMNS, type ColumnType, type EventColumn, type EventRow } from '../row.ts';
 
 export interface FileColumn {
   readonly element: SchemaElement;
   /** Extracts the column's values from `rows`. Decimals are returned as big-endian bytes. */
-  readonly valuesIn: (rows: readonly Row[]) => unknown[];
+  readonly valuesIn: (rows: readonly EventRow[]) => unknown[];
 }
 
 type Type = Omit<SchemaElement, 'name'>;
@@ -52,10 +52,10 @@ const TYPES: Readonly<Record<ColumnType, Type>> = {
   text: TEXT,
 };
 
-function fileColumn({ name, type, isNullable }: Column): FileColumn {
+function fileColumn({ name, type, isNullable }: EventColumn): FileColumn {
   const repetition_type = isNullable || type === 'amount' ? 'OPTIONAL' : 'REQUIRED';
   const element = { name, repetition_type, ...TYPES[type] } as const;
-  const valuesIn = (rows: readonly Row[]) => {
+  const valuesIn = (rows: readonly EventRow[]) => {
     const values = rows.map((row) => row[name]);
     if (type === 'id') return values.map((id) => id?.toString() ?? null);
     if (type === 'u32') return values.map((value) => BigInt(value!));
@@ -82,7 +82,7 @@ function decimalsOf(values: readonly (bigint | null)[], width: number): (Uint8Ar
   });
 }
 
-function overflows(amount: Row[keyof Row]): boolean {
+function overflows(amount: EventRow[keyof EventRow]): boolean {
   return typeof amount === 'bigint' && amount >= DECIMAL_END;
 }
 
@@ -90,7 +90,7 @@ function overflows(amount: Row[keyof Row]): boolean {
  * Returns a JSON object of the row's amounts that are too large for their decimal columns, or null
  * if there are none.
  */
-function overflowOf(row: Row): string | null {
+function overflowOf(row: EventRow): string | null {
   if (!AMOUNTS.some((name) => overflows(row[name]))) return null;
   const large = AMOUNTS.filter((name) => overflows(row[name]));
   return JSON.stringify(Object.fromEntries(large.map((name) => [name, `${row[name]}`])));

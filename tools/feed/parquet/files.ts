@@ -1,9 +1,9 @@
-import { setImmediate as letOthersRun } from 'node:timers/promises';
+import { setImmediate as yieldToLoop } from 'node:timers/promises';
 import { constants, zstdCompressSync } from 'node:zlib';
 import { ByteWriter, ParquetWriter, type SchemaElement } from 'hyparquet-writer';
 import { noteColumnsOf } from '../note-columns.ts';
 import { rowOf } from '../row.ts';
-import type { FedEvent, Run, Source } from '../target.ts';
+import type { EventRun, FedEvent, FeedSource } from '../target.ts';
 import { FILE_COLUMNS, NOTE_ELEMENTS } from './columns.ts';
 import { formatOf } from './record.ts';
 
@@ -16,7 +16,7 @@ const NS_PER_DAY = 86_400_000_000_000n;
 const MS_PER_DAY = 86_400_000;
 const ZSTD = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
 
-type Origin = Pick<Source, 'clusterId' | 'notes'>;
+type Origin = Pick<FeedSource, 'clusterId' | 'notes'>;
 
 /**
  * Strips the decimal annotation from a column's schema, so that the library accepts pre-encoded
@@ -44,7 +44,7 @@ interface Partition {
  * the files by partition folder.
  */
 export async function filesOf(
-  runs: readonly Run[],
+  runs: readonly EventRun[],
   source: Origin,
 ): Promise<Map<string, Uint8Array>> {
   const files = new Map<string, Uint8Array>();
@@ -55,7 +55,7 @@ export async function filesOf(
   return files;
 }
 
-function partitionsOf(runs: readonly Run[]): Iterable<Partition> {
+function partitionsOf(runs: readonly EventRun[]): Iterable<Partition> {
   const partitions = new Map<number, Partition>();
   for (const { unit, events } of runs) {
     for (const event of events) {
@@ -105,7 +105,7 @@ async function encode({ units, events }: Partition, source: Origin): Promise<Uin
       columnData.push({ name, data: notes.map((note) => note?.[name] ?? null), statistics: false });
     }
     await writer.write({ columnData, rowGroupSize: GROUP_ROWS });
-    await letOthersRun();
+    await yieldToLoop();
   }
   writer.schema = schema;
   await writer.finish();

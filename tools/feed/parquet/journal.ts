@@ -6,7 +6,7 @@ import { decodeRecord, encodeRecord, type JournalRecord } from './record.ts';
  * Name of the folder for the feed's journal and drafts. Readers of the Hive layout skip names that
  * begin with an underscore.
  */
-export const OWN_FOLDER = '_feed';
+export const META_FOLDER = '_feed';
 const DIGITS = 12;
 const RECORD_NAME = new RegExp(`^_(\\d{${DIGITS}})$`);
 
@@ -24,13 +24,13 @@ export function numberText(number: number): string {
  * record is never acted on: writers and readers check for a higher one after each write or read,
  * and the highest is never removed.
  */
-export class Journal {
+export class LakeJournal {
   readonly #store: SharedStore;
   readonly #folder: string;
 
   constructor(store: SharedStore, feedName: string) {
     this.#store = store;
-    this.#folder = `${feedName}/${OWN_FOLDER}/journal`;
+    this.#folder = `${feedName}/${META_FOLDER}/journal`;
   }
 
   /** Returns the journal's highest record with its number, or null if the journal is empty. */
@@ -68,7 +68,7 @@ export class Journal {
    * Throws `other_form` if the store ignores conditional writes, which would let two feeds
    * duplicate events. It tests by creating the existing record `number` again.
    */
-  async checkConditions(number: number, record: JournalRecord): Promise<void> {
+  async checkCreateOnly(number: number, record: JournalRecord): Promise<void> {
     const isNew = await this.#store.create(this.#pathOf(number), encodeRecord(record));
     if (!isNew || (await this.#highest()) > number) return;
     const text = `${this.#store.name} ignores If-None-Match, so two feeds could store an event twice`;

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import type { SharedStore } from '../../../server/system/store/store.ts';
 import { FeedError } from '../error.ts';
-import { checkNotes, continues, type Position, type Source } from '../target.ts';
-import { createOnce, Journal, numberText, OWN_FOLDER } from './journal.ts';
+import { checkNotes, type FeedSource, mayContinue, type TargetPosition } from '../target.ts';
+import { createOnce, LakeJournal, META_FOLDER, numberText } from './journal.ts';
 import type { DataFile, JournalRecord } from './record.ts';
 
 /**
@@ -13,7 +13,7 @@ const TAKEOVER_TRIES = 20;
 const FILES_AT_ONCE = 8;
 
 export function draftsOf(feedName: string): string {
-  return `${feedName}/${OWN_FOLDER}/drafts`;
+  return `${feedName}/${META_FOLDER}/drafts`;
 }
 
 /**
@@ -32,7 +32,7 @@ export function draftsOf(feedName: string): string {
 export class Lake {
   readonly #store: SharedStore;
   readonly #feedName: string;
-  readonly #journal: Journal;
+  readonly #journal: LakeJournal;
   #number = 0;
   #record: JournalRecord;
 
@@ -40,11 +40,11 @@ export class Lake {
    * Opens the folder, fences its previous writer, and completes any unfinished write. Throws if the
    * folder doesn't belong to this feed.
    */
-  static async open(store: SharedStore, source: Source): Promise<Lake> {
+  static async open(store: SharedStore, source: FeedSource): Promise<Lake> {
     const lake = new Lake(store, source);
     for (let tries = 0; tries < TAKEOVER_TRIES; tries += 1) {
       if (!(await lake.#takeOver(source))) continue;
-      await lake.#journal.checkConditions(lake.#number, lake.#record);
+      await lake.#journal.checkCreateOnly(lake.#number, lake.#record);
       const drafts = draftsOf(source.feedName);
       for (const name of await store.names(drafts)) await store.remove(`${drafts}/${name}`);
       return lake;
@@ -52,10 +52,13 @@ export class Lake {
     throw new Error(`another feed writes to ${lake.#name} continuously`);
   }
 
-  private constructor(store: SharedStore, { clusterId, feedName, after, notes = false }: Source) {
+  private constructor(
+    store: SharedStore,
+    { clusterId, feedName, after, notes = false }: FeedSource,
+  ) {
     this.#store = store;
     this.#feedName = feedName;
-    this.#journal = new Journal(store, feedName);
+    this.#journal = new LakeJournal(store, feedName);
     this.#record = {
       clusterId,
       after,
@@ -76,7 +79,7 @@ export class Lake {
    */
   async write(
     contents: ReadonlyMap<string, Uint8Array>,
-    moved: ReadonlyMap<number, Position>,
+    moved: ReadonlyMap<number, TargetPosition>,
   ): Promise<void> {
     const name = `part-${numberText(this.#number + 1)}.parquet`;
     const files = [...contents].map(([folder, bytes]) => ({ path: `${folder}/${name}`, bytes }));
@@ -97,9 +100,9 @@ export class Lake {
     return `${this.#feedName} in ${this.#store.name}`;
   }
 
-  async #takeOver(source: Source): Promise<boolean> {
+  async #takeOver(source: FeedSource): Promise<boolean> {
     const { clusterId, notes = false } = source;
-    if ((await this.#store.names(`${OWN_FOLDER}/journal`)).length > 0) {
+    if ((await this.#store.names(`${META_FOLDER}/journal`)).length > 0) {
       const text = `${this.#store.name} is the folder of a feed, and can't hold another`;
       throw new FeedError(
         'other_form',
@@ -119,7 +122,7 @@ export class Lake {
     }
     if (last !== null) {
       const { record, number } = last;
-      if (!continues(source, record.clusterId)) {
+      if (!mayContinue(source, record.clusterId)) {
         const text = `${this.#name} has the events of cluster ${record.clusterId}, not ${clusterId}`;
         const todo = 'check --servers, feed into another folder, or give another --name';
         throw new FeedError('other_cluster', `${text}: ${todo}`);
@@ -142,7 +145,7 @@ export class Lake {
     const publish = async ({ path, bytes }: DataFile) => {
       if (await createOnce(this.#store, `${this.#feedName}/${path}`, bytes)) return;
       const text = `${this.#name} has another ${path} than its journal says`;
-      const todo = `if ${OWN_FOLDER} was restored from a backup, feed into another folder`;
+      const todo = `if ${META_FOLDER} was restored from a backup, feed into another folder`;
       throw new FeedError('other_form', `${text}: ${todo}`);
     };
     for (let from = 0; from < files.length; from += FILES_AT_ONCE) {

@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib';
 import { FeedError } from '../error.ts';
-import type { Position, Source } from '../target.ts';
+import type { FeedSource, TargetPosition } from '../target.ts';
 
 /**
  * Format version of the journal records, folders and columns. Raise it when any of them changes.
@@ -12,7 +12,7 @@ const FORMAT = 1;
  */
 const FORMAT_NOTES = 2;
 
-export function formatOf({ notes }: Pick<Source, 'notes'>): number {
+export function formatOf({ notes }: Pick<FeedSource, 'notes'>): number {
   return notes === true ? FORMAT_NOTES : FORMAT;
 }
 
@@ -26,14 +26,14 @@ export interface DataFile {
  * One record of a Parquet feed's journal: the files to publish, and the positions that the feed has
  * reached once they are published.
  */
-export interface JournalRecord extends Pick<Source, 'clusterId' | 'after' | 'notes'> {
+export interface JournalRecord extends Pick<FeedSource, 'clusterId' | 'after' | 'notes'> {
   /** Random id of this opening of the target, so that no two writers produce identical records. */
   readonly writer: string;
-  readonly positions: ReadonlyMap<number, Position>;
+  readonly positions: ReadonlyMap<number, TargetPosition>;
   readonly files: readonly DataFile[];
 }
 
-interface Head {
+interface RecordHeader {
   readonly clusterId: string;
   readonly after: string;
   readonly writer: string;
@@ -53,7 +53,7 @@ const FIRST_LINE = /^evenkeel-feed (\d+)\b(?: ([\da-f]+)\n)?/;
  */
 export function encodeRecord(record: JournalRecord): Buffer {
   const { clusterId, after, writer, positions, files } = record;
-  const head: Head = {
+  const header: RecordHeader = {
     clusterId,
     after: `${after}`,
     writer,
@@ -64,7 +64,7 @@ export function encodeRecord(record: JournalRecord): Buffer {
     })),
     files: files.map(({ path, bytes }) => ({ path, length: bytes.length })),
   };
-  const parts = [Buffer.from(`${JSON.stringify(head)}\n`), ...files.map(({ bytes }) => bytes)];
+  const parts = [Buffer.from(`${JSON.stringify(header)}\n`), ...files.map(({ bytes }) => bytes)];
   const check = parts.reduce((sum, part) => crc32(part, sum), 0).toString(16);
   return Buffer.concat([Buffer.from(`evenkeel-feed ${formatOf(record)} ${check}\n`), ...parts]);
 }
@@ -86,7 +86,7 @@ export function decodeRecord(bytes: Buffer, name: string): JournalRecord {
     throw new FeedError('other_form', `${text}: feed into another folder, or give another --name`);
   }
   let end = rest.indexOf('\n') + 1;
-  const { clusterId, after, writer, positions, files }: Head = JSON.parse(
+  const { clusterId, after, writer, positions, files }: RecordHeader = JSON.parse(
     rest.toString('utf8', 0, end),
   );
   return {

@@ -1,7 +1,7 @@
 import type { SharedStore } from '../../../server/system/store/store.ts';
 import { assertParentExists, openStore } from '../../backup/store/open-store.ts';
 import { FeedError, type FeedErrorCode } from '../error.ts';
-import { endOf, type OpenTarget, type Run } from '../target.ts';
+import { type EventRun, endOf, type OpenTarget } from '../target.ts';
 import { filesOf } from './files.ts';
 import { draftsOf, Lake } from './lake.ts';
 
@@ -12,7 +12,7 @@ import { draftsOf, Lake } from './lake.ts';
 const BATCH_EVENTS = 200_000;
 
 /** The feed's error code for each file system or S3 error that a retry would not fix. */
-const FINAL: Readonly<Record<string, FeedErrorCode>> = {
+const PERMANENT: Readonly<Record<string, FeedErrorCode>> = {
   EACCES: 'access_denied',
   EPERM: 'access_denied',
   AccessDenied: 'access_denied',
@@ -30,10 +30,10 @@ const FINAL: Readonly<Record<string, FeedErrorCode>> = {
  * `location`/FEED_NAME. `location` is a folder or s3://BUCKET/PREFIX. Events are batched for up to
  * `gatherMs`, to keep the number of files low.
  */
-export function parquetTarget(place: string, { gatherMs }: { gatherMs: number }): OpenTarget {
+export function parquetTarget(location: string, { gatherMs }: { gatherMs: number }): OpenTarget {
   return async (source) => {
     const closing = new AbortController();
-    const store = await storeAt(place, source.feedName, closing.signal);
+    const store = await storeAt(location, source.feedName, closing.signal);
     const close = async () => {
       closing.abort();
       store.close();
@@ -41,24 +41,28 @@ export function parquetTarget(place: string, { gatherMs }: { gatherMs: number })
     try {
       const lake = await Lake.open(store, source);
       const { positions, after } = lake.stored;
-      const write = async (runs: readonly Run[]) => {
+      const write = async (runs: readonly EventRun[]) => {
         const files = await filesOf(runs, source);
         const moved = new Map(runs.map((run) => [run.unit, endOf(run)]));
-        await lake.write(files, moved).catch((error: unknown) => Promise.reject(named(error)));
+        await lake.write(files, moved).catch((error: unknown) => Promise.reject(classify(error)));
       };
       const batchEvents = source.notes === true ? BATCH_EVENTS / 2 : BATCH_EVENTS;
       return { positions, after, batchEvents, gatherMs, write, close };
     } catch (error) {
       await close();
-      throw named(error);
+      throw classify(error);
     }
   };
 }
 
-async function storeAt(place: string, feedName: string, signal: AbortSignal): Promise<SharedStore> {
+async function storeAt(
+  location: string,
+  feedName: string,
+  signal: AbortSignal,
+): Promise<SharedStore> {
   try {
-    assertParentExists(place);
-    return await openStore(place, signal, { drafts: draftsOf(feedName) });
+    assertParentExists(location);
+    return await openStore(location, signal, { drafts: draftsOf(feedName) });
   } catch (error) {
     const { code, message } = error as Error & { code?: string };
     if (code !== 'bad_store') throw error;
@@ -70,9 +74,9 @@ async function storeAt(place: string, feedName: string, signal: AbortSignal): Pr
  * Converts a permanent failure of the store into a `FeedError`, and returns any other error
  * unchanged.
  */
-function named(error: unknown): unknown {
+function classify(error: unknown): unknown {
   if (!(error instanceof Error) || !(error.cause instanceof Error)) return error;
-  const code = FINAL[(error.cause as NodeJS.ErrnoException).code ?? error.cause.name];
+  const code = PERMANENT[(error.cause as NodeJS.ErrnoException).code ?? error.cause.name];
   if (code === undefined) return error;
   return new FeedError(code, error.message.replace(/^store_failed: /, ''), { cause: error });
 }

@@ -1,11 +1,18 @@
 import { isIP } from 'node:net';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
-import { type Environment, type Options, oneOf, optionsOf, refuse, wholeOf } from './options.ts';
+import {
+  type Environment,
+  type LibpqOptions,
+  oneOf,
+  optionsOf,
+  refuseUri,
+  wholeOf,
+} from './options.ts';
 import { type TlsSettings, tlsSettingsOf } from './tls.ts';
 
 const METHODS = ['none', 'password', 'md5', 'scram-sha-256', 'gss', 'sspi', 'oauth'] as const;
-export type Method = (typeof METHODS)[number];
+export type AuthMethod = (typeof METHODS)[number];
 
 const DEFAULT_PORT = '5432';
 /**
@@ -20,7 +27,7 @@ const HOST_MS = 10_000;
  */
 const ALL_HOSTS_MS_MAX = 90_000;
 
-export interface Host {
+export interface PostgresHost {
   /** The host name that is matched against the certificate and the password file. */
   readonly name: string;
   /** What to connect to: a host name, an IP address or the folder of a Unix socket. */
@@ -30,7 +37,7 @@ export interface Host {
 
 /** Connection settings for PostgreSQL, from a libpq URI and the `PG…` environment variables. */
 export interface PostgresAddress {
-  readonly hosts: readonly Host[];
+  readonly hosts: readonly PostgresHost[];
   readonly isShuffled: boolean;
   readonly hostMs: number;
   readonly user: string;
@@ -38,7 +45,7 @@ export interface PostgresAddress {
   readonly password: string | undefined;
   readonly passfile: string | undefined;
   /** Authentication methods that the server is allowed to request (`require_auth`). */
-  readonly methods: readonly Method[];
+  readonly methods: readonly AuthMethod[];
   readonly channelBinding: 'prefer' | 'require' | 'disable';
   readonly tls: TlsSettings;
   readonly applicationName: string | undefined;
@@ -60,7 +67,7 @@ export function parseAddress(text: string, env: Environment): PostgresAddress {
   const tls = tlsSettingsOf(options, env);
   const channelBinding = oneOf(options, 'channel_binding', ['prefer', 'require', 'disable']);
   if (channelBinding === 'require' && tls.mode === 'disable')
-    refuse('channel_binding=require needs TLS, and sslmode is disable');
+    refuseUri('channel_binding=require needs TLS, and sslmode is disable');
   // The feed only accepts a writable server, which satisfies each of these values.
   oneOf(options, 'target_session_attrs', ['any', 'read-write', 'primary']);
   oneOf(options, 'gssencmode', ['prefer', 'disable']);
@@ -84,19 +91,19 @@ export function parseAddress(text: string, env: Environment): PostgresAddress {
   };
 }
 
-function hostsOf({ host, hostaddr, port }: Options): Host[] {
+function hostsOf({ host, hostaddr, port }: LibpqOptions): PostgresHost[] {
   const listOf = (text?: string) => (text ? text.split(',') : []);
   const [names, addresses, ports] = [listOf(host), listOf(hostaddr), listOf(port)];
   const length = addresses.length || names.length || 1;
   if (names.length > 0 && names.length !== length)
-    refuse(`it has ${names.length} hosts for ${length} values of hostaddr`);
+    refuseUri(`it has ${names.length} hosts for ${length} values of hostaddr`);
   if (ports.length > 1 && ports.length !== length)
-    refuse(`it has ${ports.length} ports for ${length} hosts`);
+    refuseUri(`it has ${ports.length} ports for ${length} hosts`);
   return Array.from({ length }, (_, i) => {
     const [address, portText] = [addresses[i], ports[ports.length === 1 ? 0 : i] || DEFAULT_PORT];
-    if (address && isIP(address) === 0) refuse('hostaddr takes IP addresses');
+    if (address && isIP(address) === 0) refuseUri('hostaddr takes IP addresses');
     if (!/^\d+$/.test(portText) || Number(portText) < 1 || Number(portText) > 65_535)
-      refuse('its port must be 1 to 65535');
+      refuseUri('its port must be 1 to 65535');
     const name = names[i] || address || 'localhost';
     return { name, dial: address || name, port: Number(portText) };
   });
@@ -108,21 +115,21 @@ function hostsOf({ host, hostaddr, port }: Options): Host[] {
  */
 function hostMsOf(seconds: number | null, hosts: number): number {
   const usual = hosts === 1 ? ONLY_HOST_MS : HOST_MS;
-  const asked = seconds === null ? usual : seconds > 0 ? seconds * 1_000 : Infinity;
-  return Math.min(asked, ALL_HOSTS_MS_MAX / hosts);
+  const wanted = seconds === null ? usual : seconds > 0 ? seconds * 1_000 : Infinity;
+  return Math.min(wanted, ALL_HOSTS_MS_MAX / hosts);
 }
 
 /**
  * Parses `require_auth`: a list of the allowed authentication methods or, each prefixed with "!",
  * of the forbidden ones.
  */
-function methodsOf(text: string | undefined): readonly Method[] {
+function methodsOf(text: string | undefined): readonly AuthMethod[] {
   if (!text) return METHODS;
   const isNegated = text.startsWith('!');
   const named = text.split(',').map((word) => {
     const method = METHODS.find((one) => word === (isNegated ? `!${one}` : one));
     return (
-      method ?? refuse(`require_auth takes ${METHODS.join(', ')}, all with "!" or all without`)
+      method ?? refuseUri(`require_auth takes ${METHODS.join(', ')}, all with "!" or all without`)
     );
   });
   return METHODS.filter((method) => named.includes(method) !== isNegated);
@@ -132,6 +139,6 @@ function systemUser(env: Environment): string {
   try {
     return env.USER || userInfo().username;
   } catch (error) {
-    return refuse('it names no user', error);
+    return refuseUri('it names no user', error);
   }
 }

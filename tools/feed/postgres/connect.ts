@@ -4,11 +4,11 @@ import type { ConnectionOptions } from 'node:tls';
 import pg from 'pg';
 import { readSmallFile } from '../../../server/system/text/text-file.ts';
 import { FeedError } from '../error.ts';
-import type { Host, Method, PostgresAddress } from './address.ts';
-import { denied, explainedAtLogin, lacksTls, mayTakeOtherWay } from './refusals.ts';
+import type { AuthMethod, PostgresAddress, PostgresHost } from './address.ts';
+import { classifyLoginError, denied, lacksTls, mayToggleTls } from './refusals.ts';
 import { readTls, type TlsFor } from './tls.ts';
 
-export interface Login {
+export interface PostgresLogin {
   readonly address: PostgresAddress;
   /** The connection's `application_name`, unless the address sets one. */
   readonly name: string;
@@ -21,7 +21,7 @@ export interface Login {
   readonly onWarning: (text: string) => void;
 }
 
-const METHOD_OF: Readonly<Record<string, Method>> = {
+const METHOD_OF: Readonly<Record<string, AuthMethod>> = {
   authenticationCleartextPassword: 'password',
   authenticationMD5Password: 'md5',
   authenticationSASL: 'scram-sha-256',
@@ -34,18 +34,18 @@ const LINE = new RegExp(`^(?!#)${Array(5).fill(FIELD).join(':')}`);
  * Connects to the first host that accepts writes. As in libpq, an unreachable host is skipped, and
  * a refused login ends the search.
  */
-export async function connect(login: Login): Promise<pg.Client> {
+export async function connectPostgres(login: PostgresLogin): Promise<pg.Client> {
   const { hosts, isShuffled, tls } = login.address;
   const tlsFor = readTls(tls);
-  const inTurn = hosts
+  const ordered = hosts
     .map((host, i) => ({ host, place: isShuffled ? Math.random() : i }))
     .sort((a, b) => a.place - b.place);
   const reasons: string[] = [];
-  for (const { host } of inTurn) {
+  for (const { host } of ordered) {
     try {
       return await connectTo(host, login, tlsFor);
     } catch (cause) {
-      const error = explainedAtLogin(cause as Error);
+      const error = classifyLoginError(cause as Error);
       if (error instanceof FeedError) throw error;
       const [first = error] = error instanceof AggregateError ? (error.errors as Error[]) : [];
       reasons.push(`${host.name}:${host.port}: ${first.message}`);
@@ -59,20 +59,25 @@ export async function connect(login: Login): Promise<pg.Client> {
  * the second only if the server has no TLS or its rules refuse the first. libpq would also fall
  * back to plaintext after a bad certificate or a wrong password.
  */
-async function connectTo(host: Host, login: Login, tlsFor: TlsFor): Promise<pg.Client> {
+async function connectTo(
+  host: PostgresHost,
+  login: PostgresLogin,
+  tlsFor: TlsFor,
+): Promise<pg.Client> {
   const { tls, hostMs } = login.address;
-  const late = AbortSignal.timeout(Math.ceil(hostMs));
-  if (tls.mode === 'disable' || host.dial.startsWith('/')) return logIn(host, login, false, late);
+  const deadline = AbortSignal.timeout(Math.ceil(hostMs));
+  if (tls.mode === 'disable' || host.dial.startsWith('/'))
+    return logIn(host, login, false, deadline);
   const warn = (text: string) => login.onWarning(`${host.name}:${host.port} ${text}`);
   const plain = async () => {
-    const client = await logIn(host, login, false, late);
+    const client = await logIn(host, login, false, deadline);
     warn(
       'gets the events in plaintext: sslmode=verify-full refuses that, and sslmode=disable accepts it',
     );
     return client;
   };
   const secure = async () => {
-    const client = await logIn(host, login, tlsFor(host.name), late);
+    const client = await logIn(host, login, tlsFor(host.name), deadline);
     // With channel binding, the server proves its identity through the password.
     if (tls.mode !== 'verify-full' && login.address.channelBinding !== 'require')
       warn(
@@ -85,7 +90,7 @@ async function connectTo(host: Host, login: Login, tlsFor: TlsFor): Promise<pg.C
   try {
     return await first();
   } catch (error) {
-    if (!mayTakeOtherWay(error as Error)) throw error;
+    if (!mayToggleTls(error as Error)) throw error;
     return second().catch((other: Error) => {
       throw lacksTls(other) ? error : other;
     });
@@ -93,10 +98,10 @@ async function connectTo(host: Host, login: Login, tlsFor: TlsFor): Promise<pg.C
 }
 
 async function logIn(
-  host: Host,
-  { address, name, password }: Login,
+  host: PostgresHost,
+  { address, name, password }: PostgresLogin,
   ssl: ConnectionOptions | false,
-  late: AbortSignal,
+  deadline: AbortSignal,
 ): Promise<pg.Client> {
   const config = {
     host: host.dial,
@@ -120,26 +125,27 @@ async function logIn(
     reject(error);
     client.connection.stream.destroy();
   };
-  const onLate = () => stop(new Error(`no answer within ${Math.round(address.hostMs / 1_000)} s`));
-  late.throwIfAborted();
-  late.addEventListener('abort', onLate);
+  const onTimeout = () =>
+    stop(new Error(`no answer within ${Math.round(address.hostMs / 1_000)} s`));
+  deadline.throwIfAborted();
+  deadline.addEventListener('abort', onTimeout);
   guardLogin(client, address, ssl !== false, stop);
   guardParser(client, stop);
   try {
     await Promise.race([stopped, client.connect()]);
-    const asked = client.query('show transaction_read_only');
-    const [row] = (await Promise.race([stopped, asked])).rows;
+    const requested = client.query('show transaction_read_only');
+    const [row] = (await Promise.race([stopped, requested])).rows;
     if (row.transaction_read_only === 'on') throw new Error('the server is read-only');
     return client;
   } catch (error) {
     client.connection.stream.destroy();
     throw error;
   } finally {
-    late.removeEventListener('abort', onLate);
+    deadline.removeEventListener('abort', onTimeout);
   }
 }
 
-function passwordOf(address: PostgresAddress, host: Host): string {
+function passwordOf(address: PostgresAddress, host: PostgresHost): string {
   let password: string | undefined;
   try {
     password = address.password ?? passwordInPassfile(address, host);
@@ -184,15 +190,15 @@ function guardLogin(
   hasTls: boolean,
   stop: (error: Error) => void,
 ): void {
-  let method: Method = 'none';
+  let method: AuthMethod = 'none';
   let [isBound, isProven] = [false, false];
   const onMessage = ({ name, mechanisms }: { name: string; mechanisms?: string[] }) => {
-    const asked = METHOD_OF[name];
+    const requested = METHOD_OF[name];
     const isOver = name === 'authenticationOk' || name === 'readyForQuery';
     if (name === 'authenticationSASLFinal') isProven = true;
-    if (asked === undefined && !isOver) return;
-    if (asked !== undefined) {
-      method = asked;
+    if (requested === undefined && !isOver) return;
+    if (requested !== undefined) {
+      method = requested;
       isBound = hasTls && mechanisms?.includes('SCRAM-SHA-256-PLUS') === true;
     }
     const refuse = (why: string) => {
@@ -215,7 +221,7 @@ function guardLogin(
  */
 function passwordInPassfile(
   { passfile, database, user }: PostgresAddress,
-  { name, port }: Host,
+  { name, port }: PostgresHost,
 ): string | undefined {
   const stats = passfile ? statSync(passfile, { throwIfNoEntry: false }) : undefined;
   if (stats === undefined) return undefined;

@@ -1,6 +1,6 @@
 import type { TransferEvent } from '../../../client/index.ts';
 import { noteColumnsOf } from '../note-columns.ts';
-import type { Run } from '../target.ts';
+import type { EventRun } from '../target.ts';
 
 /**
  * Returns the SQL that upserts transfer notes, given as `notesJson` in the parameter numbered
@@ -26,7 +26,7 @@ export function notesStatement(schema: string, parameter: number): string {
  * Returns the transfer notes in `runs` as a JSON array. Each note appears once, because one
  * statement may change a row only once, and is erased if any of its occurrences is.
  */
-export function notesJson(runs: readonly Run[]): string {
+export function notesJson(runs: readonly EventRun[]): string {
   const notes = new Map<
     string,
     { readonly note_erased: boolean; readonly note_value_day: unknown }

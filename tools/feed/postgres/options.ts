@@ -42,13 +42,13 @@ const VARIABLES = {
 } as const;
 
 export type OptionName = keyof typeof VARIABLES;
-export type Options = Readonly<Partial<Record<OptionName, string>>>;
+export type LibpqOptions = Readonly<Partial<Record<OptionName, string>>>;
 
 /**
  * Matches environment variables that affect where or how securely libpq connects. An unsupported
  * one is refused. Other variables, such as PGDATA and PGTZ, are ignored.
  */
-const OF_CONNECTIONS =
+const CONNECTION_VARS =
   /^PG(SSL|GSS|KRB|REQUIRE|CHANNEL|TARGET|OAUTH|(MIN|MAX)PROTOCOL|(SERVICE|REPLICATION|BINARY)$)/;
 
 /**
@@ -64,12 +64,12 @@ const FORM = 'postgres://[USER@]HOST[:PORT][,HOST[:PORT]...][/DATABASE][?OPTION=
  * Parses a connection URI as libpq does, and fills in missing options from the environment. No
  * error message repeats a part of the URI that could be a password.
  */
-export function optionsOf(address: string, env: Environment): Options {
+export function optionsOf(address: string, env: Environment): LibpqOptions {
   const options: Partial<Record<OptionName, string>> = {};
   const known: readonly unknown[] = Object.values(VARIABLES);
   for (const [name, value] of Object.entries(env)) {
-    if (value && OF_CONNECTIONS.test(name) && !known.includes(name))
-      refuse(`the feed doesn't support the variable ${name}: unset it`);
+    if (value && CONNECTION_VARS.test(name) && !known.includes(name))
+      refuseUri(`the feed doesn't support the variable ${name}: unset it`);
   }
   for (const [name, variable] of Object.entries(VARIABLES)) {
     if (variable !== null && env[variable]) options[name as OptionName] = env[variable];
@@ -80,7 +80,7 @@ export function optionsOf(address: string, env: Environment): Options {
     if (Object.hasOwn(VARIABLES, name)) options[name as OptionName] = value;
     else if (name === 'ssl' && value === 'true') requireTls(options);
     else
-      refuse(
+      refuseUri(
         `"${name}" is not an option of the feed. The options are ${Object.keys(VARIABLES).join(', ')}`,
       );
   }
@@ -93,7 +93,7 @@ export function optionsOf(address: string, env: Environment): Options {
   return options;
 }
 
-function mayBePlain({ sslmode = 'prefer' }: Options): boolean {
+function mayBePlain({ sslmode = 'prefer' }: LibpqOptions): boolean {
   return ['disable', 'allow', 'prefer'].includes(sslmode);
 }
 
@@ -102,7 +102,7 @@ function requireTls(options: Partial<Record<OptionName, string>>): void {
   if (mayBePlain(options)) options.sslmode = 'require';
 }
 
-export function refuse(problem: string, cause?: unknown): never {
+export function refuseUri(problem: string, cause?: unknown): never {
   throw new FeedError('unknown_target', `the PostgreSQL address can't be used: ${problem}`, {
     cause,
   });
@@ -110,22 +110,22 @@ export function refuse(problem: string, cause?: unknown): never {
 
 /** Returns the value of an option, which must be one of `values`. The first is the default. */
 export function oneOf<const T extends string>(
-  options: Options,
+  options: LibpqOptions,
   name: OptionName,
   values: readonly T[],
 ): T {
   const value = options[name] ?? values[0];
   return (
     values.find((one) => one === value) ??
-    refuse(`${titleOf(name)} is "${value}", and the feed takes only ${values.join(', ')}`)
+    refuseUri(`${titleOf(name)} is "${value}", and the feed takes only ${values.join(', ')}`)
   );
 }
 
-export function wholeOf(options: Options, name: OptionName): number | null {
+export function wholeOf(options: LibpqOptions, name: OptionName): number | null {
   const value = options[name];
   if (value === undefined) return null;
   if (/^\s*-?\d{1,9}\s*$/.test(value)) return Number(value);
-  return refuse(`${titleOf(name)} is "${value}", and must be a whole number`);
+  return refuseUri(`${titleOf(name)} is "${value}", and must be a whole number`);
 }
 
 function titleOf(name: OptionName): string {
@@ -140,13 +140,13 @@ function pairsOf(address: string): [name: string, value: string][] {
   const parts = /^postgres(?:ql)?:\/\/(?:([^/?]*)@)?([^/?]*)(?:\/([^?]*))?(?:\?(.*))?$/s.exec(
     address,
   );
-  if (parts === null) refuse(`it must have the form ${FORM}`);
+  if (parts === null) refuseUri(`it must have the form ${FORM}`);
   const [, login = '', hostList = '', dbname = '', query = ''] = parts;
   const [user = '', ...password] = login.split(':');
   const hosts = hostList.split(',').map((text) => {
     const [, inBrackets, name, port = ''] =
       /^(?:\[([^\]]+)\]|([^:[\]]*))(?::(.*))?$/s.exec(text) ??
-      refuse(`it must have the form ${FORM}`);
+      refuseUri(`it must have the form ${FORM}`);
     return { host: inBrackets ?? name, port };
   });
   const before = {
@@ -162,7 +162,9 @@ function pairsOf(address: string): [name: string, value: string][] {
     .map(
       (pair) =>
         PAIR.exec(pair)?.slice(1) ??
-        refuse('each option must be NAME=VALUE, with "&" between two. Write "=" in a value as %3D'),
+        refuseUri(
+          'each option must be NAME=VALUE, with "&" between two. Write "=" in a value as %3D',
+        ),
     );
   return [...Object.entries(before).filter(([, value]) => value !== ''), ...after].map(
     ([name = '', value = '']) => [decoded(name), decoded(value)],
@@ -170,10 +172,10 @@ function pairsOf(address: string): [name: string, value: string][] {
 }
 
 function decoded(text: string): string {
-  if (text.includes('%00')) refuse('it has %00, which no name or password may have');
+  if (text.includes('%00')) refuseUri('it has %00, which no name or password may have');
   try {
     return decodeURIComponent(text);
   } catch {
-    return refuse('it has a "%" that begins no escape. Write it as %25');
+    return refuseUri('it has a "%" that begins no escape. Write it as %25');
   }
 }

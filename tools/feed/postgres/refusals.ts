@@ -30,7 +30,7 @@ const NO_TLS = 'The server does not support SSL connections';
  * Converts a PostgreSQL error that a retry would only repeat into a `FeedError`, and returns any
  * other error unchanged.
  */
-export function explained(error: unknown): unknown {
+export function classifyError(error: unknown): unknown {
   if (!(error instanceof pg.DatabaseError)) return error;
   const { code = '', message } = error;
   if (BROKEN_CONSTRAINT.test(code))
@@ -43,7 +43,7 @@ export function explained(error: unknown): unknown {
  * Converts a permanent failure of a PostgreSQL login (TLS, settings or authentication) into a
  * `FeedError`, and returns any other error unchanged.
  */
-export function explainedAtLogin(error: Error): Error {
+export function classifyLoginError(error: Error): Error {
   const { code = '', message } = error as NodeJS.ErrnoException;
   if (message === NO_TLS || BAD_TLS.test(code)) {
     const text = `TLS with PostgreSQL fails (${message}): check the host's name, sslmode, sslrootcert and sslcrl`;
@@ -59,11 +59,11 @@ export function explainedAtLogin(error: Error): Error {
     return new FeedError('access_denied', text, { cause: error });
   }
   // `pg` itself refuses a server that can't prove that it knows the password.
-  return message.startsWith('SASL: ') ? denied(message, error) : (explained(error) as Error);
+  return message.startsWith('SASL: ') ? denied(message, error) : (classifyError(error) as Error);
 }
 
 /** Whether a login that was refused without TLS might succeed with it, or the reverse. */
-export function mayTakeOtherWay(error: Error): boolean {
+export function mayToggleTls(error: Error): boolean {
   const { code, message } = error as NodeJS.ErrnoException;
   return message === NO_TLS || code === '28000' || (code === POOLER && message === 'SSL required');
 }

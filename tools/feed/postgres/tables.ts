@@ -27,12 +27,12 @@ export const SQL_TYPES: Readonly<Record<ColumnType, string>> = {
  * A column definition. `type` is spelled as PostgreSQL's `format_type` prints it, so that it can be
  * compared with the catalog.
  */
-type Definition = readonly [name: string, type: string, more?: string];
+type ColumnDef = readonly [name: string, type: string, more?: string];
 
 const NOT_NULL = 'not null';
 const BOOKED_AT = `generated always as (to_timestamp(("timestamp" / 1000)::float8 / 1000000)) stored`;
 
-const TABLES: Readonly<Record<string, readonly Definition[]>> = {
+const TABLES: Readonly<Record<string, readonly ColumnDef[]>> = {
   feed_state: [
     ['format', 'integer', 'primary key'],
     ['cluster_id', 'text', NOT_NULL],
@@ -47,7 +47,7 @@ const TABLES: Readonly<Record<string, readonly Definition[]>> = {
   ],
   events: [
     ...COLUMNS.map(
-      ({ name, type, isNullable }): Definition => [
+      ({ name, type, isNullable }): ColumnDef => [
         name,
         SQL_TYPES[type],
         isNullable ? '' : NOT_NULL,
@@ -61,7 +61,7 @@ const TABLES: Readonly<Record<string, readonly Definition[]>> = {
  * Columns of the table of transfer notes. `timestamp` is the transfer's own, which both rows of a
  * transfer between units share.
  */
-const NOTES: readonly Definition[] = [
+const NOTES: readonly ColumnDef[] = [
   ['id', SQL_TYPES.id, NOT_NULL],
   ['timestamp', 'bigint', NOT_NULL],
   ['erased', 'boolean', NOT_NULL],
@@ -150,7 +150,7 @@ export async function ensureNotes(client: Client, name: string, hadNotes: boolea
   await client.query(`update ${schema}.feed_state set format = ${FORMAT_NOTES}`);
 }
 
-function listOf(columns: readonly Definition[]): string {
+function listOf(columns: readonly ColumnDef[]): string {
   return columns.map(([column, type, more = '']) => `"${column}" ${type} ${more}`).join(', ');
 }
 
@@ -160,7 +160,7 @@ export function otherForm(problem: string, cause?: unknown): FeedError {
 }
 
 function problemOf(
-  wanted: readonly Definition[],
+  wanted: readonly ColumnDef[],
   columns: ReadonlyMap<string, string> | undefined,
 ): string | null {
   if (columns === undefined) return "is missing, though other names of the feed's are taken";

@@ -4,19 +4,19 @@ import { FeedError } from '../error.ts';
 import { COLUMNS, rowOf } from '../row.ts';
 import {
   checkNotes,
-  continues,
+  type EventRun,
   endOf,
+  type FeedSource,
+  type FeedTarget,
+  mayContinue,
   type OpenTarget,
-  type Position,
-  type Run,
-  type Source,
-  type Target,
+  type TargetPosition,
 } from '../target.ts';
 import { parseAddress } from './address.ts';
-import { connect, type Login } from './connect.ts';
+import { connectPostgres, type PostgresLogin } from './connect.ts';
 import { notesJson, notesStatement } from './notes.ts';
-import { type Environment, refuse } from './options.ts';
-import { explained } from './refusals.ts';
+import { type Environment, refuseUri } from './options.ts';
+import { classifyError } from './refusals.ts';
 import { ensureNotes, ensureTables, FORMAT, FORMAT_NOTES, otherForm, SQL_TYPES } from './tables.ts';
 import { readTls } from './tls.ts';
 
@@ -30,7 +30,7 @@ export interface PostgresOptions {
    * Returns the password. It is called at each open of the target, so the password can be rotated.
    */
   readonly password?: (() => string) | undefined;
-  readonly onWarning?: Login['onWarning'];
+  readonly onWarning?: PostgresLogin['onWarning'];
 }
 
 /**
@@ -45,21 +45,21 @@ export function postgresTarget(text: string, options: PostgresOptions = {}): Ope
   try {
     readTls(address.tls);
   } catch (error) {
-    refuse((error as Error).message, error);
+    refuseUri((error as Error).message, error);
   }
   return async (source) => {
     const name = `evenkeel feed ${source.feedName}`;
-    const client = await connect({ address, name, password: password?.(), onWarning });
+    const client = await connectPostgres({ address, name, password: password?.(), onWarning });
     try {
       return new PostgresTarget(client, source, await takeOver(client, source));
     } catch (error) {
       client.end().catch(() => {});
-      throw explained(error);
+      throw classifyError(error);
     }
   };
 }
 
-interface Taken extends Pick<Target, 'positions' | 'after'> {
+interface Takeover extends Pick<FeedTarget, 'positions' | 'after'> {
   readonly owner: string;
 }
 
@@ -68,7 +68,7 @@ interface Taken extends Pick<Target, 'positions' | 'after'> {
  * stored positions. Locking the row of `feed_state` waits for any write that an earlier feed left
  * running, so the positions read afterwards are final.
  */
-async function takeOver(client: pg.Client, source: Source): Promise<Taken> {
+async function takeOver(client: pg.Client, source: FeedSource): Promise<Takeover> {
   const { clusterId, feedName } = source;
   const schema = client.escapeIdentifier(feedName);
   const owner = randomUUID();
@@ -81,7 +81,7 @@ async function takeOver(client: pg.Client, source: Source): Promise<Taken> {
   }
   const [state] = (await client.query(`select * from ${schema}.feed_state for update`)).rows;
   if (state === undefined) throw otherForm(`${feedName}.feed_state is empty`);
-  if (!continues(source, state.cluster_id)) {
+  if (!mayContinue(source, state.cluster_id)) {
     throw new FeedError(
       'other_cluster',
       `schema ${feedName} has the events of cluster ${state.cluster_id}, and this is ${clusterId}: give this cluster another database, or the feed another --name`,
@@ -96,16 +96,16 @@ async function takeOver(client: pg.Client, source: Source): Promise<Taken> {
   ]);
   const { rows } = await client.query(`select * from ${schema}.feed_positions`);
   await client.query('commit');
-  const positions = new Map<number, Position>(
+  const positions = new Map<number, TargetPosition>(
     rows.map(({ unit, cursor, timestamp }) => [unit, { cursor, timestamp: BigInt(timestamp) }]),
   );
   return { owner, positions, after: BigInt(state.after_timestamp) };
 }
 
-class PostgresTarget implements Target {
+class PostgresTarget implements FeedTarget {
   readonly batchEvents = BATCH_EVENTS;
   readonly gatherMs = GATHER_MS;
-  readonly positions: ReadonlyMap<number, Position>;
+  readonly positions: ReadonlyMap<number, TargetPosition>;
   readonly after: bigint;
   readonly #client: pg.Client;
   readonly #name: string;
@@ -116,8 +116,8 @@ class PostgresTarget implements Target {
 
   constructor(
     client: pg.Client,
-    { feedName: name, notes = false }: Source,
-    { owner, positions, after }: Taken,
+    { feedName: name, notes = false }: FeedSource,
+    { owner, positions, after }: Takeover,
   ) {
     this.positions = positions;
     this.after = after;
@@ -128,7 +128,7 @@ class PostgresTarget implements Target {
     this.#hasNotes = notes;
   }
 
-  async write(runs: readonly Run[]): Promise<void> {
+  async write(runs: readonly EventRun[]): Promise<void> {
     const last = runs.map(endOf);
     const values = [
       this.#owner,
@@ -143,7 +143,7 @@ class PostgresTarget implements Target {
       const { rowCount } = await this.#client.query(this.#statement, values);
       if (rowCount === 0) throw await this.#whyRefused();
     } catch (error) {
-      throw explained(error);
+      throw classifyError(error);
     }
     this.#writes += 1;
   }
@@ -198,7 +198,7 @@ function writeStatement(schema: string, hasNotes: boolean): string {
  * Returns each column of the rows as a PostgreSQL array literal. No value needs quoting, and
  * JavaScript's `null` is also SQL's spelling.
  */
-function columnArrays(runs: readonly Run[]): string[] {
+function columnArrays(runs: readonly EventRun[]): string[] {
   const rows = runs.flatMap(({ unit, events }) =>
     events.filter(({ kind }) => kind !== 'note_erased').map((event) => rowOf(unit, event)),
   );

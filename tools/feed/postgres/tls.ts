@@ -11,7 +11,7 @@ import {
   type SecureVersion,
 } from 'node:tls';
 import { readSmallFile } from '../../../server/system/text/text-file.ts';
-import { type Environment, type Options, oneOf, refuse } from './options.ts';
+import { type Environment, type LibpqOptions, oneOf, refuseUri } from './options.ts';
 
 const MODES = ['prefer', 'disable', 'allow', 'require', 'verify-ca', 'verify-full'] as const;
 /** Size limit of a TLS file. The revocation list of a large CA has tens of megabytes. */
@@ -21,11 +21,11 @@ const VERSIONS = ['TLSv1', 'TLSv1.1', 'TLSv1.2', 'TLSv1.3'] as const;
 export interface TlsSettings {
   readonly mode: (typeof MODES)[number];
   readonly negotiation: 'postgres' | 'direct';
-  readonly showsCertificate: boolean;
+  readonly sendsCertificate: boolean;
   readonly minVersion: SecureVersion;
   readonly maxVersion: SecureVersion;
   readonly files: Pick<
-    Options,
+    LibpqOptions,
     'sslrootcert' | 'sslcrl' | 'sslcrldir' | 'sslcert' | 'sslkey' | 'sslpassword'
   >;
   /** Folder (`~/.postgresql`) in which TLS files are looked for if no option names them. */
@@ -35,28 +35,29 @@ export interface TlsSettings {
 /** Returns the options for a TLS connection to the host `name`. */
 export type TlsFor = (name: string) => ConnectionOptions;
 
-export function tlsSettingsOf(given: Options, env: Environment): TlsSettings {
+export function tlsSettingsOf(given: LibpqOptions, env: Environment): TlsSettings {
   const isSystem = given.sslrootcert === 'system';
-  const options: Options = {
+  const options: LibpqOptions = {
     ...(isSystem && { sslmode: 'verify-full' }),
     ...given,
   };
   const mode = oneOf(options, 'sslmode', MODES);
   // Anybody can get a certificate from a public CA, so it proves nothing unless its name is
   // checked.
-  if (isSystem && mode !== 'verify-full') refuse('sslrootcert=system needs sslmode=verify-full');
+  if (isSystem && mode !== 'verify-full') refuseUri('sslrootcert=system needs sslmode=verify-full');
   const negotiation = oneOf(options, 'sslnegotiation', ['postgres', 'direct']);
   if (negotiation === 'direct' && ['disable', 'allow', 'prefer'].includes(mode))
-    refuse('sslnegotiation=direct needs sslmode=require, verify-ca or verify-full');
+    refuseUri('sslnegotiation=direct needs sslmode=require, verify-ca or verify-full');
   oneOf(options, 'sslsni', ['1']);
   oneOf(options, 'sslcompression', ['0']);
   const minVersion = versionOf(options, 'ssl_min_protocol_version') ?? 'TLSv1.2';
   const maxVersion = versionOf(options, 'ssl_max_protocol_version') ?? 'TLSv1.3';
-  if (minVersion > maxVersion) refuse('ssl_min_protocol_version is above ssl_max_protocol_version');
+  if (minVersion > maxVersion)
+    refuseUri('ssl_min_protocol_version is above ssl_max_protocol_version');
   return {
     mode,
     negotiation,
-    showsCertificate: oneOf(options, 'sslcertmode', ['allow', 'disable']) === 'allow',
+    sendsCertificate: oneOf(options, 'sslcertmode', ['allow', 'disable']) === 'allow',
     minVersion,
     maxVersion,
     files: options,
@@ -65,7 +66,7 @@ export function tlsSettingsOf(given: Options, env: Environment): TlsSettings {
 }
 
 function versionOf(
-  options: Options,
+  options: LibpqOptions,
   name: `ssl_${'min' | 'max'}_protocol_version`,
 ): SecureVersion | null {
   const value = options[name]?.replace(/^tlsv/i, 'TLSv');
@@ -77,7 +78,7 @@ function versionOf(
  * if a named file is missing, because a requested check would be skipped.
  */
 export function readTls(settings: TlsSettings): TlsFor {
-  const { mode, files, folder, showsCertificate, minVersion, maxVersion } = settings;
+  const { mode, files, folder, sendsCertificate, minVersion, maxVersion } = settings;
   if (mode === 'disable') return () => ({});
   const usual = (name: string) =>
     folder !== undefined && existsSync(join(folder, name)) ? join(folder, name) : undefined;
@@ -91,7 +92,7 @@ export function readTls(settings: TlsSettings): TlsFor {
   ];
   const usualCrl = root === undefined || root === 'system' ? undefined : usual('root.crl');
   if (crls.length === 0 && usualCrl !== undefined) crls.push(usualCrl);
-  const cert = showsCertificate ? files.sslcert || usual('postgresql.crt') : undefined;
+  const cert = sendsCertificate ? files.sslcert || usual('postgresql.crt') : undefined;
   const key = cert === undefined ? undefined : files.sslkey || usual('postgresql.key');
   if (cert !== undefined && key === undefined) throw new Error(`${cert} needs sslkey`);
   const secureContext = createSecureContext({

@@ -6,8 +6,8 @@ import {
   type Topology,
   type WatchOptions,
 } from '../../../client/index.ts';
-import type { Cluster } from '../history.ts';
-import { Bell, pause } from '../waiting.ts';
+import type { FeedClient } from '../lineage.ts';
+import { Condition, pause } from '../waiting.ts';
 import { transferAt } from './events.ts';
 
 export const BATCH_EVENTS = 8;
@@ -16,7 +16,7 @@ const CAUGHT_UP_MS = 1_000;
 const RETRY_WINDOW_MS = 10_000;
 
 /** An in-memory fake of a cluster, as a feed sees it through the client. */
-export class FakeCluster implements Cluster {
+export class FakeCluster implements FeedClient {
   clusterId = 'first';
   readonly formers: { clusterId: string; keptThrough: string[] }[] = [];
   isAway = false;
@@ -30,7 +30,7 @@ export class FakeCluster implements Cluster {
   given = 0;
   streamsMax = 0;
   streams = 0;
-  readonly #news = new Bell();
+  readonly #news = new Condition();
 
   constructor(units: number) {
     this.events = Array.from({ length: units }, () => []);
@@ -43,7 +43,7 @@ export class FakeCluster implements Cluster {
       const next = (events.at(-1)?.timestamp ?? 0n) + 1n;
       events.push(transferAt(unit, next > nowNs ? next : nowNs));
     }
-    this.#news.ring();
+    this.#news.notifyAll();
   }
 
   /** Imitates a disaster promotion that keeps the first `kept` events of each unit. */

@@ -1,5 +1,5 @@
 import { FeedError } from '../error.ts';
-import type { FedEvent, OpenTarget, Position, Run, Source } from '../target.ts';
+import type { EventRun, FedEvent, FeedSource, OpenTarget, TargetPosition } from '../target.ts';
 
 export const STORE_BATCH_EVENTS = 50;
 /** Delay after which a 'late' call takes effect, long after the feed's timeout. */
@@ -14,7 +14,7 @@ export class FakeStore {
   fate: (call: 'open' | 'write' | 'close') => Fate = () => 'works';
   gatherMs = 200;
   writes = 0;
-  #first: Source | null = null;
+  #first: FeedSource | null = null;
   #owner = 0;
 
   get count(): number {
@@ -26,7 +26,10 @@ export class FakeStore {
       this.#first ??= source;
       this.#owner += 1;
       const owner = this.#owner;
-      const last = [...this.events].map(([unit, all]): [number, Position] => [unit, all.at(-1)!]);
+      const last = [...this.events].map(([unit, all]): [number, TargetPosition] => [
+        unit,
+        all.at(-1)!,
+      ]);
       return {
         positions: new Map(last),
         after: this.#first.after,
@@ -37,7 +40,7 @@ export class FakeStore {
       };
     });
 
-  #store(owner: number, runs: readonly Run[]): void {
+  #store(owner: number, runs: readonly EventRun[]): void {
     if (owner !== this.#owner) throw new FeedError('superseded', 'a later feed has taken over');
     this.writes += 1;
     for (const { unit, events } of runs) {

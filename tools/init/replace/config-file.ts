@@ -11,8 +11,8 @@ import { basename, dirname } from 'node:path';
 import type { Topology } from '../../../client/index.ts';
 import { checkConfig, type ServerConfig } from '../../../server/system/config/config.ts';
 import type { ServerRow } from '../../../server/system/config/servers.ts';
+import { writeAtomicText } from '../../../server/system/files/atomic-file.ts';
 import { syncPath } from '../../../server/system/files/sync-path.ts';
-import { writeWholeText } from '../../../server/system/files/whole-file.ts';
 import { readJsonFile } from '../../../server/system/text/text-file.ts';
 import { MisuseError } from '../../terminal/exit.ts';
 
@@ -47,8 +47,8 @@ export function rewriteConfig(file: string, config: ServerConfig, id: number, no
   const servers = now.servers.map((member, i): ServerRow => {
     const { zone, address, peerAddress } = member;
     // A replacement server has the address and certificate of the one that it replaced.
-    const known = config.servers.find((row) => row.peerAddress === peerAddress);
-    const certName = now.roster?.certNames[i] ?? known?.certName;
+    const existing = config.servers.find((row) => row.peerAddress === peerAddress);
+    const certName = now.roster?.certNames[i] ?? existing?.certName;
     const isNamed = config.tls !== undefined && certName !== undefined;
     return { id: member.id, zone, address, peerAddress, ...(isNamed && { certName }) };
   });
@@ -63,7 +63,7 @@ export function rewriteConfig(file: string, config: ServerConfig, id: number, no
   const { uid, gid, mode } = statSync(path);
   const draft = `${path}.new`;
   const text = JSON.stringify({ ...(readJsonFile(path) as object), ...changes }, null, 2);
-  writeWholeText(dirname(draft), basename(draft), `${text}\n`, 0o600);
+  writeAtomicText(dirname(draft), basename(draft), `${text}\n`, 0o600);
   chownSync(draft, uid, gid);
   chmodSync(draft, mode);
   syncPath(draft);

@@ -6,7 +6,7 @@ import { hasSchema } from '../../../server/books/file/schema.ts';
 import { readAnyMeta } from '../../../server/books/upgrade/old-schema.ts';
 import { EvenkeelError } from '../../../server/core/error.ts';
 import type { LogIdentity } from '../../../server/core/log/log.ts';
-import { recover } from '../../../server/core/log/recovery.ts';
+import { recoverLog } from '../../../server/core/log/recovery.ts';
 import {
   FORMER_PREFIX,
   IDENTITY_FILE,
@@ -117,8 +117,8 @@ function logHasEntries(folder: string, identity: LogIdentity): boolean {
   if (!existsSync(join(folder, 'log'))) return false;
   const disk = new NodeDisk(join(folder, 'log'));
   try {
-    const { contents, rot } = recover(disk, identity);
-    if (rot !== null) throw rot;
+    const { contents, corruption } = recoverLog(disk, identity);
+    if (corruption !== null) throw corruption;
     return contents.units().some((unit) => unit.lastIndex() > 0);
   } finally {
     disk.close();

@@ -16,7 +16,7 @@ const POLL_MS = 250;
 const IDS_TRIED_MAX = 64;
 
 /** What is needed to change a cluster's membership and wait for the result. */
-export interface Changing {
+export interface ChangeContext {
   readonly client: Pick<EvenkeelClient, 'topology' | 'grants' | 'addServer' | 'removeServers'>;
   readonly progress: Pick<Progress, 'step' | 'update' | 'note'>;
   /** Timeout for each membership change, including any wait for a second person's approval. */
@@ -24,11 +24,11 @@ export interface Changing {
 }
 
 /** Removes a server from the cluster, and resolves once it is not a member. Idempotent. */
-export async function removeMember(changing: Changing, id: number): Promise<void> {
+export async function removeMember(context: ChangeContext, id: number): Promise<void> {
   await change(
-    changing,
+    context,
     `removing server ${id}`,
-    () => changing.client.removeServers([id]),
+    () => context.client.removeServers([id]),
     ({ servers }) => servers.every((server) => server.id !== id),
   );
 }
@@ -37,8 +37,8 @@ export async function removeMember(changing: Changing, id: number): Promise<void
  * Returns the id of the member at the address of the removed server `former`, adding one if there
  * is none yet. A rerun requests the same id, so that it finds its pending approval request again.
  */
-export async function addSuccessor(changing: Changing, former: ClusterServer): Promise<number> {
-  const { client } = changing;
+export async function addSuccessor(context: ChangeContext, former: ClusterServer): Promise<number> {
+  const { client } = context;
   const successorIn = ({ servers }: Topology) =>
     servers.find(({ id, peerAddress }) => id !== former.id && peerAddress === former.peerAddress);
   const { servers, roster } = await client.topology();
@@ -47,7 +47,7 @@ export async function addSuccessor(changing: Changing, former: ClusterServer): P
   for (let id = first; id < first + IDS_TRIED_MAX; id += 1) {
     try {
       const now = await change(
-        changing,
+        context,
         `adding server ${id} at ${former.address}`,
         () => client.addServer({ ...former, id }),
         (topology) =>
@@ -69,53 +69,56 @@ export async function addSuccessor(changing: Changing, former: ClusterServer): P
  * topology that shows it.
  */
 async function change(
-  { client, progress, timeoutMs }: Changing,
+  { client, progress, timeoutMs }: ChangeContext,
   what: string,
-  ask: () => Promise<void>,
+  send: () => Promise<void>,
   isMade: (topology: Topology) => boolean,
 ): Promise<Topology> {
   const untilMs = performance.now() + timeoutMs;
-  let asked: Asked | null = null;
+  let pending: PendingChange | null = null;
   for (;;) {
     // Read the list of approval requests first, because that makes the server catch up with the
     // registry.
-    const isDropped = asked?.request !== undefined && !(await waits(client, asked.request));
+    const isDropped = pending?.request !== undefined && !(await isWaiting(client, pending.request));
     const topology = await client.topology();
     if (isMade(topology)) return topology;
     if (isDropped) {
       throw new FailedError(
-        `request_dropped: request ${asked!.request} was rejected or has expired; run this again to ask anew`,
+        `request_dropped: request ${pending!.request} was rejected or has expired; run this again to ask anew`,
       );
     }
-    if (asked === null) progress.step(what);
-    if (asked === null || asked.mustRepeat) {
-      asked = await outcomeOf(ask, async () => {
+    if (pending === null) progress.step(what);
+    if (pending === null || pending.mustRepeat) {
+      pending = await outcomeOf(send, async () => {
         await client.grants().catch(() => {});
         return isMade(await client.topology());
       });
-      if (asked.request !== undefined) progress.note(asked.waitsFor);
-      else if (!asked.mustRepeat) continue;
+      if (pending.request !== undefined) progress.note(pending.waitsFor);
+      else if (!pending.mustRepeat) continue;
     }
     if (performance.now() >= untilMs) {
-      const text = `${what}: not finished after ${timeoutMs / 1_000} s, ${asked.waitsFor}; run this again to continue`;
+      const text = `${what}: not finished after ${timeoutMs / 1_000} s, ${pending.waitsFor}; run this again to continue`;
       throw new FailedError(text, { code: 'timeout' });
     }
-    progress.update(`${what}: ${asked.waitsFor}`);
+    progress.update(`${what}: ${pending.waitsFor}`);
     await sleep(POLL_MS);
   }
 }
 
 /** The state of a requested membership change that has not taken effect yet. */
-interface Asked {
+interface PendingChange {
   readonly waitsFor: string;
   readonly mustRepeat?: true;
   /** Number of the approval request that a second person must approve, if the change needs one. */
   readonly request?: number;
 }
 
-async function outcomeOf(ask: () => Promise<void>, isMade: () => Promise<boolean>): Promise<Asked> {
+async function outcomeOf(
+  send: () => Promise<void>,
+  isMade: () => Promise<boolean>,
+): Promise<PendingChange> {
   try {
-    await ask();
+    await send();
   } catch (error) {
     const reason = reasonOf(error);
     if (reason === 'change_in_flight') {
@@ -137,7 +140,7 @@ async function outcomeOf(ask: () => Promise<void>, isMade: () => Promise<boolean
   return { waitsFor: 'the registry has yet to show it' };
 }
 
-async function waits(client: Changing['client'], request: number): Promise<boolean> {
+async function isWaiting(client: ChangeContext['client'], request: number): Promise<boolean> {
   const { waiting } = await client.grants();
   return waiting.some(({ number }) => number === request);
 }

@@ -18,7 +18,7 @@ import { loadConfig } from '../../../server/system/config/config.ts';
 import { identityOf, openDataFolder } from '../../../server/system/files/data-folder.ts';
 import { NodeDisk } from '../../../server/system/files/disk.ts';
 import { configsOf } from '../configs.ts';
-import { type Replacing, replaceServer } from './replace.ts';
+import { type ReplaceOptions, replaceServer } from './replace.ts';
 
 const CLUSTER = 'ab'.repeat(16);
 
@@ -68,8 +68,8 @@ function world() {
       state.servers.push(added);
       return answer(undefined);
     },
-  } as unknown as Replacing['client'];
-  const replace = (formerId = 3, changes: Partial<Replacing> = {}) =>
+  } as unknown as ReplaceOptions['client'];
+  const replace = (formerId = 3, changes: Partial<ReplaceOptions> = {}) =>
     replaceServer({
       client,
       progress: { step() {}, update() {}, note() {} },
@@ -78,7 +78,7 @@ function world() {
       file,
       config: loadConfig(file, {}, {}),
       folder,
-      ask: () => Promise.resolve(null),
+      probe: () => Promise.resolve(null),
       ...changes,
     });
   const ids = () => state.servers.map(({ id }) => id);
@@ -138,7 +138,7 @@ test('nothing changes for a server that has data or answers, or with a wrong id'
   const { file, folder, topology, replace, ids } = world();
   const before = readFileSync(file, 'utf8');
   const ask = () => Promise.resolve(topology());
-  await expect(replace(3, { ask, folder: null })).rejects.toThrow('server_answers');
+  await expect(replace(3, { probe: ask, folder: null })).rejects.toThrow('server_answers');
   await expect(replace(3, { folder: join(folder, 'x') })).rejects.toThrow('data_folder_missing');
   await expect(replace(2)).rejects.toThrow('which is not server 2');
   await expect(replace(9)).rejects.toThrow('member_unknown');

@@ -14,9 +14,9 @@ import { identityOf } from '../../../server/system/files/data-folder.ts';
 import { FailedError, MisuseError } from '../../terminal/exit.ts';
 import { assertRewritable, rewriteConfig } from './config-file.ts';
 import { assertBlank, setAside } from './folder.ts';
-import { addSuccessor, type Changing, removeMember } from './members.ts';
+import { addSuccessor, type ChangeContext, removeMember } from './members.ts';
 
-export interface Replacing extends Changing {
+export interface ReplaceOptions extends ChangeContext {
   readonly formerId: number;
   readonly file: string;
   readonly config: ServerConfig;
@@ -26,27 +26,27 @@ export interface Replacing extends Changing {
    */
   readonly folder: string | null;
   /** Returns the topology reported by the server at `address`, or null if none answers. */
-  readonly ask: (address: string) => Promise<Topology | null>;
+  readonly probe: (address: string) => Promise<Topology | null>;
 }
 
 /**
  * Replaces a server whose disk is lost by a new member at the same address. Returns the new id once
  * the server may be started. Idempotent.
  */
-export async function replaceServer(replacing: Replacing): Promise<number> {
-  const { client, formerId, file, config, folder, progress } = replacing;
-  const own = config.servers.find(({ id }) => id === config.server)!;
+export async function replaceServer(options: ReplaceOptions): Promise<number> {
+  const { client, formerId, file, config, folder, progress } = options;
+  const self = config.servers.find(({ id }) => id === config.server)!;
   const before = await client.topology();
-  const holderId = checkedHolder(replacing, before, own.peerAddress);
+  const holderId = checkedHolder(options, before, self.peerAddress);
   const hasSuccessor = holderId !== undefined && holderId !== formerId;
   const isConfigured = hasSuccessor && config.server === holderId;
   if (isConfigured && (folder === null || identityOf(folder)?.server === holderId)) return holderId;
 
   // A server that was started on the new disk has no registry data, and its peers refuse it.
-  const answer = await replacing.ask(own.address);
+  const answer = await options.probe(self.address);
   if (answer !== null && answer.zones.length > 0) {
     throw new FailedError(
-      `server_answers: server ${answer.serverId} runs at ${own.address}, and has its data; only a server that has lost its disk is replaced in this way`,
+      `server_answers: server ${answer.serverId} runs at ${self.address}, and has its data; only a server that has lost its disk is replaced in this way`,
     );
   }
   if (folder !== null) await assertBlank(folder);
@@ -57,8 +57,8 @@ export async function replaceServer(replacing: Replacing): Promise<number> {
   }
   if (!isConfigured) assertRewritable(file, config);
 
-  await removeMember(replacing, formerId);
-  const id = await addSuccessor(replacing, { ...own, id: formerId });
+  await removeMember(options, formerId);
+  const id = await addSuccessor(options, { ...self, id: formerId });
   progress.step(`preparing ${file} for server ${id}`);
   if (!isConfigured) rewriteConfig(file, config, id, await client.topology());
   // A process supervisor may have started the new server already.
@@ -71,7 +71,7 @@ export async function replaceServer(replacing: Replacing): Promise<number> {
  * the configuration file is the wrong one.
  */
 function checkedHolder(
-  { formerId, file, config }: Replacing,
+  { formerId, file, config }: ReplaceOptions,
   { clusterId, servers, roster }: Topology,
   peerAddress: string,
 ): number | undefined {

@@ -5,12 +5,12 @@ import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { afterAll, describe, expect, test } from 'vitest';
 import { dayText } from '../compare/days.ts';
-import { type FileForm, readBalances } from './balances.ts';
+import { type BalanceFileFormat, readBalances } from './balances.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'evenkeel-compare-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-type Form = Partial<FileForm>;
+type Form = Partial<BalanceFileFormat>;
 
 /** The notes on the file that was read last. */
 let notes: string[] = [];
@@ -20,7 +20,7 @@ async function read(content: string | Buffer, form: Form = {}): Promise<string[]
   const path = join(folder, 'old.csv');
   writeFileSync(path, content);
   const rows: string[] = [];
-  const whole: FileForm = {
+  const whole: BalanceFileFormat = {
     ledger: { number: 978, currency: 'EUR', scale: 2 },
     ...{ accountColumn: 'account', day: 'day', balanceColumn: 'balance' },
     ...{ isMinorUnits: false, positive: 'credit', ...form },

@@ -3,33 +3,33 @@ import type { Day } from '../compare/days.ts';
 import type { OldBalance } from '../compare/worksheet.ts';
 import { openBytes } from '../csv/bytes.ts';
 import { FileError, shown } from '../csv/file-error.ts';
-import type { Row, Wanted } from '../csv/form.ts';
 import { comparable } from '../csv/header.ts';
 import { hasTotalWord } from '../csv/report-lines.ts';
-import { NO_TOTAL, type Section, Sums } from '../csv/sums.ts';
-import { Table } from '../csv/table.ts';
+import { NO_TOTAL, type RowSection, TotalsCheck } from '../csv/sums.ts';
+import { CsvTable } from '../csv/table.ts';
+import type { CsvRow, WantedColumn } from '../csv/types.ts';
 import {
   accountOf,
   amountOf,
+  type ByNotation,
   CellError,
+  currencyPattern,
   type DateOrder,
   type DecimalMark,
   dateOf,
-  type Mark,
-  marked,
-  markOf,
   minorUnitsOf,
-  type Readings,
-  signsOf,
-  type Written,
+  type SideMark,
+  sideMarkOf,
+  type WrittenAmount,
+  withSide,
   ZERO,
 } from './cells.ts';
-import { Custom } from './custom.ts';
+import { NotationFinder } from './notation-finder.ts';
 
 /**
  * Command-line options that describe the balance files exported from the old core banking system.
  */
-export interface FileForm {
+export interface BalanceFileFormat {
   readonly ledger: Ledger;
   readonly accountColumn: string;
   readonly balanceColumn: string;
@@ -53,23 +53,23 @@ export interface FileForm {
 type Content = 'account' | 'balance' | 'debit' | 'credit' | 'side' | 'day' | 'currency';
 
 /** A CSV row, with the index of its file. */
-interface Place extends Pick<Row, 'line' | 'fields'> {
+interface SourceRow extends Pick<CsvRow, 'line' | 'fields'> {
   readonly file: number;
 }
 
 /** One amount cell of a row: the balance, or the debit or credit column that contributes to it. */
-interface Part {
+interface AmountCell {
   readonly column: Content;
-  readonly amount: Readings<DecimalMark, Written>;
-  readonly mark: Mark | null;
+  readonly amount: ByNotation<DecimalMark, WrittenAmount>;
+  readonly mark: SideMark | null;
 }
 
-interface Entry {
-  readonly place: Place;
-  readonly section: Section;
+interface ParsedRow {
+  readonly row: SourceRow;
+  readonly section: RowSection;
   readonly account: bigint;
-  readonly parts: readonly Part[];
-  readonly date: Day | Readings<DateOrder, Day>;
+  readonly parts: readonly AmountCell[];
+  readonly date: Day | ByNotation<DateOrder, Day>;
 }
 
 /**
@@ -99,17 +99,17 @@ const SIDE_NAMES =
  */
 export async function readBalances(
   paths: readonly string[],
-  form: FileForm,
+  form: BalanceFileFormat,
   take: (balance: OldBalance) => void,
 ): Promise<string[]> {
-  const reader = new Reader(paths, form, take);
+  const reader = new BalanceReader(paths, form, take);
   const notes: string[] = [];
   for (const file of paths.keys()) notes.push(...(await reader.read(file)));
   return [...notes, ...reader.end()];
 }
 
-function columnsOf(form: FileForm): Map<Content, Wanted> {
-  const names: readonly (readonly [Content, string | undefined, Wanted['role']?])[] = [
+function columnsOf(form: BalanceFileFormat): Map<Content, WantedColumn> {
+  const names: readonly (readonly [Content, string | undefined, WantedColumn['role']?])[] = [
     ['account', form.accountColumn, 'key'],
     ['balance', form.debitColumn === undefined ? form.balanceColumn : undefined, 'amount'],
     ['debit', form.debitColumn, 'amount'],
@@ -118,7 +118,7 @@ function columnsOf(form: FileForm): Map<Content, Wanted> {
     ['day', typeof form.day === 'string' ? form.day : undefined],
     ['currency', form.currencyColumn || undefined],
   ];
-  const columns = new Map<Content, Wanted>();
+  const columns = new Map<Content, WantedColumn>();
   for (const [content, name, role] of names) {
     const pair = content === 'balance' ? ', or two by --debit-column and --credit-column' : '';
     const hint = `name the right one by --${content}-column${pair}`;
@@ -128,32 +128,36 @@ function columnsOf(form: FileForm): Map<Content, Wanted> {
   return columns;
 }
 
-class Reader {
+class BalanceReader {
   readonly #paths: readonly string[];
-  readonly #form: FileForm;
+  readonly #form: BalanceFileFormat;
   readonly #take: (balance: OldBalance) => void;
-  readonly #columns: ReadonlyMap<Content, Wanted>;
+  readonly #columns: ReadonlyMap<Content, WantedColumn>;
   /** What each field of a row contains, in field order. */
   readonly #contents: readonly Content[];
   readonly #signs: RegExp;
-  readonly #decimal: Custom<DecimalMark>;
-  readonly #order: Custom<DateOrder>;
-  readonly #dates = new Map<string, Entry['date']>();
-  readonly #waiting: Entry[] = [];
-  readonly #sums: readonly Sums<Place>[];
+  readonly #decimal: NotationFinder<DecimalMark>;
+  readonly #order: NotationFinder<DateOrder>;
+  readonly #dates = new Map<string, ParsedRow['date']>();
+  readonly #waiting: ParsedRow[] = [];
+  readonly #sums: readonly TotalsCheck<SourceRow>[];
   readonly #otherCurrencies = new Set<string>();
   #otherRows = 0;
 
-  constructor(paths: readonly string[], form: FileForm, take: (balance: OldBalance) => void) {
+  constructor(
+    paths: readonly string[],
+    form: BalanceFileFormat,
+    take: (balance: OldBalance) => void,
+  ) {
     this.#paths = paths;
     this.#form = form;
     this.#take = take;
     this.#columns = columnsOf(form);
     this.#contents = [...this.#columns.keys()];
-    this.#signs = signsOf(currencyOf(form.ledger), form.ledger.currency);
-    this.#decimal = new Custom('--decimal', ['point', 'comma'], form.decimal);
-    this.#order = new Custom('--date-order', ['dmy', 'mdy', 'ymd'], form.dateOrder);
-    this.#sums = paths.map(() => new Sums());
+    this.#signs = currencyPattern(currencyOf(form.ledger), form.ledger.currency);
+    this.#decimal = new NotationFinder('--decimal', ['point', 'comma'], form.decimal);
+    this.#order = new NotationFinder('--date-order', ['dmy', 'mdy', 'ymd'], form.dateOrder);
+    this.#sums = paths.map(() => new TotalsCheck());
   }
 
   async read(file: number): Promise<string[]> {
@@ -161,14 +165,14 @@ class Reader {
     const { encoding, sideColumn, debitColumn } = this.#form;
     const { head, all } = await openBytes(path);
     const form = { columns: [...this.#columns.values()], isRowPerLine: false, encoding };
-    const table: Table = new Table(path, head, form, {
+    const table: CsvTable = new CsvTable(path, head, form, {
       row: ({ line, fields, cells }) => {
-        const isCut = (i: number) => table.header.places[i]! >= cells.length;
+        const isCut = (i: number) => table.header.indexes[i]! >= cells.length;
         this.#readRow({ file, line, fields }, isCut);
       },
       total: ({ line, fields }, isLabelled) => {
-        const place = { file, line, fields };
-        this.#sums[file]!.close(isLabelled || this.#isOfOtherCurrency(place) ? null : place);
+        const row = { file, line, fields };
+        this.#sums[file]!.close(isLabelled || this.#isOfOtherCurrency(row) ? null : row);
       },
     });
     for await (const chunk of all) table.write(chunk);
@@ -183,7 +187,7 @@ class Reader {
    * Runs the checks that need all rows. Returns a message if rows in other currencies were skipped.
    */
   end(): string[] {
-    this.#settleWaiting();
+    this.#emitWaiting();
     for (const sums of this.#sums) {
       const wrong = sums.firstWrong((total) => this.#claimOf(total));
       if (wrong !== null) throw this.#refusal(wrong, 'account', NO_TOTAL);
@@ -193,51 +197,49 @@ class Reader {
     return [`left out ${this.#otherRows} rows of other currencies, such as ${names}`];
   }
 
-  #readRow(place: Place, isCut: (field: number) => boolean): void {
+  #readRow(row: SourceRow, isCut: (field: number) => boolean): void {
     const { day, currencyColumn } = this.#form;
-    if (currencyColumn && this.#cell(place, 'currency') === '')
-      throw new FileError(this.#paths[place.file]!, place.line, 'it has no currency');
-    if (this.#isOfOtherCurrency(place)) {
+    if (currencyColumn && this.#cell(row, 'currency') === '')
+      throw new FileError(this.#paths[row.file]!, row.line, 'it has no currency');
+    if (this.#isOfOtherCurrency(row)) {
       if (this.#otherCurrencies.size < CURRENCIES_NAMED_MAX)
-        this.#otherCurrencies.add(this.#cell(place, 'currency'));
+        this.#otherCurrencies.add(this.#cell(row, 'currency'));
       this.#otherRows += 1;
       return;
     }
-    const account = this.#read(place, 'account', accountOf);
-    const parts = this.#partsOf(place);
+    const account = this.#read(row, 'account', accountOf);
+    const parts = this.#partsOf(row);
     // Two empty cells mean a balance of 0, but missing cells mean a truncated row.
-    if (parts.length === 2 && parts.every(({ column }) => this.#cell(place, column) === '')) {
+    if (parts.length === 2 && parts.every(({ column }) => this.#cell(row, column) === '')) {
       const cut = parts.find(({ column }) => isCut(this.#contents.indexOf(column)));
-      if (cut !== undefined) throw this.#refusal(place, cut.column, 'the row ends before it');
+      if (cut !== undefined) throw this.#refusal(row, cut.column, 'the row ends before it');
     }
     for (const { column, amount } of parts)
-      this.#read(place, column, () =>
-        this.#decimal.learn(amount, () => this.#where(place, column)),
-      );
+      this.#read(row, column, () => this.#decimal.learn(amount, () => this.#where(row, column)));
     const date =
-      typeof day === 'string' ? this.#read(place, 'day', (cell) => this.#dateOf(place, cell)) : day;
-    const entry = { place, section: this.#sums[place.file]!.current, account, parts, date };
-    if (this.#settle(entry) === null) return;
-    if (this.#waiting.push(entry) >= WAITING_MAX) this.#settleWaiting();
+      typeof day === 'string' ? this.#read(row, 'day', (cell) => this.#dateOf(row, cell)) : day;
+    const entry = { row, section: this.#sums[row.file]!.current, account, parts, date };
+    if (this.#emit(entry) === null) return;
+    if (this.#waiting.push(entry) >= WAITING_MAX) this.#emitWaiting();
   }
 
-  #partsOf(place: Place): Part[] {
+  #partsOf(row: SourceRow): AmountCell[] {
     const amount = (cell: string) => amountOf(cell, this.#signs);
     if (this.#columns.has('balance')) {
-      const mark = this.#columns.has('side') ? this.#read(place, 'side', markOf) : null;
-      return [{ column: 'balance', amount: this.#read(place, 'balance', amount), mark }];
+      const mark = this.#columns.has('side') ? this.#read(row, 'side', sideMarkOf) : null;
+      return [{ column: 'balance', amount: this.#read(row, 'balance', amount), mark }];
     }
     return (['debit', 'credit'] as const).map((column) => {
-      const isEmpty = this.#cell(place, column) === '';
-      return { column, amount: isEmpty ? ZERO : this.#read(place, column, amount), mark: column };
+      const isEmpty = this.#cell(row, column) === '';
+      return { column, amount: isEmpty ? ZERO : this.#read(row, column, amount), mark: column };
     });
   }
 
-  #dateOf(place: Place, cell: string): Entry['date'] {
+  #dateOf(row: SourceRow, cell: string): ParsedRow['date'] {
     if (this.#dates.size >= DATES_MAX) this.#dates.clear();
     const date = this.#dates.get(cell) ?? dateOf(cell, this.#form.dateOrder);
     this.#dates.set(cell, date);
-    if (typeof date !== 'number') this.#order.learn(date, () => this.#where(place, 'day'));
+    if (typeof date !== 'number') this.#order.learn(date, () => this.#where(row, 'day'));
     return date;
   }
 
@@ -245,39 +247,39 @@ class Reader {
    * Emits the rows that were held back as ambiguous. Throws for the first one that is still
    * ambiguous.
    */
-  #settleWaiting(): void {
+  #emitWaiting(): void {
     for (const entry of this.#waiting.splice(0)) {
-      const open = this.#settle(entry);
+      const open = this.#emit(entry);
       if (open === null) continue;
-      const { question } = open === 'day' ? this.#order : this.#decimal;
-      throw this.#refusal(entry.place, open, question);
+      const { advice } = open === 'day' ? this.#order : this.#decimal;
+      throw this.#refusal(entry.row, open, advice);
     }
   }
 
   /** Emits the row's balance and returns null, or returns the column that is still ambiguous. */
-  #settle({ place, section, account, parts, date }: Entry): Content | null {
-    const balance = this.#balanceOf(place, parts);
+  #emit({ row, section, account, parts, date }: ParsedRow): Content | null {
+    const balance = this.#balanceOf(row, parts);
     if (typeof balance !== 'bigint') return balance;
     const day = typeof date === 'number' ? date : this.#order.meaning(date, Object.is);
     if (day === undefined) return 'day';
     section.sum += balance;
     section.rows += 1;
-    this.#take({ account, day, balance, file: place.file, line: place.line });
+    this.#take({ account, day, balance, file: row.file, line: row.line });
     return null;
   }
 
   /**
    * Returns the row's balance in minor units, or the column whose decimal mark is still ambiguous.
    */
-  #balanceOf(place: Place, parts: readonly Part[]): bigint | Content {
+  #balanceOf(row: SourceRow, parts: readonly AmountCell[]): bigint | Content {
     const { ledger, isMinorUnits, positive } = this.#form;
     const scale = isMinorUnits ? 0 : ledger.scale;
     let balance = 0n;
     for (const { column, amount, mark } of parts) {
       const written = this.#decimal.meaning(amount, (one, other) => one?.whole === other?.whole);
       if (written === undefined) return column;
-      balance += this.#read(place, column, () =>
-        minorUnitsOf(mark === null ? written : marked(written, mark), scale, positive),
+      balance += this.#read(row, column, () =>
+        minorUnitsOf(mark === null ? written : withSide(written, mark), scale, positive),
       );
     }
     return balance;
@@ -287,16 +289,16 @@ class Reader {
    * Interprets a line without an account number as a total. Returns its amount and the minimum
    * number of rows that it must cover, or null if it can't be a total.
    */
-  #claimOf(place: Place): Section | null {
-    const hasDay = /\d/.test(this.#cell(place, 'day'));
+  #claimOf(row: SourceRow): RowSection | null {
+    const hasDay = /\d/.test(this.#cell(row, 'day'));
     // With a date and a name, it is the row of a named account such as SUSPENSE.
-    const account = this.#cell(place, 'account');
+    const account = this.#cell(row, 'account');
     if (hasDay && !/^(?:null)?$/i.test(account) && !hasTotalWord(account)) return null;
     try {
-      const parts = this.#partsOf(place).map((part) =>
+      const parts = this.#partsOf(row).map((part) =>
         part.mark === 'none' ? { ...part, mark: null } : part,
       );
-      const sum = this.#balanceOf(place, parts);
+      const sum = this.#balanceOf(row, parts);
       // Matching a single row proves little, because neighbouring accounts may have equal balances.
       const isLikely = hasTotalWord(account) || (!hasDay && this.#columns.has('day'));
       return typeof sum === 'bigint' ? { sum, rows: isLikely ? 1 : 2 } : null;
@@ -306,36 +308,36 @@ class Reader {
     }
   }
 
-  #isOfOtherCurrency(place: Place): boolean {
+  #isOfOtherCurrency(row: SourceRow): boolean {
     const { currency, number } = this.#form.ledger;
-    const cell = this.#cell(place, 'currency');
+    const cell = this.#cell(row, 'currency');
     const own = [currency.toUpperCase(), currencyOf(this.#form.ledger)];
     return cell !== '' && !own.includes(cell.toUpperCase()) && Number(cell) !== number;
   }
 
   /** Returns a row's cell in `column`, or '' if the files have no such column. */
-  #cell({ fields }: Place, column: Content): string {
+  #cell({ fields }: SourceRow, column: Content): string {
     const field = this.#contents.indexOf(column);
     return field < 0 ? '' : fields[field]!;
   }
 
-  #read<Value>(place: Place, column: Content, parse: (cell: string) => Value): Value {
+  #read<Value>(row: SourceRow, column: Content, parse: (cell: string) => Value): Value {
     try {
-      return parse(this.#cell(place, column));
+      return parse(this.#cell(row, column));
     } catch (error) {
       if (!(error instanceof CellError)) throw error;
-      throw this.#refusal(place, column, error.message);
+      throw this.#refusal(row, column, error.message);
     }
   }
 
-  #where(place: Place, column: Content): string {
-    return `${shown(this.#cell(place, column))} in ${this.#paths[place.file]}:${place.line}`;
+  #where(row: SourceRow, column: Content): string {
+    return `${shown(this.#cell(row, column))} in ${this.#paths[row.file]}:${row.line}`;
   }
 
-  #refusal(place: Place, column: Content, why: string): FileError {
-    const got = `${shown(this.#cell(place, column))}${why === '' ? '' : `: ${why}`}`;
+  #refusal(row: SourceRow, column: Content, why: string): FileError {
+    const got = `${shown(this.#cell(row, column))}${why === '' ? '' : `: ${why}`}`;
     const { name } = this.#columns.get(column)!;
     const problem = `column ${name}: expected ${EXPECTED[column]}, got ${got}`;
-    return new FileError(this.#paths[place.file]!, place.line, problem);
+    return new FileError(this.#paths[row.file]!, row.line, problem);
   }
 }

@@ -19,7 +19,7 @@ export class CellError extends Error {}
  * A cell's value under each notation in which it is valid. `1,234` has one value with a decimal
  * point and another with a decimal comma, while `1,234.50` has only the first.
  */
-export type Readings<Way extends string, Value> = Partial<Record<Way, Value>>;
+export type ByNotation<Notation extends string, Value> = Partial<Record<Notation, Value>>;
 
 export type DecimalMark = 'point' | 'comma';
 export type DateOrder = 'dmy' | 'mdy' | 'ymd';
@@ -28,7 +28,7 @@ export type DateOrder = 'dmy' | 'mdy' | 'ymd';
  * An amount as written in a cell. The decimals are kept separately, because there may be more than
  * the currency allows.
  */
-export interface Written {
+export interface WrittenAmount {
   readonly isNegative: boolean;
   /**
    * The side given by a marker such as CR, regardless of the file's sign convention. Null without a
@@ -50,8 +50,8 @@ const NUMBERS = {
   comma: /^(\d*|[1-9]\d{0,2}([. '’])(?:\d{3}\2)*\d{3})(?:,(\d*))?$/,
 };
 
-const NOTHING: Written = { isNegative: false, side: null, whole: '0', decimals: '' };
-export const ZERO: Readings<DecimalMark, Written> = { point: NOTHING, comma: NOTHING };
+const NOTHING: WrittenAmount = { isNegative: false, side: null, whole: '0', decimals: '' };
+export const ZERO: ByNotation<DecimalMark, WrittenAmount> = { point: NOTHING, comma: NOTHING };
 /** Local currency names and symbols that English number formats don't have, by ISO code. */
 const LOCAL_SIGNS: ReadonlyMap<string, readonly string[]> = new Map([
   ['CNY', ['人民币', 'RMB', '元', '圆']],
@@ -86,7 +86,7 @@ export function accountOf(cell: string): bigint {
  * Returns a pattern for the currency markers that may appear beside an amount: the code, names and
  * symbols.
  */
-export function signsOf(currency: string, ledgerName = currency): RegExp {
+export function currencyPattern(currency: string, ledgerName = currency): RegExp {
   const symbols = (/^[A-Z]{3}$/.test(currency) ? (['symbol', 'narrowSymbol'] as const) : []).map(
     (currencyDisplay) =>
       new Intl.NumberFormat('en', { style: 'currency', currency, currencyDisplay })
@@ -105,9 +105,9 @@ export function signsOf(currency: string, ledgerName = currency): RegExp {
  * Parses an amount under both decimal marks, ignoring the currency markers in `signs`. Throws
  * `CellError` if it is valid under neither.
  */
-export function amountOf(cell: string, signs: RegExp): Readings<DecimalMark, Written> {
+export function amountOf(cell: string, signs: RegExp): ByNotation<DecimalMark, WrittenAmount> {
   let text = cell;
-  let side: Written['side'] = null;
+  let side: WrittenAmount['side'] = null;
   if (!/^-?[\d.,]+$/.test(text)) {
     text = withoutTextMark(text.normalize('NFKC')).replace(/[−–—]/g, '-').replace(signs, '').trim();
     if (DASH.test(text)) return ZERO;
@@ -119,7 +119,7 @@ export function amountOf(cell: string, signs: RegExp): Readings<DecimalMark, Wri
   const isNegative = text.startsWith('-');
   if (isNegative && side !== null) throw new CellError('it has both a minus and a side');
   const number = text.slice(isNegative ? 1 : 0).trim();
-  const readings: Readings<DecimalMark, Written> = {};
+  const readings: ByNotation<DecimalMark, WrittenAmount> = {};
   for (const mark of ['point', 'comma'] as const) {
     const [, whole = '', , decimals = ''] = NUMBERS[mark].exec(number) ?? [];
     if (whole !== '' || decimals !== '')
@@ -134,9 +134,9 @@ export function amountOf(cell: string, signs: RegExp): Readings<DecimalMark, Wri
  * The content of a side column: the amount's side, its sign, or 'none', which requires the amount
  * to be 0.
  */
-export type Mark = 'credit' | 'debit' | '+' | '-' | 'none';
+export type SideMark = 'credit' | 'debit' | '+' | '-' | 'none';
 
-export function markOf(cell: string): Mark {
+export function sideMarkOf(cell: string): SideMark {
   if (cell === '' || cell === '平') return 'none';
   const mark = cell === '+' || cell === '-' ? cell : spelledSide(cell);
   if (mark === null) throw new CellError('write C or D, Cr or Dr, H or S, 贷 or 借, + or -');
@@ -147,7 +147,7 @@ export function markOf(cell: string): Mark {
  * Applies a side or sign that comes from a column to an amount. Throws `CellError` if the amount's
  * own minus or side conflicts with it.
  */
-export function marked(written: Written, mark: Mark): Written {
+export function withSide(written: WrittenAmount, mark: SideMark): WrittenAmount {
   if (!/[1-9]/.test(written.whole + written.decimals)) return written;
   if (mark === 'none') throw new CellError('it is not 0, and has no side');
   // Ambiguous: some systems use the minus to repeat the side, and others to reverse it.
@@ -162,7 +162,7 @@ export function marked(written: Written, mark: Mark): Written {
  * `positive`. Throws instead of rounding.
  */
 export function minorUnitsOf(
-  { isNegative, side, whole, decimals }: Written,
+  { isNegative, side, whole, decimals }: WrittenAmount,
   scale: number,
   positive: 'credit' | 'debit',
 ): bigint {
@@ -176,7 +176,7 @@ export function minorUnitsOf(
  * Parses a date. Returns the day or, if that depends on the order of day, month and year, the day
  * under each valid order.
  */
-export function dateOf(cell: string, given?: DateOrder): Day | Readings<DateOrder, Day> {
+export function dateOf(cell: string, given?: DateOrder): Day | ByNotation<DateOrder, Day> {
   const text = bareDay(cell).replace(/^(\d\d)(\d\d)(\d\d)$/, '$1-$2-$3');
   const [, one, mark, two = '', three = ''] =
     /^(\d\d?)([-/. ]) ?(\d\d?|[a-z]{3,9})[-/. ]+(\d\d|\d{4})$/i.exec(text) ?? [];

@@ -1,11 +1,11 @@
 // Maps a file's columns to those of an import. An import can't be undone, so a column is ignored
 // only if it looks harmless, or if the user says so.
 import { FileError, shown } from '../csv/file-error.ts';
-import type { Header, Wanted } from '../csv/form.ts';
 import { comparable, findHeader } from '../csv/header.ts';
+import type { CsvHeader, WantedColumn } from '../csv/types.ts';
 import { BLANK } from './row-cells.ts';
 
-export interface Column {
+export interface ImportColumn {
   readonly type?: 'key' | 'amount' | 'day';
   readonly isNeeded?: true;
   /**
@@ -16,19 +16,19 @@ export interface Column {
 }
 
 /** Command-line options about the names of an import file's columns. */
-export interface Naming {
+export interface ColumnNaming {
   /** The file's column names by our column names, from `--column`. */
   readonly names: ReadonlyMap<string, string>;
   readonly ignored: readonly string[];
   readonly encoding?: string | undefined;
 }
 
-export const CUSTOMER: Column = {
+export const CUSTOMER: ImportColumn = {
   type: 'key',
   isNeeded: true,
   spellings: /^(borrower|customer|client|member|party|cust|cif)(id|no|nr|number)?$/,
 };
-export const RATE: Column = {
+export const RATE: ImportColumn = {
   spellings: /^(annual|nominal|current|note)?(int|interest)?rate(pa)?$/,
 };
 
@@ -41,7 +41,7 @@ const TERMS =
 const RATES = /%|rate|apr|zins|利率/i;
 const HARMLESS =
   /(^|_)(id|no|nr|number|ref|reference|code|age|dob|zip|iban|account|contract)$|name|address|street|post_?(al|code)|phone|mobile|birth|branch|officer|income|score/;
-const FIGURE =
+const NUMERIC =
   /^\P{L}*[1-9]\P{L}*$|\d[.,]\d\d|\d{4}|\d ?%|\d[- ]?[a-z]{3}[- ]?\d|(week|month|quarter|year|annual)(s|ly)\b/iu;
 
 /**
@@ -51,17 +51,17 @@ const FIGURE =
 export function findColumns(
   path: string,
   head: Buffer,
-  columns: Readonly<Record<string, Column>>,
-  { names, ignored, encoding }: Naming,
+  columns: Readonly<Record<string, ImportColumn>>,
+  { names, ignored, encoding }: ColumnNaming,
   signs: RegExp,
-): Map<string, Wanted> {
+): Map<string, WantedColumn> {
   const wanted = Object.entries(columns).map(([ours, { type, isNeeded, spellings }]) => {
     const isSpelled = (cell: string) =>
       !isAmong(cell, [...ignored, ...names.values()]) &&
       [cell, cell.replace(signs, '')]
         .map((text) => comparable(text).replace(/[^\p{L}\d]/gu, ''))
         .some((text) => text === ours.replace('_', '') || spellings?.test(text));
-    const column: Wanted = {
+    const column: WantedColumn = {
       name: names.get(ours) ?? ours,
       hint: `name the right one by --column ${ours}=NAME`,
       role: type === 'day' ? undefined : type,
@@ -91,25 +91,25 @@ export function findColumns(
  * Inspects the columns that an import doesn't read, and refuses the file if one seems to hold
  * contract terms.
  */
-export class Unread {
+export class UnreadColumns {
   readonly #names: Map<number, string>;
   /**
    * For each unread column that seems to hold contract terms, its first such cell, by column index.
    */
-  readonly #doubts = new Map<number, string>();
+  readonly #flagged = new Map<number, string>();
   readonly #suspects: (readonly [place: number, isTerm: boolean])[];
   readonly #signs: RegExp;
 
-  constructor(header: Header, { ignored }: Naming, signs: RegExp) {
-    const { cells, places } = header;
+  constructor(header: CsvHeader, { ignored }: ColumnNaming, signs: RegExp) {
+    const { cells, indexes } = header;
     const unread = [...namesIn(header).entries()].filter(
-      ([place, name]) => !places.includes(place) && !isAmong(name, ignored),
+      ([index, name]) => !indexes.includes(index) && !isAmong(name, ignored),
     );
-    this.#names = new Map(unread.filter(([place]) => cells[place] !== ''));
-    this.#suspects = unread.flatMap(([place, name]) => {
+    this.#names = new Map(unread.filter(([index]) => cells[index] !== ''));
+    this.#suspects = unread.flatMap(([index, name]) => {
       const words = comparable(name.replace(/(?<=[a-z])(?=[A-Z])|[^\p{L}\d]+/gu, ' '));
       return TERMS.test(words) || !HARMLESS.test(words)
-        ? [[place, TERMS.test(words)] as const]
+        ? [[index, TERMS.test(words)] as const]
         : [];
     });
     this.#signs = signs;
@@ -120,12 +120,12 @@ export class Unread {
    * suspicious, except for a rate of 0.
    */
   add(cells: readonly string[]): void {
-    for (const [place, isTerm] of this.#suspects) {
-      if (this.#doubts.has(place)) continue;
-      const cell = (cells[place] ?? '').replace(this.#signs, '').trim();
-      const isRate = cell.includes('0') && RATES.test(`${this.#names.get(place)}${cell}`);
+    for (const [index, isTerm] of this.#suspects) {
+      if (this.#flagged.has(index)) continue;
+      const cell = (cells[index] ?? '').replace(this.#signs, '').trim();
+      const isRate = cell.includes('0') && RATES.test(`${this.#names.get(index)}${cell}`);
       if (BLANK.test(cell) || (/^[-0.,/ %]+$/.test(cell) && !isRate)) continue;
-      if (isTerm || FIGURE.test(cell)) this.#doubts.set(place, cells[place]!);
+      if (isTerm || NUMERIC.test(cell)) this.#flagged.set(index, cells[index]!);
     }
   }
 
@@ -135,13 +135,13 @@ export class Unread {
    */
   end(path: string, noun: string): string[] {
     const names = [...this.#names.values()].map(shown).join(', ');
-    if (this.#doubts.size === 0)
+    if (this.#flagged.size === 0)
       return names === '' ? [] : [`${path}: these columns are not read: ${names}`];
-    const doubts = [...this.#doubts].map(
-      ([place, cell]) => [this.#names.get(place) ?? `${place + 1}`, cell] as const,
+    const flagged = [...this.#flagged].map(
+      ([index, cell]) => [this.#names.get(index) ?? `${index + 1}`, cell] as const,
     );
-    const list = doubts.map(([name, cell]) => `${shown(name)} (${shown(cell)})`).join(', ');
-    const flags = doubts.map(([name]) => `'${name.replaceAll("'", "'\\''")}'`).join(' ');
+    const list = flagged.map(([name, cell]) => `${shown(name)} (${shown(cell)})`).join(', ');
+    const flags = flagged.map(([name]) => `'${name.replaceAll("'", "'\\''")}'`).join(' ');
     throw new FileError(
       path,
       null,
@@ -151,8 +151,8 @@ export class Unread {
 }
 
 /** Returns the header's column names. A column without a name is named by its number, from 1. */
-function namesIn({ cells, line }: Header): string[] {
-  return cells.map((name, place) => (line > 0 && name) || `${place + 1}`);
+function namesIn({ cells, line }: CsvHeader): string[] {
+  return cells.map((name, index) => (line > 0 && name) || `${index + 1}`);
 }
 
 function isAmong(name: string, names: readonly string[]): boolean {

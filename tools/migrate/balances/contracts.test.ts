@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { parseDay } from '../../../bank/index.ts';
-import { type Contract, type Layout, readContracts } from './contracts.ts';
+import { type Contract, type ContractLayout, readContracts } from './contracts.ts';
 import { DEPOSITS } from './deposits.ts';
 import { LOANS } from './loans.ts';
 
@@ -20,7 +20,11 @@ const HEAD = 'borrower,principal,next_due';
 const ROW = '7,5200.00,2026-03-15';
 const day = (text: string) => parseDay('day', text);
 
-function read(lines: readonly string[], more: object = {}, layout: Layout<Contract> = LOANS) {
+function read(
+  lines: readonly string[],
+  more: object = {},
+  layout: ContractLayout<Contract> = LOANS,
+) {
   const path = join(folder, 'file.csv');
   writeFileSync(path, `${lines.join('\n')}\n`);
   return readContracts(path, layout, { ...FORM, ...more });

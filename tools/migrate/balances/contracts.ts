@@ -1,11 +1,11 @@
 import { currencyOf, formatAmount } from '../../../client/index.ts';
 import { openBytes } from '../csv/bytes.ts';
 import { FileError, shown } from '../csv/file-error.ts';
-import { NO_TOTAL, Sums } from '../csv/sums.ts';
-import { Table } from '../csv/table.ts';
-import { signsOf } from './cells.ts';
-import { type Column, findColumns, type Naming, Unread } from './columns.ts';
-import { type CellForm, type Place, RowCells } from './row-cells.ts';
+import { NO_TOTAL, TotalsCheck } from '../csv/sums.ts';
+import { CsvTable } from '../csv/table.ts';
+import { currencyPattern } from './cells.ts';
+import { type ColumnNaming, findColumns, type ImportColumn, UnreadColumns } from './columns.ts';
+import { type CellFormat, type FileRow, RowCells } from './row-cells.ts';
 
 /** Identifies a loan or a deposit by its customer (party) and its number. */
 export interface Contract {
@@ -14,16 +14,16 @@ export interface Contract {
 }
 
 /** Describes the columns of an import file for one kind of contract, and how a row is parsed. */
-export interface Layout<Item extends Contract, Name extends string = string> {
+export interface ContractLayout<Item extends Contract, Name extends string = string> {
   /** The kind of contract, which is also the name of the column with the contract's number. */
   readonly noun: 'loan' | 'deposit';
-  readonly side: CellForm['side'];
+  readonly side: CellFormat['side'];
   /**
    * Our columns by name. The first must be the customer, and the second the balance. The bank's
    * error messages spell the names with hyphens.
    */
-  readonly columns: Readonly<Record<Name, Column>>;
-  itemIn(cells: RowCells<Name>, place: Place): Item;
+  readonly columns: Readonly<Record<Name, ImportColumn>>;
+  itemIn(cells: RowCells<Name>, record: FileRow): Item;
 }
 
 export interface ContractFile<Item> {
@@ -36,7 +36,7 @@ export interface ContractFile<Item> {
   readonly notes: readonly string[];
 }
 
-interface Line extends Place {
+interface Line extends FileRow {
   /**
    * Set for a line of totals. A `sum` has no label, so it may instead be a row whose customer is
    * missing.
@@ -54,26 +54,26 @@ const AMOUNT_AT_END = /(?<![\d.,])(\d{1,3}([,.' ]\d{3})+|\d+)[.,]\d\d$/;
  */
 export async function readContracts<Item extends Contract>(
   path: string,
-  layout: Layout<Item>,
-  form: Naming & Omit<CellForm, 'side'>,
+  layout: ContractLayout<Item>,
+  form: ColumnNaming & Omit<CellFormat, 'side'>,
 ): Promise<ContractFile<Item>> {
   const { noun } = layout;
   const { head, all } = await openBytes(path);
-  const signs = signsOf(currencyOf(form.ledger), form.ledger.currency);
+  const signs = currencyPattern(currencyOf(form.ledger), form.ledger.currency);
   const columns = findColumns(path, head, layout.columns, form, signs);
   const names = new Map([...columns].map(([ours, { name }]) => [ours, name]));
   const cells = new RowCells(path, { ...form, side: layout.side }, names, signs);
-  const ofType = (type: Column['type']) =>
+  const ofType = (type: ImportColumn['type']) =>
     [...names.keys()].filter((ours) => layout.columns[ours]!.type === type);
   const [[owner], amounts, days] = [ofType('key'), ofType('amount'), ofType('day')];
-  const places: Line[] = [];
+  const records: Line[] = [];
   const wanted = { columns: [...columns.values()], isRowPerLine: false, encoding: form.encoding };
-  const table: Table = new Table(path, head, wanted, {
+  const table: CsvTable = new CsvTable(path, head, wanted, {
     row: ({ line, fields, cells: row }) => {
       const { length } = table.header.cells;
       // Most columns may be empty, so nothing else would reveal a file that is truncated within a
       // row.
-      if (row.length <= Math.max(...table.header.places) && row.length < length)
+      if (row.length <= Math.max(...table.header.indexes) && row.length < length)
         throw new FileError(
           path,
           line,
@@ -81,29 +81,29 @@ export async function readContracts<Item extends Contract>(
         );
       unread.add(row);
       cells.learn({ line, fields }, amounts, days);
-      if (places.push({ line, fields }) > ROWS_MAX)
+      if (records.push({ line, fields }) > ROWS_MAX)
         throw new FileError(path, line, `a file may have ${ROWS_MAX} ${noun}s; split it`);
     },
     total: ({ line, fields }, isLabelled) => {
-      const figures = fields.map((field) => (/\d/.test(field) ? field : ''));
+      const numeric = fields.map((field) => (/\d/.test(field) ? field : ''));
       // A total that directly follows its label, with nothing in the amount columns, is the total
       // of the balances.
-      if (isLabelled && wanted.columns.every(({ role }, i) => role !== 'amount' || !figures[i]))
-        figures[1] = AMOUNT_AT_END.exec(fields.filter(Boolean).slice(0, 2).join('\t'))?.[0] ?? '';
-      places.push({ line, fields: figures, kind: isLabelled ? 'total' : 'sum' });
+      if (isLabelled && wanted.columns.every(({ role }, i) => role !== 'amount' || !numeric[i]))
+        numeric[1] = AMOUNT_AT_END.exec(fields.filter(Boolean).slice(0, 2).join('\t'))?.[0] ?? '';
+      records.push({ line, fields: numeric, kind: isLabelled ? 'total' : 'sum' });
     },
   });
-  const unread = new Unread(table.header, form, signs);
+  const unread = new UnreadColumns(table.header, form, signs);
   for await (const chunk of all) table.write(chunk);
   const notes = [...table.end(), ...unread.end(path, noun)];
   for (const [ours, name] of names)
     if (name !== ours && !form.names.has(ours))
       notes.push(`${path}: the column ${shown(name)} is read as ${ours}`);
   const lines = new Map<string, number>();
-  const rows = places.flatMap((place) => {
-    if (place.kind !== undefined) return [];
-    const { line } = place;
-    const item = layout.itemIn(cells, place);
+  const rows = records.flatMap((record) => {
+    if (record.kind !== undefined) return [];
+    const { line } = record;
+    const item = layout.itemIn(cells, record);
     const name = `${noun} ${item.number} of ${owner} ${item.party}`;
     const todo = `number a ${owner}'s ${noun}s in the column ${noun}`;
     if (lines.has(name))
@@ -111,8 +111,12 @@ export async function readContracts<Item extends Contract>(
     lines.set(name, line);
     return { line, item };
   });
-  for (const column of rows.length < places.length ? amounts : []) {
-    const wrong = wrongTotal(places, (place) => cells.amount(place, column), column === amounts[0]);
+  for (const column of rows.length < records.length ? amounts : []) {
+    const wrong = wrongTotal(
+      records,
+      (record) => cells.amount(record, column),
+      column === amounts[0],
+    );
     if (wrong === null) continue;
     const sum = formatAmount(wrong.sum, form.isMinorUnits ? 0 : form.ledger.scale);
     const problem =
@@ -129,22 +133,22 @@ export async function readContracts<Item extends Contract>(
  * earlier total, or null. A trailer with the row count is accepted.
  */
 function wrongTotal(
-  places: readonly Line[],
-  amountIn: (place: Place) => bigint | undefined,
+  records: readonly Line[],
+  amountIn: (record: FileRow) => bigint | undefined,
   isBalance: boolean,
 ): { total: Line; sum: bigint } | null {
-  const sumOf = (some: readonly Place[]) =>
-    some.reduce((sum, place) => sum + (amountIn(place) ?? 0n), 0n);
-  const rows = places.filter(({ kind }) => kind === undefined);
-  const [all, sums] = [sumOf(rows), new Sums<Line>()];
-  for (const place of places) {
-    if (place.kind === undefined) {
-      sums.current.sum += amountIn(place) ?? 0n;
+  const sumOf = (some: readonly FileRow[]) =>
+    some.reduce((sum, record) => sum + (amountIn(record) ?? 0n), 0n);
+  const rows = records.filter(({ kind }) => kind === undefined);
+  const [all, sums] = [sumOf(rows), new TotalsCheck<Line>()];
+  for (const record of records) {
+    if (record.kind === undefined) {
+      sums.current.sum += amountIn(record) ?? 0n;
       sums.current.rows += 1;
-    } else if (place.kind === 'sum' && isBalance) sums.close(place);
+    } else if (record.kind === 'sum' && isBalance) sums.close(record);
     else {
-      const isCount = place.fields.filter(Boolean).join() === `${rows.length}`;
-      sums.close(isCount || (amountIn(place) ?? all) === all ? null : place);
+      const isCount = record.fields.filter(Boolean).join() === `${rows.length}`;
+      sums.close(isCount || (amountIn(record) ?? all) === all ? null : record);
     }
   }
   const total = sums.firstWrong((one) => ({ sum: sumOf([one]), rows: one.kind === 'sum' ? 2 : 1 }));

@@ -1,7 +1,7 @@
 import type { RunningDeposit } from '../../../bank/index.ts';
 import { accountOf } from './cells.ts';
 import { CUSTOMER, RATE } from './columns.ts';
-import type { Layout } from './contracts.ts';
+import type { ContractLayout } from './contracts.ts';
 
 const COLUMNS = {
   customer: CUSTOMER,
@@ -24,7 +24,7 @@ const RENEWALS = {
   no: ANSWERS.no,
 };
 
-export const DEPOSITS: Layout<RunningDeposit, keyof typeof COLUMNS> = {
+export const DEPOSITS: ContractLayout<RunningDeposit, keyof typeof COLUMNS> = {
   noun: 'deposit',
   side: 'credit',
   columns: COLUMNS,

@@ -1,8 +1,8 @@
 import { parseEvery, type RunningLoan } from '../../../bank/index.ts';
 import { accountOf, CellError } from './cells.ts';
 import { CUSTOMER, RATE } from './columns.ts';
-import type { Layout } from './contracts.ts';
-import { given } from './row-cells.ts';
+import type { ContractLayout } from './contracts.ts';
+import { definedFields } from './row-cells.ts';
 
 /**
  * The columns of a loan import. "balance" and "term" are not recognized as names, because a balance
@@ -61,7 +61,7 @@ const METHODS = {
   'equal-principal': /^((equal|constant|fixed)_principal|linear|straight_line|等额本金)$/,
 };
 
-export const LOANS: Layout<RunningLoan, keyof typeof COLUMNS> = {
+export const LOANS: ContractLayout<RunningLoan, keyof typeof COLUMNS> = {
   noun: 'loan',
   side: 'debit',
   columns: COLUMNS,
@@ -81,7 +81,7 @@ export const LOANS: Layout<RunningLoan, keyof typeof COLUMNS> = {
       nextDue: cells.needed(row, 'next_due', cells.day(row, 'next_due')),
       ...(every ?? { every: 1, step: 'months' }),
       method: cells.word(row, 'method', METHODS) ?? 'equal-instalments',
-      ...given({
+      ...definedFields({
         fixedRate: cells.rate(row, 'rate'),
         margin: cells.rate(row, 'margin'),
         count: cells.whole(row, 'count', / ?months?$/i),

@@ -3,8 +3,8 @@ import type { Ledger } from '../../../client/index.ts';
 import { DASH } from '../book/spelling.ts';
 import type { Day } from '../compare/days.ts';
 import { FileError, shown } from '../csv/file-error.ts';
-import type { Row } from '../csv/form.ts';
 import { comparable } from '../csv/header.ts';
+import type { CsvRow } from '../csv/types.ts';
 import {
   accountOf,
   amountOf,
@@ -14,10 +14,10 @@ import {
   dateOf,
   minorUnitsOf,
 } from './cells.ts';
-import { Custom } from './custom.ts';
+import { NotationFinder } from './notation-finder.ts';
 
 /** Command-line options that describe the cells of a loan or deposit import file. */
-export interface CellForm {
+export interface CellFormat {
   readonly ledger: Ledger;
   /** Default product number for rows that name none. */
   readonly product: number | undefined;
@@ -28,7 +28,7 @@ export interface CellForm {
   readonly side: 'debit' | 'credit';
 }
 
-export type Place = Pick<Row, 'line' | 'fields'>;
+export type FileRow = Pick<CsvRow, 'line' | 'fields'>;
 
 /** Matches the placeholders that exports write for a missing value. */
 export const BLANK = /^(null|none|n\/?a|\\N|)$/i;
@@ -45,63 +45,63 @@ const NO_DAY = /^[-0./: ]+$|^(0001|1753|1899|1900|9999)(\D|\d{4}$)|\D(0001|1753|
  */
 export class RowCells<Name extends string = string> {
   readonly #path: string;
-  readonly #form: CellForm;
+  readonly #form: CellFormat;
   readonly #names: ReadonlyMap<string, string>;
   readonly #columns: readonly string[];
   readonly #signs: RegExp;
-  readonly #decimal: Custom<DecimalMark>;
-  readonly #order: Custom<DateOrder>;
+  readonly #decimal: NotationFinder<DecimalMark>;
+  readonly #order: NotationFinder<DateOrder>;
 
   /** `names` maps our column names to the file's, in the order of a row's fields. */
-  constructor(path: string, form: CellForm, names: ReadonlyMap<string, string>, signs: RegExp) {
+  constructor(path: string, form: CellFormat, names: ReadonlyMap<string, string>, signs: RegExp) {
     this.#path = path;
     this.#form = form;
     this.#names = names;
     this.#columns = [...names.keys()];
     this.#signs = signs;
-    this.#decimal = new Custom('--decimal', ['point', 'comma'], form.decimal);
-    this.#order = new Custom('--date-order', ['dmy', 'mdy', 'ymd'], form.dateOrder);
+    this.#decimal = new NotationFinder('--decimal', ['point', 'comma'], form.decimal);
+    this.#order = new NotationFinder('--date-order', ['dmy', 'mdy', 'ymd'], form.dateOrder);
   }
 
-  learn(place: Place, amounts: readonly Name[], days: readonly Name[]): void {
-    const where = (cell: string) => () => `${shown(cell)} in line ${place.line}`;
+  learn(row: FileRow, amounts: readonly Name[], days: readonly Name[]): void {
+    const where = (cell: string) => () => `${shown(cell)} in line ${row.line}`;
     for (const column of amounts)
-      this.read(place, column, (cell) =>
+      this.read(row, column, (cell) =>
         this.#decimal.learn(amountOf(cell, this.#signs), where(cell)),
       );
     for (const column of days)
-      this.read(place, column, (cell) => {
+      this.read(row, column, (cell) => {
         const date = NO_DAY.test(cell) ? 0 : dateOf(cell, this.#form.dateOrder);
         if (typeof date !== 'number') this.#order.learn(date, where(cell));
       });
   }
 
-  needed<Value>(place: Place, column: Name, value: Value | undefined, hint = ''): Value {
+  needed<Value>(row: FileRow, column: Name, value: Value | undefined, hint = ''): Value {
     if (value !== undefined) return value;
     const name = this.#names.get(column) ?? column;
-    throw new FileError(this.#path, place.line, `column ${name}: missing${hint}`);
+    throw new FileError(this.#path, row.line, `column ${name}: missing${hint}`);
   }
 
-  product(place: Place, column: Name): number {
-    const product = this.whole(place, column) ?? this.#form.product;
-    return this.needed(place, column, product, '; give it, or --product for all rows');
+  product(row: FileRow, column: Name): number {
+    const product = this.whole(row, column) ?? this.#form.product;
+    return this.needed(row, column, product, '; give it, or --product for all rows');
   }
 
   /** Parses a whole number, which may be followed by the suffix `unit`. */
-  whole(place: Place, column: Name, unit = /$/): number | undefined {
-    return this.read(place, column, (cell) => {
+  whole(row: FileRow, column: Name, unit = /$/): number | undefined {
+    return this.read(row, column, (cell) => {
       if (DASH.test(cell)) return undefined;
       return /^0+([.,]0+)?$/.test(cell) ? 0 : Number(accountOf(cell.replace(unit, '')));
     });
   }
 
-  amount(place: Place, column: Name): bigint | undefined {
-    return this.read(place, column, (cell) => {
+  amount(row: FileRow, column: Name): bigint | undefined {
+    return this.read(row, column, (cell) => {
       const written = this.#decimal.meaning(
         amountOf(cell, this.#signs),
         (one, other) => one?.whole === other?.whole,
       );
-      if (written === undefined) throw new CellError(this.#decimal.question);
+      if (written === undefined) throw new CellError(this.#decimal.advice);
       const { isMinorUnits, ledger, side } = this.#form;
       const minor = minorUnitsOf(written, isMinorUnits ? 0 : ledger.scale, side);
       if (minor < 0n) throw new CellError(`it is below 0, or no ${side}`);
@@ -109,12 +109,12 @@ export class RowCells<Name extends string = string> {
     });
   }
 
-  day(place: Place, column: Name): Day | undefined {
-    return this.read(place, column, (cell) => {
+  day(row: FileRow, column: Name): Day | undefined {
+    return this.read(row, column, (cell) => {
       if (NO_DAY.test(cell)) return undefined;
       const date = dateOf(cell, this.#form.dateOrder);
       const day = typeof date === 'number' ? date : this.#order.meaning(date, Object.is);
-      if (day === undefined) throw new CellError(this.#order.question);
+      if (day === undefined) throw new CellError(this.#order.advice);
       return day;
     });
   }
@@ -123,8 +123,8 @@ export class RowCells<Name extends string = string> {
    * Parses an interest rate in per cent. A nonzero number below 1 might be a fraction, so it needs
    * a % sign in the cell or in the column's name.
    */
-  rate(place: Place, column: Name): number | undefined {
-    return this.read(place, column, (cell, name) => {
+  rate(row: FileRow, column: Name): number | undefined {
+    return this.read(row, column, (cell, name) => {
       if (DASH.test(cell)) return undefined;
       const number = cell.replace(/ ?[%％]( ?p\.? ?a\.?)?$/i, '').replace(/(?<=[.,]\d{4})0+$/, '');
       const rate = parseRate('rate', `${number.replace(/^(?=[.,])/, '0')}%`);
@@ -140,11 +140,11 @@ export class RowCells<Name extends string = string> {
    * lowercased and its words are joined by underscores.
    */
   word<Word extends string>(
-    place: Place,
+    row: FileRow,
     column: Name,
     words: Readonly<Record<Word, RegExp>>,
   ): Word | undefined {
-    return this.read(place, column, (cell) => {
+    return this.read(row, column, (cell) => {
       const all = Object.keys(words) as Word[];
       const word = all.find((one) => words[one].test(comparable(cell)));
       if (word !== undefined || DASH.test(cell)) return word;
@@ -157,7 +157,7 @@ export class RowCells<Name extends string = string> {
    * undefined for a blank cell, and turns a parse error into a `FileError`.
    */
   read<Value>(
-    { line, fields }: Place,
+    { line, fields }: FileRow,
     column: Name,
     parse: (cell: string, name: string) => Value,
   ): Value | undefined {
@@ -177,7 +177,7 @@ export class RowCells<Name extends string = string> {
 }
 
 /** Returns a copy of `fields` without the undefined ones. */
-export function given<Fields extends object>(fields: Fields) {
+export function definedFields<Fields extends object>(fields: Fields) {
   const entries = Object.entries(fields).filter(([, value]) => value !== undefined);
   return Object.fromEntries(entries) as { [Key in keyof Fields]?: NonNullable<Fields[Key]> };
 }

@@ -40,10 +40,10 @@ export const PURPOSES = [
   '',
 ] as const;
 
-export type Column = (typeof COLUMNS)[number];
-export type Side = (typeof SIDES)[number];
-export type Operation = (typeof OPERATIONS)[number];
-export type Purpose = (typeof PURPOSES)[number];
+export type BookColumn = (typeof COLUMNS)[number];
+export type BookSide = (typeof SIDES)[number];
+export type BookOperation = (typeof OPERATIONS)[number];
+export type BookPurpose = (typeof PURPOSES)[number];
 
 export interface BookRow {
   /** The row's line number in the file, from 1, for error messages. */
@@ -52,9 +52,9 @@ export interface BookRow {
   /** The booking date, as YYYY-MM-DD. */
   readonly date: string;
   readonly accountId: number;
-  readonly side: Side;
-  readonly operation: Operation;
-  readonly purpose: Purpose;
+  readonly side: BookSide;
+  readonly operation: BookOperation;
+  readonly purpose: BookPurpose;
   /** The amount in haler (1/100 CZK), as a non-negative safe integer. */
   readonly amount: number;
   /** The customer's balance after this row as the bank recorded it, in haler (1/100 CZK). */

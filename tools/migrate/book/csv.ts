@@ -1,9 +1,9 @@
 import { openBytes } from '../csv/bytes.ts';
 import { FileError, shown } from '../csv/file-error.ts';
-import type { Header, Row, Wanted } from '../csv/form.ts';
-import { NO_TOTAL, type Section, Sums } from '../csv/sums.ts';
-import { Table } from '../csv/table.ts';
-import { type Book, type BookRow, COLUMNS, type Column } from './book.ts';
+import { NO_TOTAL, type RowSection, TotalsCheck } from '../csv/sums.ts';
+import { CsvTable } from '../csv/table.ts';
+import type { CsvHeader, CsvRow, WantedColumn } from '../csv/types.ts';
+import { type Book, type BookColumn, type BookRow, COLUMNS } from './book.ts';
 import { RowReader } from './row.ts';
 import { spelledWhole } from './spelling.ts';
 
@@ -16,14 +16,14 @@ const BOOK_BYTES_MAX = 2 ** 30;
  * Columns that may be missing at the end of a row, because some spreadsheets omit trailing empty
  * cells.
  */
-const OPTIONAL: readonly Column[] = ['partner_bank', 'partner_account'];
-const ROLES: Partial<Record<Column, Wanted['role']>> = {
+const OPTIONAL: readonly BookColumn[] = ['partner_bank', 'partner_account'];
+const ROLES: Partial<Record<BookColumn, WantedColumn['role']>> = {
   transaction_id: 'key',
   account_id: 'key',
   amount_haler: 'amount',
   recorded_balance_haler: 'amount',
 };
-const WANTED: readonly Wanted[] = COLUMNS.map((name) => ({
+const WANTED: readonly WantedColumn[] = COLUMNS.map((name) => ({
   name,
   hint: `expected the header ${COLUMNS.join(',')}`,
   role: ROLES[name],
@@ -60,11 +60,11 @@ export async function readBook(path: string, options: BookOptions = {}): Promise
 export function parseBook(path: string, bytes: Buffer, options: BookOptions = {}): Book {
   const typed = new RowReader(path);
   const rows: BookRow[] = [];
-  const sums = new Sums<Row>();
+  const sums = new TotalsCheck<CsvRow>();
   let summed = 0;
   // A stray quote in one of the bank's extra columns must not join transactions into one row.
   const form = { columns: WANTED, isRowPerLine: true, encoding: options.encoding };
-  const table: Table = new Table(path, bytes, form, {
+  const table: CsvTable = new CsvTable(path, bytes, form, {
     row: (row) => {
       checkWhole(path, row, table.header);
       rows.push(typed.read(row.line, row.fields));
@@ -92,23 +92,23 @@ export function parseBook(path: string, bytes: Buffer, options: BookOptions = {}
  * Interprets a line without ids as a total, and returns its amount. Returns null if it has no valid
  * amount, or has a side, which makes it a transaction whose ids are missing.
  */
-function claimOf({ fields }: Row): Section | null {
+function claimOf({ fields }: CsvRow): RowSection | null {
   const spelled = spelledWhole(fields[COLUMNS.indexOf('amount_haler')]!);
   if ('why' in spelled || fields[COLUMNS.indexOf('side')] !== '') return null;
   return { sum: BigInt(spelled.plain), rows: 1 };
 }
 
 /** Throws if a row has too few cells, or if the file may be truncated within it. */
-function checkWhole(path: string, { line, cells, isEnded }: Row, header: Header): void {
+function checkWhole(path: string, { line, cells, isEnded }: CsvRow, header: CsvHeader): void {
   const width = header.cells.length;
-  const columnAt = (place: number) => COLUMNS[header.places.indexOf(place)];
-  const refuse = (column?: Column) => {
+  const columnAt = (index: number) => COLUMNS[header.indexes.indexOf(index)];
+  const refuse = (column?: BookColumn) => {
     const cut = isEnded ? '' : ': the file ends inside this line';
     const problem = `expected ${width} fields, got ${cells.length}${cut}`;
     return new FileError(path, line, column ? `column ${column}: ${problem}` : problem);
   };
-  for (let place = cells.length; place < width; place += 1) {
-    const column = columnAt(place);
+  for (let index = cells.length; index < width; index += 1) {
+    const column = columnAt(index);
     if (!isEnded || (column !== undefined && !OPTIONAL.includes(column))) throw refuse(column);
   }
   // The last field may be truncated although all fields are present. That is harmless for

@@ -1,12 +1,12 @@
 import { FileError, shown } from '../csv/file-error.ts';
 import {
   type Book,
+  type BookColumn,
   type BookRow,
-  type Column,
+  type BookSide,
   OPERATIONS,
   PURPOSES,
   SIDES,
-  type Side,
 } from './book.ts';
 import { DASH, spelledDay, spelledSide, spelledWhole, withoutSide } from './spelling.ts';
 
@@ -16,7 +16,7 @@ const DATE = /^(\d{4})-(\d{2})-(\d{2})$/;
 const PARTNER_BANK = /^[A-Z]{2}$/;
 const PARTNER_ACCOUNT = /^\d{1,20}$/;
 
-const COLUMN_OF: Readonly<Record<Exclude<keyof BookRow, 'line'>, Column>> = {
+const COLUMN_OF: Readonly<Record<Exclude<keyof BookRow, 'line'>, BookColumn>> = {
   transactionId: 'transaction_id',
   date: 'date',
   accountId: 'account_id',
@@ -96,7 +96,7 @@ export class RowReader {
     return this.#refuse('transaction_id', expected, text, why);
   }
 
-  #refuse(column: Column, expected: string, text: string, why = ''): FileError {
+  #refuse(column: BookColumn, expected: string, text: string, why = ''): FileError {
     return new FileError(
       this.#path,
       this.#line,
@@ -104,7 +104,7 @@ export class RowReader {
     );
   }
 
-  #integer(column: Column, form: RegExp, expected: string, text: string): number {
+  #integer(column: BookColumn, form: RegExp, expected: string, text: string): number {
     const spelled = form.test(text) ? { plain: text } : spelledWhole(text);
     if ('why' in spelled) throw this.#refuse(column, expected, text, spelled.why);
     if (!form.test(spelled.plain)) throw this.#refuse(column, expected, text);
@@ -129,12 +129,12 @@ export class RowReader {
     return side === 'debit' ? 0 - value : value;
   }
 
-  #side(text: string): Side {
+  #side(text: string): BookSide {
     if (text === 'credit' || text === 'debit') return text;
     return spelledSide(text) ?? this.#oneOf('side', SIDES, text);
   }
 
-  #identifier(column: Column, text: string): number {
+  #identifier(column: BookColumn, text: string): number {
     const value = this.#integer(column, WHOLE, 'a whole number, 1 or more', text);
     if (value === 0) throw this.#refuse(column, 'a whole number, 1 or more', text);
     return value;
@@ -150,7 +150,7 @@ export class RowReader {
     return spelled.plain;
   }
 
-  #oneOf<const T extends string>(column: Column, allowed: readonly T[], text: string): T {
+  #oneOf<const T extends string>(column: BookColumn, allowed: readonly T[], text: string): T {
     const word = text.toLowerCase();
     const found = allowed.find((value) => value === word);
     if (found !== undefined) return found;
@@ -166,7 +166,7 @@ export class RowReader {
     return this.#matching('partner_account', PARTNER_ACCOUNT, expected, spelled.plain);
   }
 
-  #matching(column: Column, form: RegExp, expected: string, text: string): string {
+  #matching(column: BookColumn, form: RegExp, expected: string, text: string): string {
     if (text !== '' && !form.test(text)) throw this.#refuse(column, expected, text);
     return text;
   }

@@ -1,7 +1,7 @@
 import type { Account, EvenkeelClient } from '../../../client/index.ts';
 import type { Day } from './days.ts';
-import { type Difference, differencesOf } from './differences.ts';
-import { ACCOUNTS_AT_ONCE, type Convention, readHistories } from './histories.ts';
+import { type BalanceDifference, differencesOf } from './differences.ts';
+import { ACCOUNTS_AT_ONCE, type CoreConvention, readHistories } from './histories.ts';
 import type { OldBalance, Worksheet } from './worksheet.ts';
 
 /**
@@ -16,7 +16,7 @@ const NUMBER_IN = {
   'user-data-32': ({ userData32 }) => BigInt(userData32),
 } satisfies Record<string, (account: Account) => bigint>;
 
-export interface CompareOptions extends Convention {
+export interface CompareOptions extends CoreConvention {
   readonly ledger: number;
   /** Account codes to compare. An empty list means all codes. */
   readonly codes: readonly number[];
@@ -30,7 +30,7 @@ export interface CompareOptions extends Convention {
   readonly isListedOnly: boolean;
   readonly tolerance: bigint;
   /** Receives each discrepancy. The comparison awaits it, which provides backpressure. */
-  readonly report: (finding: Finding) => Promise<void>;
+  readonly report: (finding: Discrepancy) => Promise<void>;
   readonly onProgress: (step: 'listed' | 'compared', accounts: number) => void;
 }
 
@@ -38,8 +38,8 @@ export interface CompareOptions extends Convention {
  * A discrepancy between the ledger and the old core banking system, for the account with the old
  * number `account`.
  */
-export type Finding = { readonly account: bigint } & (
-  | ({ readonly kind: 'differs'; readonly id: bigint } & Difference)
+export type Discrepancy = { readonly account: bigint } & (
+  | ({ readonly kind: 'differs'; readonly id: bigint } & BalanceDifference)
   /** The ledger has no such account. `old` is its last balance in the old core banking system. */
   | { readonly kind: 'not_in_ledger'; readonly old: OldBalance }
   | { readonly kind: 'ambiguous'; readonly ids: readonly bigint[] }
@@ -59,7 +59,7 @@ export type Finding = { readonly account: bigint } & (
  * Totals of a reconciliation against the old core banking system. All counts except `balances` are
  * of accounts.
  */
-export interface Summary {
+export interface CompareSummary {
   readonly firstDay: Day;
   readonly lastDay: Day;
   readonly balances: number;
@@ -91,11 +91,11 @@ const STATEMENTS_AT_ONCE = 16;
  * Reconciles the old core banking system's balances in `sheet`, which must be sorted and not empty,
  * with the ledger. Reports each discrepancy, and returns the totals.
  */
-export async function compare(
+export async function reconcile(
   client: EvenkeelClient,
   sheet: Worksheet,
   options: CompareOptions,
-): Promise<Summary> {
+): Promise<CompareSummary> {
   const { firstDay, lastDay } = sheet.span()!;
   const counts = {
     balances: 0,
@@ -182,7 +182,7 @@ async function* compared(
   client: EvenkeelClient,
   pairs: AsyncIterable<Pair> | Iterable<Pair>,
   options: CompareOptions,
-): AsyncGenerator<Pair & { readonly differences: readonly Difference[] }, void, undefined> {
+): AsyncGenerator<Pair & { readonly differences: readonly BalanceDifference[] }, void, undefined> {
   for await (const batch of batchesOf(pairs)) {
     const firstDay = Math.min(...batch.map(({ olds }) => olds[0]!.day));
     const lastDay = Math.max(...batch.map(({ olds }) => olds.at(-1)!.day));

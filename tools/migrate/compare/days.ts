@@ -35,7 +35,7 @@ export class DayEnds {
    * Cache of each day's last nanosecond. The range of valid years bounds it to about 100,000
    * entries.
    */
-  readonly #known = new Map<Day, bigint>();
+  readonly #ends = new Map<Day, bigint>();
 
   /**
    * A day ends `endMinutes` after the midnight that begins its date, so 1,440 is the next midnight.
@@ -48,10 +48,10 @@ export class DayEnds {
 
   /** Returns the timestamp of the day's last nanosecond. */
   endOf(day: Day): bigint {
-    let end = this.#known.get(day);
+    let end = this.#ends.get(day);
     if (end === undefined) {
       end = BigInt(this.#whenClocksShow(day * MS_PER_DAY + this.#endMs)) * NS_PER_MS - 1n;
-      this.#known.set(day, end);
+      this.#ends.set(day, end);
     }
     return end;
   }

@@ -1,5 +1,5 @@
 import type { Day } from './days.ts';
-import type { History, Movement } from './histories.ts';
+import type { PostedChange, PostedHistory } from './histories.ts';
 import type { OldBalance } from './worksheet.ts';
 
 /**
@@ -10,9 +10,9 @@ import type { OldBalance } from './worksheet.ts';
  * - `opposite_side`: they would agree if it had gone the other way.
  * - `from_here_on`: they would agree without this transfer and all that follow it in the day.
  */
-export interface Suspect {
+export interface SuspectTransfer {
   readonly reason: (typeof REASONS)[number];
-  readonly transfer: Movement;
+  readonly transfer: PostedChange;
   /** Number of transfers that fit for this reason. `transfer` is the last of them. */
   readonly alike: number;
 }
@@ -21,7 +21,7 @@ export interface Suspect {
  * A run of consecutive compared days on which an account's ledger balance differs from the old core
  * banking system's.
  */
-export interface Difference {
+export interface BalanceDifference {
   /**
    * The last compared day before the difference arose, or null if it exists from the first compared
    * day.
@@ -39,8 +39,8 @@ export interface Difference {
    * `agreedOn` is null, only that day's transfers count.
    */
   readonly transfers: number;
-  readonly firstTransfer: Movement | null;
-  readonly suspect: Suspect | null;
+  readonly firstTransfer: PostedChange | null;
+  readonly suspect: SuspectTransfer | null;
 }
 
 /** Ways in which a transfer may explain a difference, the most likely first. */
@@ -52,9 +52,9 @@ const REASONS = ['same_amount', 'opposite_side', 'from_here_on'] as const;
  */
 export async function differencesOf(
   olds: readonly OldBalance[],
-  history: History,
+  history: PostedHistory,
   tolerance: bigint,
-): Promise<Difference[]> {
+): Promise<BalanceDifference[]> {
   const isClose = (one: bigint, other: bigint) =>
     one - other <= tolerance && other - one <= tolerance;
   // Each change counts towards the first compared day on or after its own day.
@@ -62,34 +62,37 @@ export async function differencesOf(
   let balance = history.opening;
   for await (const movements of history.pages()) {
     for (const { day, change } of movements) {
-      const place = placeOf(olds, day);
-      if (place < 0) balance += change;
-      else if (place < olds.length) changes[place]! += change;
+      const index = indexOfDay(olds, day);
+      if (index < 0) balance += change;
+      else if (index < olds.length) changes[index]! += change;
     }
   }
-  const gaps = olds.map((old, place) => {
-    balance += changes[place]!;
+  const gaps = olds.map((old, index) => {
+    balance += changes[index]!;
     return balance - old.balance;
   });
 
-  const searches = new Map<number, Search>();
-  gaps.forEach((gap, place) => {
-    const before = gaps[place - 1] ?? 0n;
+  const searches = new Map<number, SuspectSearch>();
+  gaps.forEach((gap, index) => {
+    const before = gaps[index - 1] ?? 0n;
     if (isClose(gap, 0n) || !isClose(before, 0n)) return;
-    searches.set(place, new Search(changes[place]!, (amount) => isClose(amount, gap - before)));
+    searches.set(
+      index,
+      new SuspectSearch(changes[index]!, (amount) => isClose(amount, gap - before)),
+    );
   });
   if (searches.size === 0) return [];
   // A second pass avoids holding a busy account's transfers in memory.
   for await (const movements of history.pages()) {
-    for (const movement of movements) searches.get(placeOf(olds, movement.day))?.take(movement);
+    for (const movement of movements) searches.get(indexOfDay(olds, movement.day))?.take(movement);
   }
-  return [...searches].map(([place, search]) => {
-    let end = place + 1;
+  return [...searches].map(([index, search]) => {
+    let end = index + 1;
     while (end < gaps.length && !isClose(gaps[end]!, 0n)) end += 1;
     return {
-      agreedOn: olds[place - 1]?.day ?? null,
-      old: olds[place]!,
-      ledgerBalance: olds[place]!.balance + gaps[place]!,
+      agreedOn: olds[index - 1]?.day ?? null,
+      old: olds[index]!,
+      ledgerBalance: olds[index]!.balance + gaps[index]!,
       agreesAgainOn: olds[end]?.day ?? null,
       lastDifference: gaps[end - 1]!,
       ...search.result(),
@@ -101,7 +104,7 @@ export async function differencesOf(
  * Returns the index of the first balance on or after `day` (binary search), or -1 if `day` is
  * before all of them.
  */
-function placeOf(olds: readonly OldBalance[], day: Day): number {
+function indexOfDay(olds: readonly OldBalance[], day: Day): number {
   if (day < olds[0]!.day) return -1;
   let [low, high] = [0, olds.length];
   while (low < high) {
@@ -113,20 +116,20 @@ function placeOf(olds: readonly OldBalance[], day: Day): number {
 }
 
 /** Searches the transfers between two compared days for one that explains a new difference. */
-class Search {
+class SuspectSearch {
   readonly #explains: (amount: bigint) => boolean;
-  readonly #suspects = new Map<Suspect['reason'], Suspect>();
+  readonly #suspects = new Map<SuspectTransfer['reason'], SuspectTransfer>();
   /** Sum of the balance changes that have not yet been passed to `take`. */
   #rest: bigint;
   #transfers = 0;
-  #firstTransfer: Movement | null = null;
+  #firstTransfer: PostedChange | null = null;
 
   constructor(sum: bigint, explains: (amount: bigint) => boolean) {
     this.#rest = sum;
     this.#explains = explains;
   }
 
-  take(transfer: Movement): void {
+  take(transfer: PostedChange): void {
     const { change } = transfer;
     const amounts = { same_amount: change, opposite_side: 2n * change, from_here_on: this.#rest };
     for (const reason of REASONS) {
@@ -139,7 +142,7 @@ class Search {
     this.#firstTransfer ??= transfer;
   }
 
-  result(): Pick<Difference, 'transfers' | 'firstTransfer' | 'suspect'> {
+  result(): Pick<BalanceDifference, 'transfers' | 'firstTransfer' | 'suspect'> {
     const suspect = REASONS.map((reason) => this.#suspects.get(reason)).find(Boolean) ?? null;
     return { transfers: this.#transfers, firstTransfer: this.#firstTransfer, suspect };
   }

@@ -9,7 +9,7 @@ import {
 import { type Day, type DayEnds, dayOfNumber } from './days.ts';
 
 /** A transfer that changed an account's posted balance. */
-export interface Movement {
+export interface PostedChange {
   readonly id: bigint;
   readonly otherAccountId: bigint;
   /** When the account's unit booked the transfer, in ns. */
@@ -21,21 +21,21 @@ export interface Movement {
 }
 
 /** An account's opening balance and posted transfers in the ledger, over the compared period. */
-export interface History {
+export interface PostedHistory {
   /** The account's balance before the first transfer in `pages`. */
   readonly opening: bigint;
   /**
    * Yields the posted transfers in booking order, a page at a time. Each call starts from the
    * beginning.
    */
-  pages(): AsyncIterable<readonly Movement[]>;
+  pages(): AsyncIterable<readonly PostedChange[]>;
 }
 
 /**
  * The old core banking system's conventions for signs and business days, by which the ledger's
  * transfers are summed for a comparison.
  */
-export interface Convention {
+export interface CoreConvention {
   /** The side whose balances the old core banking system writes as positive. */
   readonly positive: 'credit' | 'debit';
   readonly ends: DayEnds;
@@ -65,8 +65,8 @@ export async function readHistories(
   client: EvenkeelClient,
   ids: readonly bigint[],
   { firstDay, lastDay }: { readonly firstDay: Day; readonly lastDay: Day },
-  convention: Convention,
-): Promise<History[]> {
+  convention: CoreConvention,
+): Promise<PostedHistory[]> {
   const { ends, dayBy, positive } = convention;
   const isByTime = dayBy === 'time';
   const before = ends.endOf(firstDay - 1 - (isByTime ? 0 : BOOKED_AHEAD_DAYS_MAX));
@@ -77,7 +77,7 @@ export async function readHistories(
     firstPagesOf(client, ids, lastBefore),
     firstPagesOf(client, ids, since),
   ]);
-  const histories: History[] = [];
+  const histories: PostedHistory[] = [];
   for (const id of ids) {
     let opening = 0n;
     for await (const [last] of pagesOf(client, id, lastBefore, openings.get(id))) {
@@ -108,8 +108,8 @@ async function firstPagesOf(
   ids: readonly bigint[],
   query: AccountTransfersQuery,
 ): Promise<Map<bigint, AccountTransfers>> {
-  const plain = ids.filter((id) => id >> 64n !== SPREAD_PARTY);
-  const pages = plain.length === 0 ? [] : await client.statementPages(plain, query);
+  const ordinary = ids.filter((id) => id >> 64n !== SPREAD_PARTY);
+  const pages = ordinary.length === 0 ? [] : await client.statementPages(ordinary, query);
   return new Map(pages.map((page) => [page.account.id, page]));
 }
 
@@ -130,8 +130,8 @@ async function* pagesOf(
 function movementOf(
   accountId: bigint,
   { id, debitAccountId, creditAccountId, amount, bookedTimestamp, userData32 }: AccountTransfer,
-  { ends, dayBy, positive }: Convention,
-): Movement {
+  { ends, dayBy, positive }: CoreConvention,
+): PostedChange {
   const isDebit = debitAccountId === accountId;
   const named = dayBy === 'time' ? null : dayOfNumber(userData32);
   return {

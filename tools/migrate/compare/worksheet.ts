@@ -20,7 +20,7 @@ interface StoredBalance extends Omit<OldBalance, 'account' | 'balance'> {
 
 const CACHE_KIB = 32_768;
 /** Maximum number of ledger accounts that are reported as having the same old account number. */
-const NAMESAKES_MAX = 10;
+const MATCHES_MAX = 10;
 
 /**
  * Sorts the old core banking system's balances, and joins them with the ledger's accounts. Both may
@@ -46,7 +46,7 @@ export class Worksheet {
     this.#addBalance = this.#db.prepare('INSERT INTO unsorted VALUES (?, ?, ?, ?, ?)');
     this.#addAccount = this.#db.prepare('INSERT INTO accounts VALUES (?, ?)');
     this.#idsOf = this.#db
-      .prepare<[string], string>(`SELECT id FROM accounts WHERE account = ? LIMIT ${NAMESAKES_MAX}`)
+      .prepare<[string], string>(`SELECT id FROM accounts WHERE account = ? LIMIT ${MATCHES_MAX}`)
       .pluck();
   }
 

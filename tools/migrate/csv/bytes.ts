@@ -12,7 +12,7 @@ const WORKBOOKS = [Buffer.from('PK\u0003\u0004'), Buffer.of(0xd0, 0xcf, 0x11, 0x
 
 type Chunks = AsyncGenerator<Buffer, void, undefined>;
 
-export interface Bytes {
+export interface FileBytes {
   /** The file's first bytes, from which its encoding, delimiter and header are detected. */
   readonly head: Buffer;
   /** All bytes of the file, including `head`. */
@@ -23,9 +23,9 @@ export interface Bytes {
  * Opens a file for streaming, and decompresses it if it is gzipped. The file is read only once, so
  * it may be a pipe.
  */
-export async function openBytes(path: string): Promise<Bytes> {
+export async function openBytes(path: string): Promise<FileBytes> {
   const raw = await withHead(chunksOf(path));
-  const beginsWith = (mark: Buffer) => raw.head.subarray(0, mark.length).equals(mark);
+  const beginsWith = (magic: Buffer) => raw.head.subarray(0, magic.length).equals(magic);
   if (WORKBOOKS.some(beginsWith))
     throw new FileError(path, null, 'is a workbook or an archive: save it as CSV');
   return beginsWith(GZIP) ? withHead(unzipped(path, raw.all)) : raw;
@@ -62,7 +62,7 @@ async function* unzipped(path: string, chunks: AsyncIterable<Buffer>): Chunks {
   }
 }
 
-async function withHead(chunks: Chunks): Promise<Bytes> {
+async function withHead(chunks: Chunks): Promise<FileBytes> {
   let head = Buffer.alloc(0);
   while (head.length < HEAD_BYTES) {
     const { done, value } = await chunks.next();

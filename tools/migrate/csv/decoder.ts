@@ -3,9 +3,9 @@ import { TextDecoder } from 'node:util';
 import { HEAD_BYTES } from './bytes.ts';
 import { DOUBLE_BYTE, LATIN } from './encodings.ts';
 import { FileError } from './file-error.ts';
-import type { Header } from './form.ts';
 import { cellsOf } from './quotes.ts';
 import { hasTotalWord } from './report-lines.ts';
+import type { CsvHeader } from './types.ts';
 
 const LINE_FEED = 0x0a;
 const CARRIAGE_RETURN = 0x0d;
@@ -21,7 +21,7 @@ const PLAIN_FIELD =
  * In text read as Latin-1, matches a "|" that may really be the second byte of a double-byte
  * character.
  */
-const DOUBTFUL_BAR = /[\u0081-\u00fe]\|/;
+const AMBIGUOUS_BAR = /[\u0081-\u00fe]\|/;
 
 /** A candidate encoding is dropped once it has this many more faults than the best one. */
 const LEAD_MAX = 1_000;
@@ -39,16 +39,16 @@ interface Candidate {
  * first accented name may come after a million rows, so each chunk is decoded in the candidate that
  * has fitted best so far.
  */
-export class Decoder {
+export class CsvDecoder {
   readonly #path: string;
-  readonly #header: Header;
+  readonly #header: CsvHeader;
   /** The cell counts of the rows seen so far. */
   readonly #widths: ReadonlySet<number>;
   /** The possible encodings, the best first. */
   readonly #candidates: Candidate[];
   #rest: Buffer = Buffer.alloc(0);
 
-  constructor(path: string, header: Header, widths: ReadonlySet<number>) {
+  constructor(path: string, header: CsvHeader, widths: ReadonlySet<number>) {
     this.#path = path;
     this.#header = header;
     this.#widths = widths;
@@ -69,25 +69,25 @@ export class Decoder {
    * Decodes the next chunk, whose text begins at line number `line`. Pass null at the end of the
    * file.
    */
-  decode(piece: Buffer | null, line: number): string {
+  decode(chunk: Buffer | null, line: number): string {
     const { decoder } = this.#candidates[0]!;
     if (this.#candidates.length === 1 && !DOUBLE_BYTE.includes(decoder.encoding))
-      return piece === null ? decoder.decode() : decoder.decode(piece, { stream: true });
-    const bytes = this.#wholeLines(piece);
+      return chunk === null ? decoder.decode() : decoder.decode(chunk, { stream: true });
+    const bytes = this.#wholeLines(chunk);
     if (isAscii(bytes) || (decoder.encoding === 'utf-8' && isUtf8(bytes))) return bytes.toString();
     const raw = bytes.toString('latin1');
-    const hasDoubts =
+    const isAmbiguous =
       this.#header.delimiter === '|' &&
-      DOUBTFUL_BAR.test(raw) &&
+      AMBIGUOUS_BAR.test(raw) &&
       this.#candidates.some((one) => barsIn(one.decoder.decode(bytes)) !== barsIn(raw));
-    const widths = hasDoubts ? this.#plainWidths(this.#linesOf(raw)) : null;
+    const widths = isAmbiguous ? this.#plainWidths(this.#linesOf(raw)) : null;
     const text = decoder.decode(bytes);
     if (widths === null && (this.#candidates.length === 1 || this.#faultsOf(text, null) === 0))
       return text;
     const texts = new Map(this.#candidates.map((one) => [one, one.decoder.decode(bytes)]));
-    for (const [candidate, own] of texts) {
-      candidate.faults += this.#faultsOf(own, widths, candidate);
-      if (own.includes('\ufffd')) candidate.isPossible = false;
+    for (const [candidate, decoded] of texts) {
+      candidate.faults += this.#faultsOf(decoded, widths, candidate);
+      if (decoded.includes('\ufffd')) candidate.isPossible = false;
     }
     const [best, ...others] = this.#candidates.sort((a, b) => a.faults - b.faults);
     const behind = this.#candidates.findIndex(({ faults }) => faults > best!.faults + LEAD_MAX);
@@ -104,10 +104,10 @@ export class Decoder {
    * Returns the buffered bytes up to the last line end, and keeps the rest. That never splits a
    * character, because no multi-byte character of these encodings contains a line-end byte.
    */
-  #wholeLines(piece: Buffer | null): Buffer {
-    const bytes = piece === null ? this.#rest : Buffer.concat([this.#rest, piece]);
+  #wholeLines(chunk: Buffer | null): Buffer {
+    const bytes = chunk === null ? this.#rest : Buffer.concat([this.#rest, chunk]);
     const ended = Math.max(bytes.lastIndexOf(LINE_FEED), bytes.lastIndexOf(CARRIAGE_RETURN)) + 1;
-    const end = piece === null || bytes.length - ended > HEAD_BYTES ? bytes.length : ended;
+    const end = chunk === null || bytes.length - ended > HEAD_BYTES ? bytes.length : ended;
     this.#rest = bytes.subarray(end);
     return bytes.subarray(0, end);
   }
@@ -121,7 +121,7 @@ export class Decoder {
       const cells = this.#cellsOf(line);
       if (UNDECODED.test(line) || (isLatin && /\P{ASCII}{4}/u.test(line))) faults += 1;
       // Garbled text in a column that is read weighs more than in a name, where it is harmless.
-      if (!this.#header.places.every((place) => isPlain(cells[place]))) faults += 2;
+      if (!this.#header.indexes.every((index) => isPlain(cells[index]))) faults += 2;
       if (widths !== null && !widths.has(cells.length)) faults += 2;
     }
     return faults;
@@ -132,9 +132,11 @@ export class Decoder {
    * none, the counts that the header allows.
    */
   #plainWidths(raw: readonly string[]): ReadonlySet<number> {
-    const { cells, places } = this.#header;
-    const plain = raw.filter((line) => !DOUBTFUL_BAR.test(line)).map((line) => this.#cellsOf(line));
-    const rows = plain.filter((row) => row.length > 1 && /^\d+$/.test(row[places[0]!] ?? ''));
+    const { cells, indexes } = this.#header;
+    const plain = raw
+      .filter((line) => !AMBIGUOUS_BAR.test(line))
+      .map((line) => this.#cellsOf(line));
+    const rows = plain.filter((row) => row.length > 1 && /^\d+$/.test(row[indexes[0]!] ?? ''));
     const widths = new Set([...this.#widths, ...rows.map(({ length }) => length)]);
     if (widths.size > 0) return widths;
     // Rows may end in a "|" although the header does not.
@@ -149,9 +151,9 @@ export class Decoder {
   #checkBars(texts: readonly string[], widths: ReadonlySet<number>, first: number): void {
     const [raw, chosen, ...rivals] = texts.map((text) => this.#linesOf(text));
     for (const [i, line] of raw!.entries()) {
-      if (!DOUBTFUL_BAR.test(line) || first + i <= this.#header.line) continue;
+      if (!AMBIGUOUS_BAR.test(line) || first + i <= this.#header.line) continue;
       const cells = this.#cellsOf(chosen![i]!);
-      if (cells.length === 1 || hasTotalWord(cells[this.#header.places[0]!] ?? '')) continue;
+      if (cells.length === 1 || hasTotalWord(cells[this.#header.indexes[0]!] ?? '')) continue;
       const others = rivals.map((lines) => this.#cellsOf(lines[i]!).length);
       if (others.some((width) => width !== cells.length && widths.has(width))) {
         const problem =

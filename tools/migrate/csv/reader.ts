@@ -1,10 +1,10 @@
 import { CsvError } from 'csv-parse/sync';
-import type { Decoder } from './decoder.ts';
+import type { CsvDecoder } from './decoder.ts';
 import { FileError } from './file-error.ts';
-import type { Form, Header, Row } from './form.ts';
 import { parseRows, withoutOpenQuote } from './quotes.ts';
+import type { CsvHeader, CsvRow, CsvSpec } from './types.ts';
 
-const PIECE_BYTES = 65_536;
+const CHUNK_BYTES = 65_536;
 /** Length limit of a line, which keeps a file without line endings from being buffered whole. */
 const LINE_CHARACTERS_MAX = 2 ** 20;
 /**
@@ -21,44 +21,44 @@ const FILE_MARKS = /^[\u001a\ufeff]+|(?<!\u001a)\u001a+$/g; // oxlint-disable-li
  */
 export class CsvReader {
   readonly #path: string;
-  readonly #header: Header;
+  readonly #header: CsvHeader;
   readonly #isRowPerLine: boolean;
-  readonly #amountPlaces: readonly number[];
-  readonly #take: (row: Row) => void;
-  readonly #decoder: Decoder;
+  readonly #amountColumns: readonly number[];
+  readonly #take: (row: CsvRow) => void;
+  readonly #decoder: CsvDecoder;
   /** Decoded text that doesn't yet form a complete row. It begins at line number `#line`. */
   #rest = '';
   #line = 1;
 
   constructor(
     path: string,
-    header: Header,
-    form: Form,
-    decoder: Decoder,
-    take: (row: Row) => void,
+    header: CsvHeader,
+    form: CsvSpec,
+    decoder: CsvDecoder,
+    take: (row: CsvRow) => void,
   ) {
     this.#path = path;
     this.#header = header;
     this.#isRowPerLine = form.isRowPerLine;
-    this.#amountPlaces = header.places.filter((_, i) => form.columns[i]!.role === 'amount');
+    this.#amountColumns = header.indexes.filter((_, i) => form.columns[i]!.role === 'amount');
     this.#take = take;
     this.#decoder = decoder;
   }
 
   write(bytes: Buffer): void {
-    for (let at = 0; at < bytes.length; at += PIECE_BYTES)
-      this.#readPiece(bytes.subarray(at, at + PIECE_BYTES));
+    for (let at = 0; at < bytes.length; at += CHUNK_BYTES)
+      this.#readChunk(bytes.subarray(at, at + CHUNK_BYTES));
   }
 
   end(): void {
-    this.#readPiece(null);
+    this.#readChunk(null);
     this.#readLines(this.#rest);
     if (this.#parse([this.#rest], false).length > 0) throw this.#refusal();
   }
 
-  #readPiece(piece: Buffer | null): void {
+  #readChunk(chunk: Buffer | null): void {
     const line = this.#line + this.#rest.split('\n').length - 1;
-    const text = this.#rest + this.#decoder.decode(piece, line);
+    const text = this.#rest + this.#decoder.decode(chunk, line);
     // Hold back a carriage return, because a line feed may follow it.
     const end = text.endsWith('\r') ? -1 : text.length;
     this.#readLines(text.slice(0, end));
@@ -114,18 +114,18 @@ export class CsvReader {
    * marks, would otherwise hide all rows between them in one cell.
    */
   #isRowItself(line: string): boolean {
-    const { delimiter, places } = this.#header;
+    const { delimiter, indexes } = this.#header;
     const cells = line.split(delimiter);
     return (
-      cells.length > Math.max(...places) &&
-      /^\s*\d+\s*$/.test(cells[places[0]!]!) &&
-      this.#amountPlaces.some((place) => /^\P{L}*\d/u.test(cells[place]!))
+      cells.length > Math.max(...indexes) &&
+      /^\s*\d+\s*$/.test(cells[indexes[0]!]!) &&
+      this.#amountColumns.some((index) => /^\P{L}*\d/u.test(cells[index]!))
     );
   }
 
   #takeRow(cells: readonly string[], height: number, isEnded: boolean): void {
     if (cells.some((cell) => cell !== '')) {
-      const fields = this.#header.places.map((place) => cells[place]?.trim() ?? '');
+      const fields = this.#header.indexes.map((index) => cells[index]?.trim() ?? '');
       this.#take({ line: this.#line, cells, fields, isEnded });
     }
     this.#line += height;

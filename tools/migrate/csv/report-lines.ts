@@ -1,5 +1,5 @@
-import type { Form, Header, Row } from './form.ts';
 import { comparable } from './header.ts';
+import type { CsvHeader, CsvRow, CsvSpec } from './types.ts';
 
 /**
  * Classification of a line below a CSV header. A line that may be a data row counts as one, so that
@@ -58,9 +58,14 @@ function closedUp(cell: string): string {
  * Classifies a line below the header as a data row, a total or other report decoration. `widthMax`
  * is the largest cell count of the header and the rows so far.
  */
-export function kindOf(row: Row, header: Header, { columns }: Form, widthMax: number): LineKind {
+export function kindOf(
+  row: CsvRow,
+  header: CsvHeader,
+  { columns }: CsvSpec,
+  widthMax: number,
+): LineKind {
   const cells = row.cells.map((cell) => cell.normalize('NFKC').trim());
-  const fields = header.places.map((place) => cells[place] ?? '');
+  const fields = header.indexes.map((index) => cells[index] ?? '');
   const filled = cells.filter((cell) => cell !== '');
   const ofRole = (role?: string) => fields.filter((_, i) => columns[i]!.role === role);
   const keys = ofRole('key');
@@ -89,9 +94,9 @@ export function kindOf(row: Row, header: Header, { columns }: Form, widthMax: nu
   if (hasAmount) return keys.some((key) => /\d/.test(key)) ? 'row' : 'sum';
   const text = filled.join(' ');
   if (!/\p{L}/u.test(text) || /^\d+\s/.test(text) || AMOUNT.test(text)) return 'row';
-  const isShort = cells.length <= Math.max(...header.places);
+  const isShort = cells.length <= Math.max(...header.indexes);
   // The file may be truncated inside a row that begins with a name.
-  if (isShort && !row.isEnded && header.places[0] !== 0 && /^\p{L}/u.test(text)) return 'row';
+  if (isShort && !row.isEnded && header.indexes[0] !== 0 && /^\p{L}/u.test(text)) return 'row';
   return hasValues && !isShort && !keys[0]!.includes(':') ? 'row' : 'text';
 }
 

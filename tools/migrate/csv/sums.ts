@@ -1,5 +1,5 @@
 /** The sum and the number of the rows between two lines of totals. */
-export interface Section {
+export interface RowSection {
   sum: bigint;
   rows: number;
 }
@@ -8,13 +8,13 @@ export interface Section {
  * Adds up a file's rows section by section, to distinguish an unlabelled total from a row whose key
  * is missing.
  */
-export class Sums<Total> {
+export class TotalsCheck<Total> {
   /**
    * The open section. A caller may keep it and add rows after it is closed, once their amounts are
    * unambiguous.
    */
-  current: Section = { sum: 0n, rows: 0 };
-  readonly #closed: (readonly [Section, Total | null])[] = [];
+  current: RowSection = { sum: 0n, rows: 0 };
+  readonly #closed: (readonly [RowSection, Total | null])[] = [];
 
   /** Closes the current section at a line of totals. Pass null for a total that needs no check. */
   close(total: Total | null): void {
@@ -27,7 +27,7 @@ export class Sums<Total> {
    * total, or null. `claimOf` returns a total's amount and the minimum number of rows that it must
    * cover, or null if it can't be a total.
    */
-  firstWrong(claimOf: (total: Total) => Section | null): Total | null {
+  firstWrong(claimOf: (total: Total) => RowSection | null): Total | null {
     /** For each running sum seen at a total, the smallest row count at which it occurred. */
     const earlier = new Map([[0n, 0]]);
     let [sum, rows] = [0n, 0];

@@ -1,15 +1,15 @@
-import { Decoder } from './decoder.ts';
+import { CsvDecoder } from './decoder.ts';
 import { FileError, shown } from './file-error.ts';
-import type { Form, Header, Row } from './form.ts';
 import { findHeader } from './header.ts';
 import { CsvReader } from './reader.ts';
 import { kindOf, type LineKind } from './report-lines.ts';
-import { Widths } from './widths.ts';
+import { ShiftDetector } from './shift-detector.ts';
+import type { CsvHeader, CsvRow, CsvSpec } from './types.ts';
 
 /**
  * Maximum number of skipped lines that are reported individually. Further ones are only counted.
  */
-const NAMED_MAX = 100;
+const LISTED_MAX = 100;
 const LEFT_OUT_AS = {
   sum: 'the sum of the rows above it',
   total: 'a total',
@@ -20,13 +20,13 @@ const LEFT_OUT_AS = {
 } as const satisfies Partial<Record<LineKind, string>>;
 
 /** Receives the data rows and totals of a CSV table. */
-export interface Taker {
-  row(row: Row): void;
+export interface RowHandler {
+  row(row: CsvRow): void;
   /**
    * Receives each line of totals. One without a clear label may be a row whose key is missing, so
    * the handler must refuse the file unless its amount is the sum of rows above it.
    */
-  total(row: Row, isLabelled: boolean): void;
+  total(row: CsvRow, isLabelled: boolean): void;
 }
 
 /**
@@ -34,13 +34,13 @@ export interface Taker {
  * rules and repeated headers. Throws `FileError` at the first error, possibly only in `end`, so the
  * rows are not valid before that returns.
  */
-export class Table {
-  readonly header: Header;
+export class CsvTable {
+  readonly header: CsvHeader;
   readonly #path: string;
-  readonly #form: Form;
-  readonly #taker: Taker;
-  readonly #widths: Widths;
-  readonly #decoder: Decoder;
+  readonly #form: CsvSpec;
+  readonly #handler: RowHandler;
+  readonly #widths: ShiftDetector;
+  readonly #decoder: CsvDecoder;
   readonly #reader: CsvReader;
   readonly #notes: string[] = [];
   readonly #unnamed = new Map<string, number>();
@@ -49,13 +49,13 @@ export class Table {
    * Detects the encoding and the header in `head`, the file's first bytes. Those bytes must also be
    * passed to `write`.
    */
-  constructor(path: string, head: Buffer, form: Form, taker: Taker) {
+  constructor(path: string, head: Buffer, form: CsvSpec, handler: RowHandler) {
     this.header = findHeader(path, head, form);
     this.#path = path;
     this.#form = form;
-    this.#taker = taker;
-    this.#widths = new Widths(path, this.header, form);
-    this.#decoder = new Decoder(path, this.header, this.#widths.seen);
+    this.#handler = handler;
+    this.#widths = new ShiftDetector(path, this.header, form);
+    this.#decoder = new CsvDecoder(path, this.header, this.#widths.seen);
     this.#reader = new CsvReader(path, this.header, form, this.#decoder, (row) => {
       try {
         this.#take(row);
@@ -87,7 +87,7 @@ export class Table {
     ];
   }
 
-  #take(row: Row): void {
+  #take(row: CsvRow): void {
     const hasKey = /^\d+$/.test(row.fields[0]!);
     // A spreadsheet that read the file with another delimiter saves empty rows like this.
     if (!hasKey && row.cells.every((cell) => /^[\s,;"]*$/.test(cell))) return;
@@ -98,12 +98,12 @@ export class Table {
     }
     if (kind === 'row') {
       this.#widths.add(row);
-      this.#taker.row(row);
+      this.#handler.row(row);
       return;
     }
-    if (kind === 'total' || kind === 'sum') this.#taker.total(row, kind === 'total');
+    if (kind === 'total' || kind === 'sum') this.#handler.total(row, kind === 'total');
     const what = LEFT_OUT_AS[kind];
-    if (this.#notes.length >= NAMED_MAX) {
+    if (this.#notes.length >= LISTED_MAX) {
       this.#unnamed.set(what, (this.#unnamed.get(what) ?? 0) + 1);
       return;
     }
@@ -111,12 +111,12 @@ export class Table {
     this.#notes.push(`${this.#path}:${row.line}: left out as ${what}: ${text}`);
   }
 
-  #kindOf(row: Row): LineKind {
+  #kindOf(row: CsvRow): LineKind {
     const widthMax = Math.max(this.header.cells.length, ...this.#widths.seen);
     return kindOf(row, this.header, this.#form, widthMax);
   }
 
-  #withEncoding(error: unknown, { line, fields }: Row): unknown {
+  #withEncoding(error: unknown, { line, fields }: CsvRow): unknown {
     const { guess } = this.#decoder;
     const isOfRow =
       error instanceof FileError && error.message.startsWith(`${this.#path}:${line}:`);

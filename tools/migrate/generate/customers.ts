@@ -1,4 +1,4 @@
-import type { Operation, Purpose, Side } from '../book/book.ts';
+import type { BookOperation, BookPurpose, BookSide } from '../book/book.ts';
 import type { Random } from './random.ts';
 
 /**
@@ -16,10 +16,10 @@ const BANK_DAYS_A_MONTH = 20;
 /** Probability that a payment is made although the balance doesn't cover it. */
 const OVERDRAW_CHANCE = 0.2;
 
-export interface Movement {
-  readonly side: Side;
-  readonly operation: Operation;
-  readonly purpose: Purpose;
+export interface CustomerPayment {
+  readonly side: BookSide;
+  readonly operation: BookOperation;
+  readonly purpose: BookPurpose;
   readonly amount: number;
   readonly partnerBank?: string;
   readonly partnerAccount?: string;
@@ -28,7 +28,7 @@ export interface Movement {
 /** A monthly payment on a fixed business day, from or to a fixed counterparty. */
 interface StandingOrder {
   readonly bankDay: number;
-  readonly movement: Movement;
+  readonly movement: CustomerPayment;
 }
 
 export interface Customer {
@@ -42,7 +42,7 @@ export function createCustomer(accountNumber: number, random: Random): Customer 
   const income = isPensioner ? random.integer(5_000, 15_000) : random.integer(9_000, 40_000);
   const order = (
     operation: 'transfer-in' | 'transfer-out',
-    purpose: Purpose,
+    purpose: BookPurpose,
     crowns: number,
   ): StandingOrder => ({
     bankDay: random.integer(1, BANK_DAYS_A_MONTH),
@@ -66,7 +66,7 @@ export function createCustomer(accountNumber: number, random: Random): Customer 
   return { accountNumber, orders, balance: 0 };
 }
 
-export function cashDeposit(random: Random): Movement {
+export function cashDeposit(random: Random): CustomerPayment {
   const amount = random.integer(2, 150) * 100 * CROWN;
   return { side: 'credit', operation: 'cash-deposit', purpose: '', amount };
 }
@@ -75,7 +75,11 @@ export function cashDeposit(random: Random): Movement {
  * Yields the transactions that a customer attempts on the nth business day of a month. `settle`
  * decides whether each is booked.
  */
-export function* wishes(customer: Customer, bankDay: number, random: Random): Generator<Movement> {
+export function* attempts(
+  customer: Customer,
+  bankDay: number,
+  random: Random,
+): Generator<CustomerPayment> {
   for (const order of customer.orders) if (order.bankDay === bankDay) yield order.movement;
   // Withdrawals grow with the balance, so that no balance grows without limit in a long file.
   if (random.chance(0.14)) yield withdrawal('cash-withdrawal', customer, random);
@@ -87,14 +91,14 @@ function withdrawal(
   operation: 'cash-withdrawal' | 'card-withdrawal',
   { balance }: Customer,
   random: Random,
-): Movement {
+): CustomerPayment {
   const hundreds = (balance * random.integer(5, 40)) / 100 / (100 * CROWN);
   const amount = Math.max(1, Math.floor(hundreds)) * 100 * CROWN;
   return { side: 'debit', operation, purpose: '', amount };
 }
 
 /** Yields the interest and fees that the bank books for a customer at the end of a month. */
-export function* monthEnd({ balance }: Customer): Generator<Movement> {
+export function* monthEnd({ balance }: Customer): Generator<CustomerPayment> {
   const interest = Math.floor((balance * INTEREST_PERCENT_A_YEAR) / 1_200);
   if (interest > 0) {
     yield { side: 'credit', operation: '', purpose: 'interest-credited', amount: interest };
@@ -111,7 +115,7 @@ export function* monthEnd({ balance }: Customer): Generator<Movement> {
  * Applies a transaction to the customer's balance, and returns whether it did. An uncovered debit
  * is usually refused, except for the bank's own charges.
  */
-export function settle(customer: Customer, movement: Movement, random: Random): boolean {
+export function settle(customer: Customer, movement: CustomerPayment, random: Random): boolean {
   const { side, purpose, amount } = movement;
   if (side === 'credit') {
     customer.balance += amount;

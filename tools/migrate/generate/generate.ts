@@ -1,12 +1,12 @@
 import { COLUMNS } from '../book/book.ts';
 import {
+  attempts,
   type Customer,
+  type CustomerPayment,
   cashDeposit,
   createCustomer,
-  type Movement,
   monthEnd,
   settle,
-  wishes,
 } from './customers.ts';
 import { Random } from './random.ts';
 
@@ -71,7 +71,7 @@ function* writeBook(random: Random, rows: number, accounts: number): Generator<s
 interface Booking {
   readonly date: string;
   readonly customer: Customer;
-  readonly movement: Movement;
+  readonly movement: CustomerPayment;
 }
 
 /**
@@ -89,7 +89,7 @@ function* bookings(customers: readonly Customer[], random: Random): Generator<Bo
     if (day.getUTCDay() % 6 !== 0) {
       bankDay += 1;
       const wanted = customers.flatMap((customer) =>
-        [...wishes(customer, bankDay, random)].map((movement) => ({ customer, movement })),
+        [...attempts(customer, bankDay, random)].map((movement) => ({ customer, movement })),
       );
       yield* settleAll(wanted, date, random);
     }
@@ -103,7 +103,7 @@ function* bookings(customers: readonly Customer[], random: Random): Generator<Bo
 }
 
 function* settleAll(
-  wanted: { customer: Customer; movement: Movement }[],
+  wanted: { customer: Customer; movement: CustomerPayment }[],
   date: string,
   random: Random,
 ): Generator<Booking> {
@@ -117,7 +117,12 @@ function isoDay(dayMs: number): string {
   return new Date(dayMs).toISOString().slice(0, 10);
 }
 
-function line(transactionId: number, date: string, customer: Customer, movement: Movement): string {
+function line(
+  transactionId: number,
+  date: string,
+  customer: Customer,
+  movement: CustomerPayment,
+): string {
   const { side, operation, purpose, amount, partnerBank = '', partnerAccount = '' } = movement;
   const { accountNumber, balance } = customer;
   const fields = [transactionId, date, accountNumber, side, operation, purpose, amount, balance];

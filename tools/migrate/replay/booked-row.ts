@@ -1,5 +1,5 @@
 import type { Transfer } from '../../../client/index.ts';
-import type { BookRow, Side } from '../book/book.ts';
+import type { BookRow, BookSide } from '../book/book.ts';
 import { type PlannedTransfer, planTransfer } from './plan.ts';
 
 const DATE = /^(\d{4})(\d{2})(\d{2})$/;
@@ -10,7 +10,7 @@ const DATE = /^(\d{4})(\d{2})(\d{2})$/;
  */
 export function customerOf({ creditAccountId, debitAccountId, amount }: Transfer): {
   readonly accountId: number;
-  readonly side: Side;
+  readonly side: BookSide;
   readonly change: bigint;
 } {
   // The bank's internal accounts have 0 in the upper 64 bits, where a customer's have the
@@ -42,6 +42,6 @@ export function changesOf(row: BookRow, booked: Transfer): string[] {
   return changes;
 }
 
-function bankOf(transfer: Transfer | PlannedTransfer, side: Side): bigint {
+function bankOf(transfer: Transfer | PlannedTransfer, side: BookSide): bigint {
   return side === 'credit' ? transfer.debitAccountId : transfer.creditAccountId;
 }

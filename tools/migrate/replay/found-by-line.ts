@@ -18,7 +18,7 @@ export async function findByLine(
   clients: readonly EvenkeelClient[],
   rows: readonly BookRow[],
   signal: AbortSignal,
-  onLooked: (rows: number) => void,
+  onProgress: (rows: number) => void,
 ): Promise<ReadonlyMap<number, readonly Transfer[]>> {
   const found = new Map(rows.map((row) => [row.transactionId, [] as Transfer[]]));
   const take = (transfer: Transfer) => {
@@ -30,7 +30,7 @@ export async function findByLine(
 
   for (const transfers of found.values()) transfers.length = 0;
   let next = 0;
-  const look = async (client: EvenkeelClient): Promise<void> => {
+  const search = async (client: EvenkeelClient): Promise<void> => {
     while (next < rows.length) {
       signal.throwIfAborted();
       const userData64 = BigInt(rows[next]!.transactionId);
@@ -38,11 +38,11 @@ export async function findByLine(
       for await (const transfer of client.queryTransfers({ userData64, ledger: BOOK_LEDGER })) {
         take(transfer);
       }
-      onLooked(next);
+      onProgress(next);
     }
   };
   const readers = Array.from({ length: READS_AT_ONCE }, (_, i) => clients[i % clients.length]!);
-  await Promise.all(readers.map(look));
+  await Promise.all(readers.map(search));
   return found;
 }
 

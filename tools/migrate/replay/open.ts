@@ -16,11 +16,11 @@ export async function openAccounts(
 ): Promise<number> {
   const accounts = planAccounts(rows);
   for (let from = 0; from < accounts.length; from += ACCOUNTS_AT_ONCE) {
-    const piece = accounts.slice(from, from + ACCOUNTS_AT_ONCE);
-    const results = await client.createAccounts(piece);
+    const chunk = accounts.slice(from, from + ACCOUNTS_AT_ONCE);
+    const results = await client.createAccounts(chunk);
     results.forEach((result, i) => {
       if (!result.ok)
-        throw new FailedError(`account ${piece[i]!.id} was refused: ${result.status}`);
+        throw new FailedError(`account ${chunk[i]!.id} was refused: ${result.status}`);
     });
   }
   return accounts.length;

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { type Clock, pace, parseRate, type Rate } from './pacer.ts';
+import { type Clock, pace, parseRate, type ReplayRate } from './pacer.ts';
 
 /**
  * A clock that advances only while somebody sleeps. `late` makes a timer fire late, or early if it
@@ -26,7 +26,7 @@ class FakeClock implements Clock {
 }
 
 /** Gives the time at which each row was released, in ms after the start. */
-async function releases(rows: number, rate: Rate, clock: FakeClock): Promise<number[]> {
+async function releases(rows: number, rate: ReplayRate, clock: FakeClock): Promise<number[]> {
   const startMs = clock.ms;
   const releasedMs: number[] = [];
   for await (const count of pace(rows, rate, clock)) {

@@ -7,7 +7,7 @@ export interface Clock {
 }
 
 /** Rows per second, or 'max' for no pacing. */
-export type Rate = number | 'max';
+export type ReplayRate = number | 'max';
 
 /**
  * Minimum interval between the pacer's wake-ups. At 2,000 rows/s it releases 10 rows at a time,
@@ -18,7 +18,7 @@ const TICK_MS = 5;
 const SLEEP_MS_MAX = 1_000;
 const RATE_MAX = 1_000_000;
 
-export function parseRate(text: string): Rate {
+export function parseRate(text: string): ReplayRate {
   if (text === 'max') return 'max';
   const rate = /^\d+(\.\d+)?$/.test(text) ? Number(text) : 0;
   if (rate <= 0 || rate > RATE_MAX) {
@@ -29,7 +29,7 @@ export function parseRate(text: string): Rate {
   return rate;
 }
 
-export function parseRateFlag(text: string): Rate {
+export function parseRateFlag(text: string): ReplayRate {
   return misuseOnError('--rate', () => parseRate(text));
 }
 
@@ -40,7 +40,11 @@ export function parseRateFlag(text: string): Rate {
  * Row i is due i / rate seconds after the start, regardless of earlier rows' responses. So load
  * queues up behind a stalled ledger, as with real customers. With 'max' all rows are due at once.
  */
-export async function* pace(rows: number, rate: Rate, clock: Clock): AsyncGenerator<number, void> {
+export async function* pace(
+  rows: number,
+  rate: ReplayRate,
+  clock: Clock,
+): AsyncGenerator<number, void> {
   if (rate === 'max') {
     if (rows > 0) yield rows;
     return;

@@ -1,4 +1,4 @@
-import type { BookRow, Operation } from '../book/book.ts';
+import type { BookOperation, BookRow } from '../book/book.ts';
 import {
   AccountCode,
   type BankAccountKind,
@@ -13,7 +13,7 @@ import {
  * The transfer code for each operation of a transaction file. A row without an operation is the
  * bank's own booking, such as interest.
  */
-export const TransferCode: Readonly<Record<Operation, number>> = {
+export const TransferCode: Readonly<Record<BookOperation, number>> = {
   'cash-deposit': 1,
   'cash-withdrawal': 2,
   'card-withdrawal': 3,

@@ -3,7 +3,7 @@ import { ClientError } from '../../../client/index.ts';
 import { parseBook } from '../book/csv.ts';
 import { generateBook } from '../generate/generate.ts';
 import { type BookRowTransfer, replayBook } from './replay-book.ts';
-import { AnswerLog } from './window.ts';
+import { ThroughputLog } from './window.ts';
 
 const ROWS = 60;
 const text = [...generateBook({ seed: 3, rows: ROWS, accounts: 6 })].join('');
@@ -18,7 +18,7 @@ function run(book: BookRowTransfer, signal = new AbortController().signal) {
       nowMs += ms;
     },
   };
-  return replayBook({ rows, rate: 100, clock, log: new AnswerLog(), book, signal });
+  return replayBook({ rows, rate: 100, clock, log: new ThroughputLog(), book, signal });
 }
 
 const customer = { creditsPosted: 5n, debitsPosted: 2n };

@@ -2,24 +2,24 @@ import { ClientError } from '../../../client/index.ts';
 import { FailedError } from '../../terminal/exit.ts';
 import type { BookRow } from '../book/book.ts';
 import { customerBalance } from './balances.ts';
-import { type Clock, pace, type Rate } from './pacer.ts';
+import { type Clock, pace, type ReplayRate } from './pacer.ts';
 import { type PlannedTransfer, planTransfer } from './plan.ts';
-import type { AnswerLog } from './window.ts';
+import type { ThroughputLog } from './window.ts';
 
 /** The ledger's result for one row, with the customer's balances after it. */
-export interface Booked {
+export interface RowResult {
   readonly status: string;
   readonly customer: { readonly creditsPosted: bigint; readonly debitsPosted: bigint } | undefined;
 }
 
 /** Books the transfer for one row. Resolves only with a final result. */
-export type BookRowTransfer = (transfer: PlannedTransfer, row: BookRow) => Promise<Booked>;
+export type BookRowTransfer = (transfer: PlannedTransfer, row: BookRow) => Promise<RowResult>;
 
 export interface ReplayOptions {
   readonly rows: readonly BookRow[];
-  readonly rate: Rate;
+  readonly rate: ReplayRate;
   readonly clock: Clock;
-  readonly log: AnswerLog;
+  readonly log: ThroughputLog;
   readonly book: BookRowTransfer;
   /** Stops the replay. Nothing more is sent, but the responses to rows in flight are awaited. */
   readonly signal: AbortSignal;
@@ -67,15 +67,15 @@ export async function replayBook(options: ReplayOptions): Promise<ReplayResult> 
     const row = rows[index]!;
     const transfer = planTransfer(row);
     unanswered += 1;
-    let answer: Booked;
+    let result: RowResult;
     try {
-      answer = await options.book(transfer, row);
+      result = await options.book(transfer, row);
     } catch (error) {
       if (error instanceof ClientError && NOT_DONE.includes(error.code)) unanswered -= 1;
       throw error;
     }
     unanswered -= 1;
-    const { status, customer } = answer;
+    const { status, customer } = result;
     if (status !== 'created' && status !== 'exists') {
       throw new FailedError(
         `line ${row.line}: the ledger refused transaction ${row.transactionId}: ${status}`,

@@ -1,7 +1,7 @@
 import { CZK, formatMoney } from '../../terminal/money.ts';
 import type { BookRun } from './run-book.ts';
 
-const NAMED_MAX = 10;
+const LISTED_MAX = 10;
 
 /**
  * Formats a replay's result for `--json`. Programs rely on the field order, so new fields must come
@@ -39,8 +39,8 @@ export function reportText(run: BookRun): string {
     );
   }
   if (run.twice.length > 0) {
-    const named = run.twice.slice(0, NAMED_MAX).join(', ');
-    const more = run.twice.length > NAMED_MAX ? ' and others' : '';
+    const named = run.twice.slice(0, LISTED_MAX).join(', ');
+    const more = run.twice.length > LISTED_MAX ? ' and others' : '';
     lines.push(`booked more than once, by an earlier release: transactions ${named}${more}`);
   }
   if (wrong !== null) {

@@ -3,25 +3,25 @@ import type { EvenkeelClient } from '../../../client/index.ts';
 import { FailedError } from '../../terminal/exit.ts';
 import { Progress } from '../../terminal/progress.ts';
 import type { BookRow } from '../book/book.ts';
-import { type Before, readBefore } from './before.ts';
 import { bookThrough, openAccounts } from './open.ts';
-import type { Rate } from './pacer.ts';
+import type { ReplayRate } from './pacer.ts';
+import { type PriorState, readPriorState } from './prior-state.ts';
 import { replayBook } from './replay-book.ts';
-import { judge, type Verdict } from './verdict.ts';
-import { AnswerLog } from './window.ts';
+import { checkReplay, type ReplayVerdict } from './verdict.ts';
+import { ThroughputLog } from './window.ts';
 
 /** Maximum number of changed rows that an error lists. The rest are only counted. */
-const NAMED_MAX = 20;
+const LISTED_MAX = 20;
 
-export interface RunOptions {
+export interface RunBookOptions {
   /** Clients among which the customers are distributed. */
   readonly clients: readonly EvenkeelClient[];
   readonly rows: readonly BookRow[];
-  readonly rate: Rate;
+  readonly rate: ReplayRate;
   readonly signal: AbortSignal;
 }
 
-export interface BookRun extends Verdict {
+export interface BookRun extends ReplayVerdict {
   readonly rows: number;
   /** Number of rows that were sent but got no response, and so may or may not be booked. */
   readonly unanswered: number;
@@ -37,16 +37,16 @@ export interface BookRun extends Verdict {
  * Books the rows of a transaction file (book) that are not booked yet, and checks the balances.
  * Never rejects: if the run ends early, the result says how far it got.
  */
-export async function runBook({ clients, rows, rate, signal }: RunOptions): Promise<BookRun> {
+export async function runBook({ clients, rows, rate, signal }: RunBookOptions): Promise<BookRun> {
   const progress = new Progress();
   const returned = new Map<number, bigint>();
-  let before: Before = { booked: new Map(), balances: new Map() };
+  let before: PriorState = { booked: new Map(), balances: new Map() };
   let unanswered = 0;
   let perSecond = 0;
   let failure: unknown = null;
   try {
     progress.step('looking for what is booked already');
-    before = await readBefore(clients, rows, signal, (looked) =>
+    before = await readPriorState(clients, rows, signal, (looked) =>
       progress.update(`looked for ${looked} of ${rows.length} rows`),
     );
     refuseChanged(rows, before);
@@ -60,7 +60,7 @@ export async function runBook({ clients, rows, rate, signal }: RunOptions): Prom
       rows: missing,
       rate,
       clock,
-      log: new AnswerLog(),
+      log: new ThroughputLog(),
       book: bookThrough(clients),
       signal,
       onAnswered: (answered) => progress.update(`booked ${answered} of ${missing.length} rows`),
@@ -77,7 +77,7 @@ export async function runBook({ clients, rows, rate, signal }: RunOptions): Prom
   } finally {
     progress.stop();
   }
-  const verdict = judge(rows, before, returned);
+  const verdict = checkReplay(rows, before, returned);
   return {
     ...verdict,
     rows: rows.length,
@@ -89,15 +89,15 @@ export async function runBook({ clients, rows, rate, signal }: RunOptions): Prom
   };
 }
 
-function refuseChanged(rows: readonly BookRow[], { booked }: Before): void {
+function refuseChanged(rows: readonly BookRow[], { booked }: PriorState): void {
   const changed = rows.flatMap(({ line, transactionId }) => {
     const changes = booked.get(transactionId)?.changes ?? [];
     const what = `line ${line}: transaction ${transactionId} is booked already, with different values`;
     return changes.length === 0 ? [] : [`${what}: ${changes.join('; ')}`];
   });
   if (changed.length === 0) return;
-  const more = changed.length > NAMED_MAX ? [`and ${changed.length - NAMED_MAX} more`] : [];
+  const more = changed.length > LISTED_MAX ? [`and ${changed.length - LISTED_MAX} more`] : [];
   throw new FailedError(
-    ['nothing was booked now:', ...changed.slice(0, NAMED_MAX), ...more].join('\n  '),
+    ['nothing was booked now:', ...changed.slice(0, LISTED_MAX), ...more].join('\n  '),
   );
 }

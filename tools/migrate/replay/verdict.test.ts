@@ -2,10 +2,10 @@ import { describe, expect, test } from 'vitest';
 import type { Transfer } from '../../../client/index.ts';
 import type { BookRow } from '../book/book.ts';
 import { parseBook } from '../book/csv.ts';
-import type { Before } from './before.ts';
 import { changesOf } from './booked-row.ts';
 import { planTransfer } from './plan.ts';
-import { judge } from './verdict.ts';
+import type { PriorState } from './prior-state.ts';
+import { checkReplay } from './verdict.ts';
 
 const HEADER =
   'transaction_id,date,account_id,side,operation,purpose,amount_haler,recorded_balance_haler,partner_bank,partner_account\n';
@@ -26,7 +26,7 @@ function transferOf(row: BookRow): Transfer {
 }
 
 /** Gives the ledger's state after these rows, compared with the rows in `now`. */
-function held(booked: readonly BookRow[], balance: bigint, now = booked): Before {
+function held(booked: readonly BookRow[], balance: bigint, now = booked): PriorState {
   return {
     booked: new Map(
       booked.map((row) => {
@@ -48,7 +48,7 @@ describe('the verdict on a book', () => {
       [1, 1_000n],
       [2, 800n],
     ]);
-    expect(judge(rows, NOTHING, returned)).toEqual({
+    expect(checkReplay(rows, NOTHING, returned)).toEqual({
       booked: 2,
       existed: 0,
       balancesExact: 2,
@@ -59,13 +59,13 @@ describe('the verdict on a book', () => {
   });
 
   test('begins from the balance before a later file', () => {
-    const verdict = judge(book(second), held([], 800n), new Map([[3, 850n]]));
+    const verdict = checkReplay(book(second), held([], 800n), new Map([[3, 850n]]));
     expect(verdict).toMatchObject({ balancesExact: 1, existed: 0, wrong: null, gaps: 0 });
   });
 
   test('counts previously booked rows once, wherever they are in the file', () => {
     const rows = book(deposit, withdrawal, second);
-    const overlap = judge(rows, held(rows.slice(0, 2), 800n), new Map([[3, 850n]]));
+    const overlap = checkReplay(rows, held(rows.slice(0, 2), 800n), new Map([[3, 850n]]));
     expect(overlap).toMatchObject({ booked: 3, existed: 2, balancesExact: 3, wrong: null });
     // The ledger had only the last row, with a balance of 50. The other rows then made it 1,050 and
     // 850.
@@ -73,12 +73,12 @@ describe('the verdict on a book', () => {
       [1, 1_050n],
       [2, 850n],
     ]);
-    const behind = judge(rows, held(rows.slice(2), 50n), returned);
+    const behind = checkReplay(rows, held(rows.slice(2), 50n), returned);
     expect(behind).toMatchObject({ booked: 3, existed: 1, balancesExact: 3, wrong: null });
   });
 
   test('says so when a file is missing between this one and the last', () => {
-    const verdict = judge(book(second), held([], 1_000n), new Map([[3, 1_050n]]));
+    const verdict = checkReplay(book(second), held([], 1_000n), new Map([[3, 1_050n]]));
     expect(verdict).toMatchObject({ balancesExact: 0, balanceOffMax: 200n, wrong: null, gaps: 1 });
   });
 
@@ -89,19 +89,19 @@ describe('the verdict on a book', () => {
       [2, 700n],
       [3, 750n],
     ]);
-    const { wrong } = judge(rows, NOTHING, returned);
+    const { wrong } = checkReplay(rows, NOTHING, returned);
     expect(wrong).toEqual({ row: rows[1], balance: 700n, expected: 800n });
   });
 
   test('of a run that ended early reports what is booked, and checks nothing after a missing row', () => {
     const rows = book(deposit, withdrawal, second);
-    const verdict = judge(rows, held(rows.slice(2), 50n), new Map([[1, 1_050n]]));
+    const verdict = checkReplay(rows, held(rows.slice(2), 50n), new Map([[1, 1_050n]]));
     expect(verdict).toMatchObject({ booked: 2, existed: 1, balancesExact: 1, wrong: null });
   });
 
   test('does not count a row as booked if its values have changed', () => {
     const rows = book(deposit, withdrawal.replace('200,800', '300,700'));
-    const verdict = judge(rows, held(book(deposit, withdrawal), 800n, rows), new Map());
+    const verdict = checkReplay(rows, held(book(deposit, withdrawal), 800n, rows), new Map());
     expect(verdict).toMatchObject({ booked: 1, existed: 1, balancesExact: 1, wrong: null });
   });
 });

@@ -1,13 +1,13 @@
 import type { BookRow } from '../book/book.ts';
 import { changeOf, compareBalances, expectedBalances } from './balances.ts';
-import type { Before } from './before.ts';
 import { customerOf } from './booked-row.ts';
+import type { PriorState } from './prior-state.ts';
 
 /**
  * The result of checking a replayed transaction file against the ledger. Amounts are in minor
  * units.
  */
-export interface Verdict {
+export interface ReplayVerdict {
   /** Number of booked rows, including those that were booked before this run. */
   readonly booked: number;
   readonly existed: number;
@@ -38,11 +38,11 @@ export interface Verdict {
  * @param returned the balance that the ledger returned for each row that this run booked, by
  * transaction_id
  */
-export function judge(
+export function checkReplay(
   rows: readonly BookRow[],
-  before: Before,
+  before: PriorState,
   returned: ReadonlyMap<number, bigint>,
-): Verdict {
+): ReplayVerdict {
   /**
    * Per customer, the sum of the rows that earlier runs booked and that the loop below has not
    * reached yet. The ledger's balances already include them.
@@ -60,7 +60,7 @@ export function judge(
   const inLedger = new Map(before.balances);
   /** Customers with an unbooked row, whose later rows can't be checked. */
   const ended = new Set<number>();
-  const judged: BookRow[] = [];
+  const checked: BookRow[] = [];
   const balances: bigint[] = [];
   let existed = 0;
   for (const row of rows) {
@@ -75,13 +75,13 @@ export function judge(
       inLedger.set(accountId, balance);
     }
     if (ended.has(accountId)) continue;
-    judged.push(row);
+    checked.push(row);
     balances.push((inLedger.get(accountId) ?? 0n) - (ahead.get(accountId) ?? 0n));
   }
 
-  const expected = expectedBalances(judged, opening);
+  const expected = expectedBalances(checked, opening);
   const wrong = balances.findIndex((balance, i) => balance !== expected[i]);
-  const { balancesExact, balanceOffMax } = compareBalances(judged, balances);
+  const { balancesExact, balanceOffMax } = compareBalances(checked, balances);
   return {
     booked: existed + returned.size,
     existed,
@@ -90,7 +90,7 @@ export function judge(
     wrong:
       wrong < 0
         ? null
-        : { row: judged[wrong]!, balance: balances[wrong]!, expected: expected[wrong]! },
+        : { row: checked[wrong]!, balance: balances[wrong]!, expected: expected[wrong]! },
     gaps: countGaps(rows, opening),
   };
 }

@@ -19,7 +19,7 @@ export interface WindowRate extends Interval {
  * Throughput before, during and after an interval such as an outage. Each response is in exactly
  * one window, and one on a boundary is in the later window.
  */
-export interface AnswerSummary {
+export interface ThroughputSummary {
   /** The window from the first row sent to the start of the interval. */
   readonly before: WindowRate;
   /** The interval itself, extended to `WINDOW_MS_MIN` if it is shorter. */
@@ -32,7 +32,7 @@ export interface AnswerSummary {
  * Records when rows are sent and answered, to compute throughput and the longest stall. The times
  * passed in must never decrease.
  */
-export class AnswerLog {
+export class ThroughputLog {
   readonly #answerMs: number[] = [];
   readonly #answerCounts: number[] = [];
   #firstSentMs: number | undefined;
@@ -76,7 +76,7 @@ export class AnswerLog {
     return this.#outstanding === 0 ? this.#longestGap : this.#gapUntil(endMs);
   }
 
-  summary(interval: Interval, endMs: number): AnswerSummary {
+  summary(interval: Interval, endMs: number): ThroughputSummary {
     if (!(interval.fromMs <= interval.toMs)) {
       throw new RangeError(`an interval from ${interval.fromMs} to ${interval.toMs} ms ends early`);
     }

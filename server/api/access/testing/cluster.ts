@@ -10,7 +10,7 @@ import { ServerProcess } from '../../../node/process/server-process.ts';
 import { checkConfig } from '../../../system/config/config.ts';
 import type { ConfigInput } from '../../../system/config/schema.ts';
 import { TOLERANT } from '../../../system/config/testing/stalls.ts';
-import type { Pair } from '../../../system/tls/certificate.ts';
+import type { CertPair } from '../../../system/tls/certificate.ts';
 import { issueClient, issueServer } from '../../../system/tls/issue.ts';
 import { pemOf } from '../../../system/tls/pem.ts';
 import { TestPki } from '../../../system/tls/testing/test-pki.ts';
@@ -133,7 +133,7 @@ export class GuardedCluster {
     return this.connect({ isPlain: kind === 'local', at });
   }
 
-  connect(how: { pair?: Pair; token?: string; isPlain?: boolean; at?: number }): TestUser {
+  connect(how: { pair?: CertPair; token?: string; isPlain?: boolean; at?: number }): TestUser {
     const pem = how.pair && pemOf(how.pair);
     const own = pem === undefined ? [] : [Buffer.from(pem.key), Buffer.from(pem.cert)];
     const channel = how.isPlain

@@ -1,7 +1,7 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { SignJWT } from 'jose';
-import type { Pair } from '../../../system/tls/certificate.ts';
+import type { CertPair } from '../../../system/tls/certificate.ts';
 
 export const ISSUER = 'https://id.bank.example';
 export const AUDIENCE = 'ledger';
@@ -24,7 +24,7 @@ export class TestProvider {
   }
 
   /** Signs a token that is bound to the given client certificate. */
-  signBound(sub: string, { chain }: Pair): Promise<string> {
+  signBound(sub: string, { chain }: CertPair): Promise<string> {
     const digest = Buffer.from(chain[0].fingerprint256.replaceAll(':', ''), 'hex');
     return this.sign(sub, { cnf: { 'x5t#S256': digest.toString('base64url') } });
   }

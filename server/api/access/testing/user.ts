@@ -12,7 +12,7 @@ import {
   status,
 } from '@grpc/grpc-js';
 import { encodeMessage } from '../../../core/codec/messages.ts';
-import { type Method, pathOf } from '../../../system/net/server-calls.ts';
+import { pathOf, type TypedMethod } from '../../../system/net/server-calls.ts';
 
 const pass = (bytes: Buffer) => bytes;
 
@@ -29,7 +29,7 @@ export class TestUser {
   }
 
   /** Opens any method as a bidirectional stream, which is what every call is on the wire. */
-  open<Input extends DescMessage, Output extends DescMessage>(method: Method<Input, Output>) {
+  open<Input extends DescMessage, Output extends DescMessage>(method: TypedMethod<Input, Output>) {
     const call = this.#client.makeBidiStreamRequest(
       pathOf(method),
       pass,
@@ -49,7 +49,7 @@ export class TestUser {
 
   /** Calls a method. Rejects with the name and text of its error status. */
   async call<Input extends DescMessage, Output extends DescMessage>(
-    method: Method<Input, Output>,
+    method: TypedMethod<Input, Output>,
     request: MessageInitShape<Input>,
   ): Promise<MessageShape<Output>> {
     const { call, answers, ended, send } = this.open(method);

@@ -1,12 +1,12 @@
 import { RECORD_WORDS, TRANSFER_ROW_WORDS } from '../../../../ledger/layout.ts';
 import { encodeCursor, type FeedPosition } from '../../../core/feed/cursor.ts';
 import { EventKind, EventSide, type FeedEvent } from '../../../core/feed/event.ts';
-import type { EventFeed, Feeds } from '../watch.ts';
+import type { EventFeed, EventFeeds } from '../watch.ts';
 
 /**
  * Fake event feeds. Every unit has an event for each time from 1 to `last`, and returns 3 at once.
  */
-export class FakeFeeds implements Feeds {
+export class FakeFeeds implements EventFeeds {
   readonly units = 2;
   isCutOff = false;
   readonly opened: { unit: number; after: FeedPosition }[] = [];
@@ -27,7 +27,7 @@ export class FakeFeeds implements Feeds {
     let time = Number(after.row);
     const hasNews = () => time < this.last;
     return {
-      get hasNews() {
+      get hasEvents() {
         return hasNews();
       },
       cursor: new Uint8Array(0),

@@ -14,8 +14,8 @@ import {
 import { AccountStatus, TransferStatus } from '../../../../ledger/status.ts';
 import type { EvenkeelError } from '../../../core/error.ts';
 import type {
-  BundleProgress,
   CrossingsQuery,
+  EarlyResults,
   ErasureDone,
   ErasureRequest,
   Gateway,
@@ -47,7 +47,7 @@ interface Held {
  * below 2^32. It answers in a later event-loop iteration, or when the test releases a request.
  */
 export class FakeGateway implements Gateway {
-  hasRoom = true;
+  hasCapacity = true;
   bundlesByDebitUnit = true;
   /**
    * The trial balance to return. If null, it returns a small one for whatever epoch is requested.
@@ -94,7 +94,7 @@ export class FakeGateway implements Gateway {
     count: number,
     balances: boolean,
     done: GatewayDone,
-    bundle?: BundleProgress,
+    bundle?: EarlyResults,
     messages = 1,
   ): RequestHandle {
     this.started += messages - 1;
@@ -223,12 +223,12 @@ export class FakeGateway implements Gateway {
   /** Does nothing, because the fake has no units to divide a request among. */
   limitParts(): void {}
 
-  onRoom(callback: () => void): void {
+  onCapacity(callback: () => void): void {
     this.#roomCallbacks.push(callback);
   }
 
   makeRoom(): void {
-    this.hasRoom = true;
+    this.hasCapacity = true;
     for (const callback of this.#roomCallbacks.splice(0)) callback();
   }
 

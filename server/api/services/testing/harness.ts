@@ -15,9 +15,9 @@ import { schema } from '../../../core/codec/testing/schema.ts';
 import { slotOwners } from '../../../core/topology.ts';
 import { bind } from '../../../system/net/bind.ts';
 import type { ConnectionRules } from '../../../system/net/connection-info.ts';
+import { Authorizer } from '../authorizer.ts';
 import type { Lineage } from '../cluster-check.ts';
-import { Front, type FrontLimits } from '../front.ts';
-import { Gate } from '../gate.ts';
+import { ConnectionLimiter, type TransportLimits } from '../connection-limiter.ts';
 import {
   createUserServer,
   registerServices,
@@ -91,20 +91,20 @@ export class Harness {
   /** Number of writes whose latency was reported for the console. */
   timedWrites = 0;
   readonly services: ServicesHandle;
-  readonly front: Front;
+  readonly limiter: ConnectionLimiter;
   readonly #server: Server;
   #client: Client | null = null;
   address = '';
 
   constructor(
     options: ServerOptions = SERVER_OPTIONS,
-    limits: Partial<FrontLimits> = {},
+    limits: Partial<TransportLimits> = {},
     rules: ConnectionRules | null = null,
     lineage: Lineage = { clusterId: 'a'.repeat(32), formers: () => [] },
   ) {
-    this.front = new Front(limits, rules);
+    this.limiter = new ConnectionLimiter(limits, rules);
     const access = withoutRights(this.gateway, rules?.tls ?? null);
-    this.#server = createUserServer(new Gate(this.front, access), lineage, options);
+    this.#server = createUserServer(new Authorizer(this.limiter, access), lineage, options);
     this.services = registerServices(this.#server, {
       gateway: this.gateway,
       access,
@@ -131,7 +131,7 @@ export class Harness {
   }
 
   async start(): Promise<this> {
-    this.address = await bind(this.#server, '127.0.0.1:0', this.front.guard);
+    this.address = await bind(this.#server, '127.0.0.1:0', this.limiter.guard);
     this.#client = new Client(this.address, credentials.createInsecure());
     return this;
   }
@@ -147,7 +147,7 @@ export class Harness {
 
   stop(): void {
     this.#client?.close();
-    this.front.close();
+    this.limiter.close();
     this.#server.forceShutdown();
   }
 

@@ -1,7 +1,7 @@
 import type { Gateway } from '../../../core/gateway/api.ts';
-import { UNTOUCHED } from '../../../core/registry/access-state.ts';
+import { INITIAL_ACCESS } from '../../../core/registry/access-state.ts';
 import { peersMaySpeakPlaintext, type ServerTls } from '../../../system/tls/server-tls.ts';
-import type { AccessParts } from '../../access/access.ts';
+import type { AccessDeps } from '../../access/access.ts';
 import { Administration } from '../../access/administration.ts';
 import { Authority } from '../../access/authority.ts';
 
@@ -9,10 +9,10 @@ import { Authority } from '../../access/authority.ts';
  * Returns the access dependencies of a cluster whose rights were never changed. Rights are tested
  * on real servers.
  */
-export function withoutRights(gateway: Gateway, tls: ServerTls | null): AccessParts {
+export function withoutRights(gateway: Gateway, tls: ServerTls | null): AccessDeps {
   const confirmCurrent = (confirmed: (isCurrent: boolean) => void) => confirmed(true);
   const authority = new Authority(
-    { access: UNTOUCHED, topology: null, hadRights: false, isRemoved: false, confirmCurrent },
+    { access: INITIAL_ACCESS, topology: null, hadRights: false, isRemoved: false, confirmCurrent },
     [],
     false,
   );
@@ -28,7 +28,10 @@ export function withoutRights(gateway: Gateway, tls: ServerTls | null): AccessPa
       namedServers: () => [],
     }),
     readiness: { serverId: 2, speaksPlaintextBeyondLoopback: false, administrators: [] },
-    accessLog: { note: () => {}, write: async () => {} } as unknown as AccessParts['accessLog'],
+    accessLog: {
+      countRefusal: () => {},
+      write: async () => {},
+    } as unknown as AccessDeps['accessLog'],
     issuers: null,
     hasTls: tls !== null,
     peersMaySpeakPlaintext: peersMaySpeakPlaintext(tls),

@@ -9,7 +9,7 @@ const PRIME_4 = 0x27d4_eb2f;
 const PRIME_5 = 0x1656_67b1;
 
 /** The value of an SQLite column. Reads return integers as `bigint` and blobs as `Buffer`. */
-export type Value = number | bigint | string | Uint8Array | Uint32Array | null;
+export type SqlValue = number | bigint | string | Uint8Array | Uint32Array | null;
 
 const integer = new BigInt64Array(1);
 const halves = new Uint32Array(integer.buffer);
@@ -43,7 +43,7 @@ export function hashWords(words: Uint32Array, at: number, count: number, seed = 
  * Hashes a row's values and their types, from column `first` on. For a single blob of whole words
  * the result equals `hashWords`.
  */
-export function hashValues(row: readonly Value[], first: number): number {
+export function hashValues(row: readonly SqlValue[], first: number): number {
   let hash = 0;
   for (let column = first; column < row.length; column++) {
     const value = row[column] ?? null;

@@ -6,7 +6,7 @@ import { ERASURE_REASON_WORD, ErasureReason } from '../../../../ledger/note.ts';
  * Describes a table or index for its Merkle tree. A row is read and written as its key columns,
  * followed by its value columns.
  */
-export interface Layout {
+export interface TableLayout {
   /**
    * The key columns by name, each with its width in the Merkle tree in words: 2 for an integer,
    * more for a blob.
@@ -27,7 +27,7 @@ const eventByteIs = (word: number, value: number): string =>
  * must repeat it exactly to use the index.
  */
 export const IS_ASKED_ERASURE = `${eventByteIs(EventRowWord.kind, RECORD_KIND.erasure)}
-    AND ${eventByteIs(EventRowWord.body + ERASURE_REASON_WORD, ErasureReason.asked)}`;
+    AND ${eventByteIs(EventRowWord.body + ERASURE_REASON_WORD, ErasureReason.requested)}`;
 
 export const INTEGER = 2;
 const PENDING = { key: { timestamp: INTEGER }, values: 'state, deadline, resolved, crc' };
@@ -68,7 +68,7 @@ export const LAYOUTS = {
   archive: { key: { rowid: INTEGER }, values: 'horizon, base, pruned' },
   base_part: { key: { epoch: INTEGER, kind: INTEGER, number: INTEGER }, values: 'frame, crc' },
   kept_row: { key: { account: 4, timestamp: INTEGER } },
-} as const satisfies Record<string, Layout>;
+} as const satisfies Record<string, TableLayout>;
 
 export type TableName = keyof typeof LAYOUTS;
 

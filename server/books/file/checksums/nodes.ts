@@ -1,6 +1,6 @@
 import type { Database } from 'better-sqlite3';
 import { wordsOf } from '../../../../ledger/words.ts';
-import { BooksDamage } from './damage.ts';
+import { BooksDamage } from './corruption-error.ts';
 import { hashWords } from './hash.ts';
 import { prepared } from './prepared.ts';
 
@@ -39,7 +39,7 @@ const WRITE = 'UPDATE checksum_node SET words = ? WHERE number = ?';
  * that contains its checksum, so a lost, stale or misplaced node is detected. Methods take a link
  * as the array that contains it and its offset.
  */
-export class Nodes {
+export class NodeStore {
   root: Uint32Array = new Uint32Array(NODE_WORDS);
   readonly #database: Database;
   readonly #cached = new Map<number, { readonly checksum: number; readonly node: Uint32Array }>();
@@ -70,7 +70,7 @@ export class Nodes {
   open(stored: unknown): void {
     const root = nodeOf(stored);
     if (root === null || root[RootWord.checksum] !== hashWords(root, 1, NODE_WORDS - 1))
-      throw this.#damage(0);
+      throw this.#corrupt(0);
     this.root = root;
     if (this.#hasChanged) this.#changed.clear();
     this.#hasChanged = false;
@@ -84,7 +84,7 @@ export class Nodes {
     const cached = this.#cached.get(number);
     if (cached?.checksum === checksum) return cached.node;
     const node = nodeOf(prepared(this.#database, READ).pluck().get(number));
-    if (node === null || hashWords(node, 0, NODE_WORDS) !== checksum) throw this.#damage(number);
+    if (node === null || hashWords(node, 0, NODE_WORDS) !== checksum) throw this.#corrupt(number);
     this.#cache(number, checksum, node);
     return node;
   }
@@ -150,7 +150,8 @@ export class Nodes {
   /** Writes a node to SQLite, and returns its checksum. */
   #write(number: number, node: Uint32Array): number {
     const checksum = hashWords(node, 0, NODE_WORDS);
-    if (prepared(this.#database, WRITE).run(node, number).changes !== 1) throw this.#damage(number);
+    if (prepared(this.#database, WRITE).run(node, number).changes !== 1)
+      throw this.#corrupt(number);
     this.#changed.delete(number);
     this.#cache(number, checksum, node);
     return checksum;
@@ -168,7 +169,7 @@ export class Nodes {
     this.#cached.set(number, { checksum, node });
   }
 
-  #damage(number: number): BooksDamage {
+  #corrupt(number: number): BooksDamage {
     const text = `node ${number} is missing, or fails its checksum`;
     return new BooksDamage(this.#database.name, 'checksum_node', text);
   }

@@ -4,9 +4,9 @@ const statements = new WeakMap<Database, Map<string, Statement>>();
 
 /** Returns the prepared statement for `sql`, cached per connection. */
 export function prepared(database: Database, sql: string): Statement {
-  const known = statements.get(database) ?? new Map<string, Statement>();
-  statements.set(database, known);
-  const statement = known.get(sql) ?? database.prepare(sql);
-  known.set(sql, statement);
+  const cache = statements.get(database) ?? new Map<string, Statement>();
+  statements.set(database, cache);
+  const statement = cache.get(sql) ?? database.prepare(sql);
+  cache.set(sql, statement);
   return statement;
 }

@@ -1,38 +1,38 @@
 import type { Database, Statement } from 'better-sqlite3';
 import { wordsOf } from '../../../../ledger/words.ts';
-import { BooksDamage } from './damage.ts';
-import { halvesOf, hashValues, hashWords, type Value } from './hash.ts';
-import { INTEGER, LAYOUTS, type Layout, TABLE_NAMES, type TableName } from './layouts.ts';
-import type { Nodes } from './nodes.ts';
-import { compare, Tree, type Visit } from './tree.ts';
+import { BooksDamage } from './corruption-error.ts';
+import { halvesOf, hashValues, hashWords, type SqlValue } from './hash.ts';
+import { INTEGER, LAYOUTS, TABLE_NAMES, type TableLayout, type TableName } from './layouts.ts';
+import type { NodeStore } from './nodes.ts';
+import { compare, type EntryVisitor, MerkleTree } from './tree.ts';
 
 /**
  * The values of a table's key columns. A whole row can be passed too, because its key columns come
  * first.
  */
-export type Key = readonly Value[];
+export type TableKey = readonly SqlValue[];
 
 /**
  * A range of keys in a table. It begins at `start` (inclusive) or `after` (exclusive), and ends at
  * `end` (inclusive). A missing bound is open.
  */
-export interface Range {
-  readonly start?: Key | undefined;
-  readonly after?: Key | undefined;
-  readonly end?: Key | undefined;
+export interface KeyRange {
+  readonly start?: TableKey | undefined;
+  readonly after?: TableKey | undefined;
+  readonly end?: TableKey | undefined;
   readonly limit?: number;
   /** Whether to scan in descending order. `start` is then the greatest key. */
   readonly reversed?: boolean | undefined;
 }
 
-export function between(least: Key, greatest: Key, reversed: boolean): Range {
+export function between(least: TableKey, greatest: TableKey, reversed: boolean): KeyRange {
   return reversed ? { start: greatest, end: least, reversed } : { start: least, end: greatest };
 }
 
 interface Connection {
   readonly database: Database;
-  readonly nodes: Nodes;
-  get(name: TableName): Table;
+  readonly nodes: NodeStore;
+  get(name: TableName): CheckedTable;
   atomically<T>(work: () => T): T;
 }
 
@@ -43,11 +43,11 @@ const SIGN_BIT = 0x8000_0000;
  * Access to one SQLite table or index together with its Merkle tree. Writes update both, and reads
  * throw `BooksDamage` unless they agree.
  */
-export class Table {
+export class CheckedTable {
   readonly #connection: Connection;
   readonly #name: TableName;
-  readonly #layout: Layout;
-  readonly #tree: Tree;
+  readonly #layout: TableLayout;
+  readonly #tree: MerkleTree;
   /** Width of each key column in the Merkle tree, in words. */
   readonly #widths: readonly number[];
   readonly #keyWords: number;
@@ -60,7 +60,7 @@ export class Table {
   readonly #statements: Record<string, Statement> = {};
 
   constructor(connection: Connection, name: TableName) {
-    const layout: Layout = LAYOUTS[name];
+    const layout: TableLayout = LAYOUTS[name];
     this.#connection = connection;
     this.#name = name;
     this.#layout = layout;
@@ -69,10 +69,10 @@ export class Table {
     this.#key = Object.keys(layout.key).join();
     this.#columns = layout.values ? `${this.#key}, ${layout.values}` : this.#key;
     this.#partial = TABLE_NAMES.filter((other) => {
-      const { of, where }: Layout = LAYOUTS[other];
+      const { of, where }: TableLayout = LAYOUTS[other];
       return of === name && where !== undefined;
     });
-    this.#tree = new Tree(connection.nodes, TABLE_NAMES.indexOf(name), this.#keyWords);
+    this.#tree = new MerkleTree(connection.nodes, TABLE_NAMES.indexOf(name), this.#keyWords);
     this.#entry = new Uint32Array(this.#keyWords + 1);
   }
 
@@ -85,18 +85,18 @@ export class Table {
     return this.#connection.atomically(() => this.#walk({}, () => true));
   }
 
-  get<Row extends Value[]>(...key: Value[]): Row | undefined {
+  get<Row extends SqlValue[]>(...key: SqlValue[]): Row | undefined {
     return this.rows<Row>({ start: key, end: key, limit: 1 })[0];
   }
 
   /** Returns the row of a single-row table. Throws `BooksDamage` for any other number of rows. */
-  only<Row extends Value[]>(): Row {
+  only<Row extends SqlValue[]>(): Row {
     const rows = this.rows<Row>();
-    if (rows.length !== 1) throw this.#damage(`it has ${rows.length} rows instead of one`);
+    if (rows.length !== 1) throw this.#corrupt(`it has ${rows.length} rows instead of one`);
     return rows[0]!;
   }
 
-  last<Row extends Value[]>(): Row | undefined {
+  last<Row extends SqlValue[]>(): Row | undefined {
     return this.rows<Row>({ reversed: true, limit: 1 })[0];
   }
 
@@ -104,20 +104,21 @@ export class Table {
    * Returns the rows in `range`. The Merkle tree says which rows exist, and SQLite must return
    * exactly those.
    */
-  rows<Row extends Value[]>(range: Range = {}): Row[] {
+  rows<Row extends SqlValue[]>(range: KeyRange = {}): Row[] {
     return this.#connection.atomically(() => {
       const count = this.#walk(range, () => true);
       // At the end of the table, request one extra row to verify that there is none.
-      const asked = range.end === undefined && count !== range.limit ? count + 1 : count;
-      if (asked === 0) return [];
-      const rows = this.#select(range, asked, 'rows') as Row[];
+      const wanted = range.end === undefined && count !== range.limit ? count + 1 : count;
+      if (wanted === 0) return [];
+      const rows = this.#select(range, wanted, 'rows') as Row[];
       let i = 0;
       this.#walk(range, (words, at) => {
         const row = rows[i++];
         if (row && this.#isRow(row, words, at)) return true;
         throw this.#wrongRow(words, at);
       });
-      if (rows.length > count) throw this.#damage('it has a row that was deleted or never written');
+      if (rows.length > count)
+        throw this.#corrupt('it has a row that was deleted or never written');
       return rows;
     });
   }
@@ -126,7 +127,7 @@ export class Table {
    * Yields the rows of a range in batches of doubling size, so that a caller who stops early wastes
    * few reads.
    */
-  *pages<Row extends Value[]>(range: Omit<Range, 'limit'> = {}): Generator<Row[]> {
+  *pages<Row extends SqlValue[]>(range: Omit<KeyRange, 'limit'> = {}): Generator<Row[]> {
     for (let limit = 2, { after } = range; ; limit = Math.min(2 * limit, PAGE_ROWS_MAX)) {
       const rows = this.rows<Row>({ ...range, after, limit });
       yield rows;
@@ -135,7 +136,7 @@ export class Table {
     }
   }
 
-  *each<Row extends Value[]>(range: Omit<Range, 'limit'> = {}): Generator<Row> {
+  *each<Row extends SqlValue[]>(range: Omit<KeyRange, 'limit'> = {}): Generator<Row> {
     for (const rows of this.pages<Row>(range)) yield* rows;
   }
 
@@ -149,7 +150,7 @@ export class Table {
     const search = this.#prepare(
       `SELECT 1 FROM ${of ? `${of} INDEXED BY ` : ''}${this.#name} WHERE ${where} AND ${this.#keyIs('=')}`,
     ).pluck();
-    const pages: Generator<Value[][], void> = this.pages();
+    const pages: Generator<SqlValue[][], void> = this.pages();
     const checkPage = (): boolean => {
       const { done, value: rows } = pages.next();
       if (done) return false;
@@ -166,7 +167,7 @@ export class Table {
    * takes a quarter of the time of `rows`. `wordsAt` must return the length of the value that
    * starts at `at`.
    */
-  joined(range: Range, wordsAt: (values: Uint32Array, at: number) => number): Uint32Array {
+  joined(range: KeyRange, wordsAt: (values: Uint32Array, at: number) => number): Uint32Array {
     return this.#connection.atomically(() => {
       const count = this.#walk(range, () => true);
       const blob = count === 0 ? null : this.#select(range, count, 'joined')[0]![0];
@@ -183,69 +184,69 @@ export class Table {
     });
   }
 
-  insert(...row: Value[]): void {
+  insert(...row: SqlValue[]): void {
     this.#statements.insert ??= this.#prepare(
-      `INSERT OR FAIL INTO ${this.#name} (${this.#columns}) VALUES (${marks(this.#columns)})`,
+      `INSERT OR FAIL INTO ${this.#name} (${this.#columns}) VALUES (${placeholders(this.#columns)})`,
     );
     this.#statements.insert.run(row);
-    this.list(...row);
+    this.track(...row);
   }
 
   /** Updates the row in place, or inserts it if its key is new. */
-  put(...row: Value[]): void {
+  put(...row: SqlValue[]): void {
     const columns = this.#layout.values ?? this.#key;
     const key = row.slice(0, this.#widths.length);
     this.#statements.put ??= this.#prepare(
-      `UPDATE ${this.#name} SET (${columns}) = (${marks(columns)}) WHERE ${this.#keyIs('=')}`,
+      `UPDATE ${this.#name} SET (${columns}) = (${placeholders(columns)}) WHERE ${this.#keyIs('=')}`,
     );
     const values = row.length > key.length ? row.slice(key.length) : key;
     if (this.#statements.put.run(values, key).changes === 0) this.insert(...row);
-    else this.list(...row);
+    else this.track(...row);
   }
 
   /** Deletes the rows with keys from `start` through `end`, and returns their number. */
-  delete(start: Key, end: Key = start): number {
+  delete(start: TableKey, end: TableKey = start): number {
     const { length } = this.#widths;
-    const count = this.unlist({ start, end });
+    const count = this.untrack({ start, end });
     if (count === 0) return 0;
     this.#statements.delete ??= this.#prepare(
       `DELETE FROM ${this.#name} WHERE ${this.#keyIs('>=')} AND ${this.#keyIs('<=')}`,
     );
     const { changes } = this.#statements.delete.run(start.slice(0, length), end.slice(0, length));
-    if (changes !== count) throw this.#damage(`${changes} rows were deleted instead of ${count}`);
+    if (changes !== count) throw this.#corrupt(`${changes} rows were deleted instead of ${count}`);
     return count;
   }
 
   clear(): void {
-    this.unlist({});
+    this.untrack({});
     this.#connection.database.exec(`DELETE FROM ${this.#name}`);
   }
 
   /** Records a row in the Merkle tree only. Use it after writing the row with your own SQL. */
-  list(...row: Value[]): void {
-    this.#list(row, hashValues(row, this.#widths.length));
+  track(...row: SqlValue[]): void {
+    this.#track(row, hashValues(row, this.#widths.length));
   }
 
   /**
    * Records in the Merkle tree only a row with an integer key, whose value is the `count` words
    * from `words[at]`.
    */
-  listWords(key: number | bigint, words: Uint32Array, at: number, count: number): void {
-    this.#list([key], hashWords(words, at, count));
+  trackWords(key: number | bigint, words: Uint32Array, at: number, count: number): void {
+    this.#track([key], hashWords(words, at, count));
   }
 
   /**
    * Builds the Merkle tree from the rows that SQLite has, which it can't verify. Yields after each
    * batch.
    */
-  *listAll(): Generator<void> {
-    for (let after: Key | undefined; ; yield) {
+  *trackAll(): Generator<void> {
+    for (let after: TableKey | undefined; ; yield) {
       const rows = this.#select({ after }, PAGE_ROWS_MAX, 'rows');
       if (rows.length === 0) return;
       if (after && compare(this.#keyOf(after), 0, this.#keyOf(rows.at(-1)!), this.#keyWords) >= 0)
-        throw this.#damage('its rows are out of order');
+        throw this.#corrupt('its rows are out of order');
       this.#connection.atomically(() => {
-        for (const row of rows) this.list(...row);
+        for (const row of rows) this.track(...row);
       });
       after = rows.at(-1);
     }
@@ -255,12 +256,13 @@ export class Table {
    * Removes a range of rows from the Merkle trees of the table and its partial indexes, but not
    * from SQLite. Returns their number.
    */
-  unlist({ start, end }: Range): number {
+  untrack({ start, end }: KeyRange): number {
     return this.#connection.atomically(() => {
-      for (const index of this.#partial) this.#connection.get(index).unlist({ start, end });
+      for (const index of this.#partial) this.#connection.get(index).untrack({ start, end });
       for (let count = 0; ; ) {
         const keys: Uint32Array[] = [];
-        const take: Visit = (words, at) => keys.push(words.slice(at, at + this.#keyWords)) > 0;
+        const take: EntryVisitor = (words, at) =>
+          keys.push(words.slice(at, at + this.#keyWords)) > 0;
         count += this.#walk({ start, end, limit: PAGE_ROWS_MAX }, take);
         for (const key of keys) this.#tree.remove(key);
         if (keys.length < PAGE_ROWS_MAX) return count;
@@ -268,7 +270,7 @@ export class Table {
     });
   }
 
-  #list(key: Key, checksum: number): void {
+  #track(key: TableKey, checksum: number): void {
     this.#connection.atomically(() => {
       this.#keyOf(key, this.#entry)[this.#keyWords] = checksum;
       this.#tree.put(this.#entry);
@@ -276,7 +278,10 @@ export class Table {
   }
 
   /** Visits the Merkle tree's entries in the range, and returns their number. */
-  #walk({ start, after, end, limit = Infinity, reversed = false }: Range, visit: Visit): number {
+  #walk(
+    { start, after, end, limit = Infinity, reversed = false }: KeyRange,
+    visit: EntryVisitor,
+  ): number {
     if (limit <= 0) return 0;
     const keyWords = this.#keyWords;
     const from = after ?? start;
@@ -295,7 +300,11 @@ export class Table {
    * Queries SQLite for `count` rows from the start of the range, unverified. With 'joined' it
    * returns their values as one blob.
    */
-  #select({ start, after, reversed }: Range, count: number, form: 'rows' | 'joined'): Value[][] {
+  #select(
+    { start, after, reversed }: KeyRange,
+    count: number,
+    form: 'rows' | 'joined',
+  ): SqlValue[][] {
     const from = after ?? start;
     const relation = from ? (reversed ? '<' : '>') + (after ? '' : '=') : '';
     const order = reversed ? 'DESC' : 'ASC';
@@ -314,14 +323,14 @@ export class Table {
     return this.#statements[name].all(
       from?.slice(0, this.#widths.length) ?? [],
       count,
-    ) as Value[][];
+    ) as SqlValue[][];
   }
 
   /**
    * Whether a row from SQLite matches the key and checksum of the tree entry at `words[at]`. A
    * `number` in it is a float, which no table has.
    */
-  #isRow(row: Key, words: Uint32Array, at: number): boolean {
+  #isRow(row: TableKey, words: Uint32Array, at: number): boolean {
     return (
       !row.some((value) => typeof value === 'number') &&
       compare(words, at, this.#keyOf(row, this.#entry), this.#keyWords) === 0 &&
@@ -333,7 +342,7 @@ export class Table {
    * Encodes a key as words that sort in the same order as the key does in SQLite. Short blobs are
    * padded with zeros.
    */
-  #keyOf(key: Key, words: Uint32Array = new Uint32Array(this.#keyWords)): Uint32Array {
+  #keyOf(key: TableKey, words: Uint32Array = new Uint32Array(this.#keyWords)): Uint32Array {
     for (let column = 0, at = 0; at < this.#keyWords; at += this.#widths[column++]!) {
       const value = key[column];
       const width = this.#widths[column]!;
@@ -344,13 +353,13 @@ export class Table {
       } else if (width > INTEGER && value instanceof Buffer && value.length % 4 === 0) {
         for (let i = 0; i < width; i++)
           words[at + i] = 4 * i < value.length ? value.readUInt32BE(4 * i) : 0;
-      } else throw this.#damage('a key has the wrong type');
+      } else throw this.#corrupt('a key has the wrong type');
     }
     return words;
   }
 
   #keyIs(relation: string): string {
-    return `(${this.#key}) ${relation} (${marks(this.#key)})`;
+    return `(${this.#key}) ${relation} (${placeholders(this.#key)})`;
   }
 
   #prepare(sql: string): Statement {
@@ -363,14 +372,14 @@ export class Table {
       for (const end = at + width; at < end; at++) value = (value << 32n) | BigInt(words[at]!);
       return width === INTEGER ? value - 2n ** 63n : value;
     });
-    return this.#damage(`row ${key.join('/')} is missing, or fails its checksum`);
+    return this.#corrupt(`row ${key.join('/')} is missing, or fails its checksum`);
   }
 
-  #damage(text: string): BooksDamage {
+  #corrupt(text: string): BooksDamage {
     return new BooksDamage(this.#connection.database.name, this.#name, text);
   }
 }
 
-function marks(columns: string): string {
+function placeholders(columns: string): string {
   return columns.replace(/\w+/g, '?');
 }

@@ -7,12 +7,12 @@ import { BooksReader } from '../../read/reader.ts';
 import { MadeBooks } from '../../testing/made-books.ts';
 import { withEmptyBooks } from '../schema-objects.ts';
 import { hashValues, hashWords } from './hash.ts';
-import { LAYOUTS, type Layout } from './layouts.ts';
+import { LAYOUTS, type TableLayout } from './layouts.ts';
 import { tableOf, tablesOf } from './tables.ts';
 
 test('every table, index and column of the books is in a tree', () => {
   withEmptyBooks((database) => {
-    const layouts: Record<string, Layout> = LAYOUTS;
+    const layouts: Record<string, TableLayout> = LAYOUTS;
     const sql = `SELECT name, type, tbl_name FROM sqlite_schema WHERE type IN ('table', 'index')`;
     const uncovered = (database.prepare(sql).raw().all() as [string, string, string][]).flatMap(
       ([name, type, table]) => {

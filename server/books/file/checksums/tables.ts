@@ -1,10 +1,10 @@
 import type { Database } from 'better-sqlite3';
-import { BooksDamage } from './damage.ts';
-import type { Value } from './hash.ts';
+import { BooksDamage } from './corruption-error.ts';
+import type { SqlValue } from './hash.ts';
 import { TABLE_NAMES, type TableName } from './layouts.ts';
-import { Nodes, RootWord } from './nodes.ts';
+import { NodeStore, RootWord } from './nodes.ts';
 import { prepared } from './prepared.ts';
-import { Table } from './table.ts';
+import { CheckedTable } from './table.ts';
 
 /**
  * Merkle trees over SQLite tables. SQLite trusts its pages, so a corrupt, stale or misplaced one
@@ -23,34 +23,34 @@ import { Table } from './table.ts';
 
 const STATE = 'SELECT words, crc, applied_index FROM checksum_node, meta WHERE number = 0';
 
-const connections = new WeakMap<Database, Tables>();
+const connections = new WeakMap<Database, CheckedTables>();
 
 /**
  * One connection's access to the tables of a unit's SQLite file, verified by their Merkle trees.
  */
-export class Tables {
+export class CheckedTables {
   /**
    * Raft log index that the file is known to have committed. An older state of the file is reported
    * as corruption (a lost write).
    */
   indexMin = 0;
   readonly database: Database;
-  readonly nodes: Nodes;
-  readonly #tables = new Map<TableName, Table>();
+  readonly nodes: NodeStore;
+  readonly #tables = new Map<TableName, CheckedTable>();
   #isInside = false;
   /**
    * The Merkle root's checksum and the `meta` row's CRC-32 that were last verified to match. The
    * check is skipped while both stay unchanged.
    */
-  #fitting: { readonly root: unknown; readonly meta: unknown } | null = null;
+  #verified: { readonly root: unknown; readonly meta: unknown } | null = null;
 
   constructor(database: Database) {
     this.database = database;
-    this.nodes = new Nodes(database);
+    this.nodes = new NodeStore(database);
   }
 
-  get(name: TableName): Table {
-    if (!this.#tables.has(name)) this.#tables.set(name, new Table(this, name));
+  get(name: TableName): CheckedTable {
+    if (!this.#tables.has(name)) this.#tables.set(name, new CheckedTable(this, name));
     return this.#tables.get(name)!;
   }
 
@@ -82,17 +82,17 @@ export class Tables {
    * empty for all others. Yields the table's name after each batch of rows.
    */
   *build(names: readonly TableName[] = TABLE_NAMES): Generator<TableName> {
-    const crc = this.database.prepare('SELECT crc FROM meta').pluck().get() as Value;
+    const crc = this.database.prepare('SELECT crc FROM meta').pluck().get() as SqlValue;
     this.nodes.clear(TABLE_NAMES.length);
     // Skip the check of the root, which can't pass until it covers the row of `meta`.
     this.#isInside = true;
     try {
-      this.get('meta').list(1, crc);
+      this.get('meta').track(1, crc);
       this.nodes.save();
     } finally {
       this.#isInside = false;
     }
-    for (const name of names) for (const _ of this.get(name).listAll()) yield name;
+    for (const name of names) for (const _ of this.get(name).trackAll()) yield name;
   }
 
   /**
@@ -104,21 +104,21 @@ export class Tables {
 
   #openRoot(): void {
     const { database, nodes } = this;
-    const [words, meta, index] = (prepared(database, STATE).raw().get() ?? []) as Value[];
+    const [words, meta, index] = (prepared(database, STATE).raw().get() ?? []) as SqlValue[];
     nodes.open(words);
     const root = nodes.root[RootWord.checksum];
-    if (root !== this.#fitting?.root || meta !== this.#fitting?.meta) this.get('meta').rows();
-    this.#fitting = { root, meta };
+    if (root !== this.#verified?.root || meta !== this.#verified?.meta) this.get('meta').rows();
+    this.#verified = { root, meta };
     if (Number(index) >= this.indexMin) return;
     throw new BooksDamage(database.name, 'meta', `the commit of entry ${this.indexMin} is lost`);
   }
 }
 
-export function tablesOf(database: Database): Tables {
-  if (!connections.has(database)) connections.set(database, new Tables(database));
+export function tablesOf(database: Database): CheckedTables {
+  if (!connections.has(database)) connections.set(database, new CheckedTables(database));
   return connections.get(database)!;
 }
 
-export function tableOf(database: Database, name: TableName): Table {
+export function tableOf(database: Database, name: TableName): CheckedTable {
   return tablesOf(database).get(name);
 }

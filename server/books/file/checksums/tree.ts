@@ -3,7 +3,7 @@ import {
   LINK_WORDS,
   linkAt,
   NODE_WORDS,
-  type Nodes,
+  type NodeStore,
   NodeWord,
   RootWord,
 } from './nodes.ts';
@@ -11,20 +11,20 @@ import {
 /**
  * Callback for each Merkle tree entry, which starts at `words[at]`. Return false to stop the walk.
  */
-export type Visit = (words: Uint32Array, at: number) => boolean;
+export type EntryVisitor = (words: Uint32Array, at: number) => boolean;
 
 /**
  * The Merkle tree of one table, shaped as a B+ tree. Leaves have an entry for each row: its key and
  * its checksum. An inner entry has a lower bound of its child's keys, and the child's number and
  * checksum.
  */
-export class Tree {
-  readonly #nodes: Nodes;
+export class MerkleTree {
+  readonly #nodes: NodeStore;
   /** Offset, in the common root of all trees, of the link to this tree's top node. */
   readonly #top: number;
   readonly #keyWords: number;
 
-  constructor(nodes: Nodes, number: number, keyWords: number) {
+  constructor(nodes: NodeStore, number: number, keyWords: number) {
     this.#nodes = nodes;
     this.#top = RootWord.trees + number * LINK_WORDS;
     this.#keyWords = keyWords;
@@ -36,7 +36,7 @@ export class Tree {
   }
 
   /** Visits the entries from the key `start` upwards, or downwards if `reversed`. */
-  walk(start: Uint32Array, reversed: boolean, visit: Visit): void {
+  walk(start: Uint32Array, reversed: boolean, visit: EntryVisitor): void {
     this.#walk(this.#nodes.read(this.#nodes.root, this.#top), start, reversed, visit);
   }
 
@@ -65,7 +65,7 @@ export class Tree {
     nodes.free(child);
   }
 
-  #walk(node: Uint32Array, start: Uint32Array, reversed: boolean, visit: Visit): boolean {
+  #walk(node: Uint32Array, start: Uint32Array, reversed: boolean, visit: EntryVisitor): boolean {
     const isInner = node[NodeWord.isInner] === 1;
     let i = this.#lastUpTo(node, start);
     if (!reversed && (i < 0 || (!isInner && !this.#has(node, i, start)))) i += 1;

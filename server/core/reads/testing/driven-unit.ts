@@ -1,4 +1,4 @@
-import { isNewTransfer, kindOf } from '../../../../ledger/crossing-kind.ts';
+import { crossingKindOf, isNewTransfer } from '../../../../ledger/crossing-kind.ts';
 import {
   completeSubBatch,
   createAccountsSubBatch,
@@ -189,7 +189,7 @@ export class DrivenUnit {
     const [sequenceLo, sequenceHi] = [open[at]!, open[at + 1]!];
     const { created, credit_account_not_found } = TransferStatus;
     // The far unit never refuses what the home unit has decided.
-    const isEnd = !isNewTransfer(kindOf(open, row));
+    const isEnd = !isNewTransfer(crossingKindOf(open, row));
     const status = step.kind === 'home' || isEnd ? created : credit_account_not_found;
     this.#apply(completeSubBatch(OTHER_UNIT, [{ sequenceLo, sequenceHi, status }]));
   }

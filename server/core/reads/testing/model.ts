@@ -15,7 +15,7 @@ import {
 import type { AccountTransfersQuery, ScanQuery } from '../../books/books.ts';
 import { putU64, u64At } from '../../words.ts';
 import { rowKindOf, rowTimestampOf } from '../row.ts';
-import type { BooksReads, MachineReads, Source } from '../source.ts';
+import type { BooksReads, MachineReads, ReadSource } from '../source.ts';
 
 /** The next thing that happens in a model. The model interprets the numbers as it likes. */
 export interface Step {
@@ -58,7 +58,7 @@ export interface Booked {
  * Models a unit by brute force: every row with the balances after it, in bigints. As a Source it
  * has its first rows in books and the rest in memory.
  */
-export class ModelUnit implements Source {
+export class ModelUnit implements ReadSource {
   readonly booked: Booked[] = [];
   readonly machine: MachineReads;
   readonly books: BooksReads;

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { LogLine } from '../../../core/log-line.ts';
-import type { Pair } from '../certificate.ts';
+import type { CertPair } from '../certificate.ts';
 import type { TlsSettings } from '../credentials.ts';
 import { issueCa, issueServer, type Validity } from '../issue.ts';
 import { DAY_MS } from '../limits.ts';
@@ -20,13 +20,13 @@ export class TestPki {
   readonly ca = issueCa('test CA');
   readonly caFile = this.writeCas('ca', this.ca);
 
-  writeCas(name: string, ...cas: readonly Pair[]): string {
+  writeCas(name: string, ...cas: readonly CertPair[]): string {
     const file = join(this.folder, `${name}.crt`);
     writeFileSync(file, cas.map(({ chain }) => chain[0].toString()).join(''));
     return file;
   }
 
-  writePair(name: string, pair: Pair): { certFile: string; keyFile: string } {
+  writePair(name: string, pair: CertPair): { certFile: string; keyFile: string } {
     const certFile = join(this.folder, `${name}.crt`);
     const keyFile = join(this.folder, `${name}.key`);
     writeFileSync(certFile, pemOf(pair).cert);

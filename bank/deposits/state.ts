@@ -1,0 +1,215 @@
+import {
+  type Account,
+  AccountFlag,
+  type AccountTransfer,
+  type AccountTransfersQuery,
+  limitAccountId,
+  TransferFlag,
+} from '../../client/index.ts';
+import { TransferCode } from '../basics/chart.ts';
+import type { Day } from '../basics/dates.ts';
+import { isDerivedFrom } from '../basics/derived-id.ts';
+import { findRow } from '../basics/find-row.ts';
+import type { PrincipalHistory } from '../interest/accrual.ts';
+import { termOn } from '../interest/deposit-term.ts';
+import { type ChargeState, chargedSoFar } from '../loans/charged.ts';
+import { balanceOf, principalsSince } from '../loans/uncharged.ts';
+import { apartFromLimit } from '../overdrafts/limit.ts';
+import type { Deposit } from './deposit.ts';
+
+export const BLOCKED: number =
+  AccountFlag.debitsBlocked | AccountFlag.creditsBlocked | AccountFlag.amountBlocked;
+
+/** A deposit's state as read from the ledger, from which its next interest posting is computed. */
+export interface DepositState {
+  readonly deposit: Deposit;
+  /**
+   * How far interest is posted. Its `dropped` is the interest that the daily totals accrued, or an
+   * import brought, and that no posting has taken yet, in fractions of a minor unit.
+   */
+  readonly posted: ChargeState;
+  /**
+   * The balance history from the first unposted day, or from the renewal before that day. Credits
+   * are positive.
+   */
+  readonly principal: PrincipalHistory;
+  readonly account: Account;
+  /**
+   * The account that funds an overdraft limit, if a program gave the deposit one
+   * (docs/recipes/overdraft.ts). That limit is not part of `principal`.
+   */
+  readonly lender: Account | undefined;
+  readonly limit: PrincipalHistory;
+  /**
+   * The pending transfer that keeps the account closed to payments, during a term or after a failed
+   * opening, or null. If it was made under an account block, it only holds the money.
+   */
+  readonly lock: AccountTransfer | null;
+  /**
+   * The amount paid in at the opening. Null if no opening is booked, and undefined for savings
+   * accounts in use, where it is not read.
+   */
+  readonly opened: bigint | null | undefined;
+  /**
+   * Whether the deposit's account is closed other than by its term lock, as after the final payout.
+   */
+  readonly hasEnded: boolean;
+}
+
+export async function readDeposit(deposit: Deposit, today?: Day): Promise<DepositState> {
+  return (await readDeposits([deposit], today ?? (await deposit.institution.present()).today))[0]!;
+}
+
+/** Reads the state of several deposits. They must be in one unit, and few enough for one call. */
+export async function readDeposits(
+  deposits: readonly Deposit[],
+  today: Day,
+): Promise<DepositState[]> {
+  const postings = await chargedSoFar(deposits);
+  const firsts = postings.map(({ through }) => through + 1);
+  const balances = await balancesSince(deposits, firsts, today);
+  // Read the renewed deposits again separately, so that the others need not be read so far back.
+  const renewed = deposits.flatMap(({ contract }, i) => {
+    const { start, isRenewed } = termOn(contract, firsts[i]!);
+    return isRenewed && start < firsts[i]! ? { i, start } : [];
+  });
+  if (renewed.length > 0) {
+    const [some, starts] = [renewed.map(({ i }) => deposits[i]!), renewed.map((one) => one.start)];
+    for (const [at, one] of (await balancesSince(some, starts, today)).entries())
+      balances[renewed[at]!.i] = one;
+  }
+  const isClosed = (i: number) => (balances[i]!.account.flags & AccountFlag.closed) !== 0;
+  const mayBeLocked = deposits.filter(
+    ({ contract }, i) => contract.maturity !== null || contract.start !== undefined || isClosed(i),
+  );
+  const lenderIds = balances.map(({ account }) => limitAccountId(account.id));
+  const [locks, openings, lenders] = await Promise.all([
+    locksOf(mayBeLocked),
+    openingsOf(mayBeLocked),
+    deposits[0]!.institution.client.lookupAccounts(lenderIds),
+  ]);
+  return deposits.map((deposit, i) => {
+    const { account } = balances[i]!;
+    const lender = lenders.find(
+      ({ id, ledger }) => id === lenderIds[i] && ledger === account.ledger,
+    );
+    const [principal, limit] = apartFromLimit(balances[i]!, lender);
+    const lock = locks.get(deposit)?.pendingState === 'pending' ? locks.get(deposit)! : null;
+    const opened = mayBeLocked.includes(deposit)
+      ? (openings.get(deposit)?.userData128 ?? null)
+      : undefined;
+    const hasEnded = isClosed(i) && lock === null;
+    return {
+      deposit,
+      posted: postings[i]!,
+      principal,
+      account,
+      lender,
+      limit,
+      lock,
+      opened,
+      hasEnded,
+    };
+  });
+}
+
+/** Returns the balance that earns interest on `day`. */
+export function balanceOn({ opening, movements }: PrincipalHistory, day: Day): bigint {
+  return balanceOf({ opening, movements: movements.filter(({ countsFrom }) => countsFrom <= day) });
+}
+
+/**
+ * Returns the amount with which the deposit's term containing `day` began. All earlier terms must
+ * be posted.
+ */
+export function amountOfTerm({ deposit, principal, opened }: DepositState, day: Day): bigint {
+  const { start, isRenewed } = termOn(deposit.contract, day);
+  return isRenewed ? balanceOn(principal, start) : (opened ?? 0n);
+}
+
+/**
+ * Returns each deposit's balance history from its day in `firsts`. Like `principalsSince`, but
+ * credits are positive.
+ */
+export async function balancesSince(
+  deposits: readonly Deposit[],
+  firsts: readonly Day[],
+  today: Day,
+): Promise<(PrincipalHistory & { account: Account })[]> {
+  return (await principalsSince(deposits, firsts, today)).map(
+    ({ opening, movements, account }) => ({
+      opening: -opening,
+      movements: movements.map((one) => ({ ...one, amount: -one.amount })),
+      account,
+    }),
+  );
+}
+
+/**
+ * Returns the deposits whose newest debit is not the bank's closing transfer, so that another
+ * program may have closed them. They must be in one unit, and few enough for one call.
+ */
+export async function closedByOthers(deposits: readonly Deposit[]): Promise<Deposit[]> {
+  const ids = deposits.map((deposit) => deposit.account('principal'));
+  const query = { side: 'debits', reversed: true, limit: 1 } as const;
+  const pages = await deposits[0]!.institution.client.statementPages(ids, query);
+  return deposits.filter(
+    (deposit, i) => !pages[i]!.transfers.some((row) => isClosing(deposit, row)),
+  );
+}
+
+/** Whether the row is the still pending transfer with which the bank closed this deposit. */
+export function isClosing(deposit: Deposit, row: AccountTransfer): boolean {
+  const isOwn = row.creditAccountId === deposit.account('interestDue');
+  const isStanding =
+    row.pendingState === 'pending' && (row.flags & TransferFlag.closingDebit) !== 0;
+  return row.code === TransferCode.depositClosed && isOwn && isStanding;
+}
+
+/**
+ * Returns the first transfer of each deposit's opening. Deposits whose opening is not booked are
+ * left out.
+ */
+export function openingsOf(deposits: readonly Deposit[]): Promise<Map<Deposit, AccountTransfer>> {
+  const query = { code: TransferCode.depositOpened };
+  return rowsOf(deposits, 'interestDue', query, ({ contract }, { id }) =>
+    isDerivedFrom(id, contract.firstDay),
+  );
+}
+
+/**
+ * Returns each deposit's newest lock (the hold that closes it during a term), which may no longer
+ * be pending.
+ */
+function locksOf(deposits: readonly Deposit[]): Promise<Map<Deposit, AccountTransfer>> {
+  const query = { code: TransferCode.lock, side: 'debits', reversed: true } as const;
+  const isOwn = (deposit: Deposit, row: AccountTransfer) =>
+    row.creditAccountId === deposit.account('interestDue');
+  return rowsOf(deposits, 'principal', query, isOwn);
+}
+
+/**
+ * Returns, for each deposit, the first row of one of its accounts that matches `query` and passes
+ * `isOwn`. The deposits must be in one unit, and few enough for one call.
+ */
+async function rowsOf(
+  deposits: readonly Deposit[],
+  name: 'principal' | 'interestDue',
+  query: Pick<AccountTransfersQuery, 'code' | 'side' | 'reversed'>,
+  isOwn: (deposit: Deposit, row: AccountTransfer) => boolean,
+): Promise<Map<Deposit, AccountTransfer>> {
+  const rows = new Map<Deposit, AccountTransfer>();
+  if (deposits.length === 0) return rows;
+  const { client } = deposits[0]!.institution;
+  const ids = deposits.map((deposit) => deposit.account(name));
+  const pages = await client.statementPages(ids, { ...query, limit: 1 });
+  for (const [i, deposit] of deposits.entries()) {
+    const test = (row: AccountTransfer) => isOwn(deposit, row);
+    const { transfers, nextPageToken } = pages[i]!;
+    const found =
+      transfers.find(test) ??
+      (nextPageToken === null ? undefined : await findRow(client, ids[i]!, query, test));
+    if (found !== undefined) rows.set(deposit, found);
+  }
+  return rows;
+}

@@ -1,0 +1,211 @@
+import type { NewTransfer } from '../../client/index.ts';
+import { blockOn } from '../basics/blocked.ts';
+import { NUMBERED_CODES, TransferCode } from '../basics/chart.ts';
+import type { Day } from '../basics/dates.ts';
+import { BankError } from '../basics/error.ts';
+import { businessDay, GRACE_MS, staleDay } from '../institution/calendar.ts';
+import type { BankState } from '../institution/institution.ts';
+import { correctedOn } from '../interest/accrual.ts';
+import { DEBTS } from '../interest/terms.ts';
+import { afterCharges, chargesDue, chargeThrough, transfersOfCharge } from './charge.ts';
+import { createMemoAccounts, writtenOff } from './claim.ts';
+import type { LineCredit } from './credit.ts';
+import { withinFunds } from './funds.ts';
+import { isWithinLimits, type Loan, type LoanBalances } from './loan.ts';
+import {
+  assertOrder,
+  type BookedOrder,
+  bookedBefore,
+  isIdBooked,
+  isTaken,
+  type Order,
+  type OrderNote,
+  withNote,
+} from './order.ts';
+import { type RecentState, readRecent } from './recent.ts';
+import {
+  type LoanVersion,
+  nextVersion,
+  READ_AGAIN,
+  sendAsVersion,
+  untilBooked,
+  versionRecord,
+} from './version.ts';
+
+export interface Repayment extends Order {
+  /**
+   * True if the amount is first paid in from the institution's cash. Otherwise it must already be
+   * on the current account.
+   */
+  readonly paysIn?: boolean;
+  /**
+   * True to spread a prepayment over all future instalments, so that they shrink and the loan keeps
+   * its full term.
+   */
+  readonly lowersInstalment?: boolean;
+}
+
+/**
+ * A credit line's state once the interest of all closed days is charged. An order computes its
+ * transfers from it.
+ */
+export interface LineState extends BankState {
+  readonly owed: LoanBalances;
+  readonly credit: LineCredit;
+  /**
+   * Interest of closed days that is left to the next charge, in fractions of a minor unit: the
+   * rounding remainder, and the effect of today's corrections.
+   */
+  readonly exactUncharged: bigint;
+}
+
+/**
+ * A credit line's order whose transfers depend on what the borrower owes, such as a repayment,
+ * described for `bookDraft`.
+ */
+export interface BookingDraft {
+  /** The order's name in error messages, such as "the repayment". */
+  readonly what: string;
+  /** The idempotency record: the chain's first transfer, which has the caller's id. */
+  readonly head: NewTransfer;
+  readonly note: OrderNote | undefined;
+  /** Value date for the order's transfer note. Defaults to the business day of the booking. */
+  readonly day?: Day;
+  /** True if the order is also accepted on a loan that is written off. */
+  readonly mayFollowWriteOff?: boolean;
+  /** Returns the transfers that follow the order's first transfer (`head`), or a refusal. */
+  readonly sequel: (
+    state: LineState,
+  ) => Promise<NewTransfer[] | BankError> | NewTransfer[] | BankError;
+}
+
+/** The read set of one attempt to book an order on a credit line. */
+interface ReadSet {
+  readonly version: LoanVersion;
+  readonly present: BankState;
+  readonly recent: RecentState;
+}
+
+/**
+ * Maximum number of interest charges in an order's own chain. If more are outstanding, they are
+ * booked first, one by one.
+ */
+const CHAINED_CHARGES_MAX = 12;
+
+/**
+ * Returns the idempotency record of a credit line's repayment or correction. It has the caller's
+ * id, stores the amount in `userData128`, and moves it from cash if `paysIn`.
+ */
+export function headOf(loan: Loan, code: number, repayment: Repayment): NewTransfer {
+  assertOrder(repayment);
+  const { id, amount, paysIn = false } = repayment;
+  const cash = loan.institution.own('cash');
+  const payment = loan.transfer(code, cash, loan.account('current'), paysIn ? amount : 0n);
+  return numbered(loan, { ...payment, id, userData128: amount });
+}
+
+/**
+ * Returns an order's first transfer with the code for a numbered credit line, or unchanged for line
+ * 0.
+ */
+export function numbered({ number }: Loan, head: NewTransfer): NewTransfer {
+  if (number === 0) return head;
+  return { ...head, code: head.code + NUMBERED_CODES };
+}
+
+/**
+ * Books an order on a credit line as one atomic chain, after charging the interest of all closed
+ * days. It retries on a conflict, and usually takes 4 requests: for the version, the control
+ * records, the loan's newest transfers and the chain. Also returns the open business day.
+ */
+export function bookDraft(loan: Loan, draft: BookingDraft): Promise<BookedOrder & { today: Day }> {
+  return untilBooked(draft.what, async (isFirst) => {
+    const [version, present] = await Promise.all([nextVersion(loan), loan.institution.present()]);
+    const recent = await readRecent(loan, version, present.today);
+    const booked = await tryDraft(loan, draft, { version, present, recent }, isFirst);
+    return booked && { ...booked, today: present.today };
+  });
+}
+
+/**
+ * Makes one attempt to book an order on a credit line. Returns `READ_AGAIN` if the loan has changed
+ * since it was read.
+ */
+async function tryDraft(
+  loan: Loan,
+  draft: BookingDraft,
+  read: ReadSet,
+  isFirst: boolean,
+): Promise<BookedOrder | typeof READ_AGAIN> {
+  const { what, head, note } = draft;
+  const { version, present, recent } = read;
+  const { today, terms } = present;
+  const existing = recent.rows.find(({ id }) => id === head.id);
+  if (existing !== undefined) return bookedBefore(loan, head, note, existing);
+  const refuse = async (error: BankError, read: LoanBalances) => {
+    if (await isIdBooked(loan, head)) return bookedBefore(loan, head, note);
+    const [now, { number }] = await Promise.all([loan.unreserved(), nextVersion(loan)]);
+    if (number !== version.number || DEBTS.some((debt) => now[debt] !== read[debt]))
+      return READ_AGAIN;
+    throw error;
+  };
+  const isRepayment = head.code % NUMBERED_CODES === TransferCode.repayment;
+  if (recent.credit.claim !== null && !draft.mayFollowWriteOff)
+    return refuse(writtenOff(loan, what), recent.balances);
+  const graceMs = isRepayment ? GRACE_MS : 0;
+  const stale = staleDay(loan.institution, today, what, graceMs);
+  if (stale !== null) return refuse(stale, recent.balances);
+  if (recent.charged.through >= today) return READ_AGAIN;
+  const charges = chargesDue(recent, today - 1, terms);
+  const { carried } = charges.at(-1)?.next ?? recent.charged;
+  const exactUncharged = carried + correctedOn(terms, loan.contract, recent.principal, today);
+  const chainFor = async (owed: LoanBalances) => {
+    const sequel = await draft.sequel({ ...present, owed, credit: recent.credit, exactUncharged });
+    if (sequel instanceof BankError) return sequel;
+    const all = [head, ...sequel];
+    const block = blockOn(what, [...all, versionRecord(loan, version)], recent.accounts);
+    return block ?? withinFunds(loan, owed.current, all);
+  };
+  // Do a dry run first. A refused order must book no interest charge, because an extra charge can
+  // change the rounding.
+  const trial = await chainFor(afterCharges(recent.balances, charges));
+  if (trial instanceof BankError) return refuse(trial, recent.balances);
+  const charging = charges.flatMap((charge) => transfersOfCharge(loan, charge));
+  const isSimple =
+    isFirst &&
+    recent.balances.current >= 0n &&
+    charges.length <= CHAINED_CHARGES_MAX &&
+    blockOn(what, charging, recent.accounts) === null;
+  if (isSimple || charges.length === 0) return send(loan, draft, read, trial, charging);
+  // Booked separately, a charge copes with a concurrent charge, failed or taken ids, and an
+  // overdrawn account.
+  await chargeThrough(recent, today - 1, present);
+  const owed = await loan.unreserved();
+  const transfers = await chainFor(owed);
+  if (transfers instanceof BankError) return refuse(transfers, owed);
+  return send(loan, draft, read, transfers, []);
+}
+
+async function send(
+  loan: Loan,
+  { what, head, note, day }: BookingDraft,
+  { version, present, recent }: ReadSet,
+  unnoted: readonly NewTransfer[],
+  charging: readonly NewTransfer[],
+): Promise<BookedOrder | typeof READ_AGAIN> {
+  await createMemoAccounts(loan, unnoted, recent.accounts);
+  const valueDay = day ?? businessDay(loan.institution, present.today);
+  const transfers = withNote(loan, unnoted, note, valueDay);
+  // Charges go after the first transfer. If a charge came first and already existed, the whole
+  // chain would seem booked.
+  const all = transfers.toSpliced(1, 0, ...charging);
+  const results = await sendAsVersion(loan, version, all);
+  if (results === READ_AGAIN) return READ_AGAIN;
+  const { status, timestamp } = results[0]!;
+  if (isTaken(status)) return bookedBefore(loan, head, note);
+  const isChargeRefused = results
+    .slice(1, 1 + charging.length)
+    .some((one) => !['created', 'linked_event_failed'].includes(one.status));
+  if (isChargeRefused || !isWithinLimits(what, head.id, results)) return READ_AGAIN;
+  return { isNew: true, timestamp, transfers };
+}

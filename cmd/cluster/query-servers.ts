@@ -1,0 +1,79 @@
+import { ClientError, EvenkeelClient, type Topology } from '../../client/index.ts';
+import { type TopologyResult, topologiesOf } from '../../tools/health/topology-result.ts';
+import { FailedError } from '../../tools/terminal/exit.ts';
+import { addressesOf } from './addresses.ts';
+import type { ServersFlags } from './connect.ts';
+import { credentialsOf } from './credentials.ts';
+import { withHint } from './hints.ts';
+import { OUTAGE_HINT, withProbe } from './probe.ts';
+
+/** How long to retry one server before it is reported as not responding. */
+const TIMEOUT_MS = 2_000;
+
+/**
+ * Fetches the topology from each configured server, then from any further members that they list,
+ * and returns a response or error per address. Throws `NoServerError` if all configured servers
+ * refuse the connection, and the credential error if all fail and one does so over credentials.
+ */
+export async function queryAll(flags: ServersFlags): Promise<TopologyResult[]> {
+  const addresses = addressesOf(flags);
+  const errors: unknown[] = [];
+  const query = (address: string) => queryServer(address, flags, (error) => errors.push(error));
+  const results = await withProbe(addresses, null, () => Promise.all(addresses.map(query)));
+  const refusal = errors.find(isAboutCredentials);
+  if (refusal !== undefined && errors.length === results.length) throw withHint(refusal);
+  return [...results, ...(await Promise.all(othersIn(results).map(query)))];
+}
+
+/** Returns the addresses of members that the responses list, but that have not been queried yet. */
+export function othersIn(results: readonly TopologyResult[]): string[] {
+  const named = topologiesOf(results).flatMap(({ servers }) => servers.map((one) => one.address));
+  return [...new Set(named)].filter((other) => !results.some(({ address }) => address === other));
+}
+
+/** Returns the topology as each responding server sees it. Throws only if no server responds. */
+export async function getViews(flags: ServersFlags): Promise<Topology[]> {
+  return viewsOf(await queryAll(flags));
+}
+
+export function viewsOf(results: readonly TopologyResult[]): Topology[] {
+  const views = topologiesOf(results);
+  if (views.length > 0) return views;
+  const text = ['no server answers', ...failureTexts(results)].join('\n  ');
+  throw new FailedError(text, { code: 'unavailable', hint: OUTAGE_HINT });
+}
+
+export function failureTexts(results: readonly TopologyResult[]): string[] {
+  return results.flatMap((result) =>
+    'error' in result
+      ? [`${result.address} does not answer: ${result.error.replace(/^\[\w+\] /, '')}`]
+      : [],
+  );
+}
+
+function isAboutCredentials(error: unknown): boolean {
+  return (
+    error instanceof ClientError && ['unauthenticated', 'untrusted_server'].includes(error.code)
+  );
+}
+
+/** Fetches one server's topology. A failed call is returned as an error entry, not thrown. */
+export async function queryServer(
+  address: string,
+  flags: ServersFlags,
+  onError?: (error: unknown) => void,
+): Promise<TopologyResult> {
+  const client = new EvenkeelClient({
+    addresses: [address],
+    ...credentialsOf(flags),
+    retryWindowMs: TIMEOUT_MS,
+  });
+  try {
+    return { address, topology: await client.topology() };
+  } catch (error) {
+    onError?.(error);
+    return { address, error: (error as Error).message };
+  } finally {
+    client.close();
+  }
+}

@@ -1,0 +1,368 @@
+import type { HelpText } from './help.ts';
+
+/**
+ * Help texts of the commands for accounts and transfers, and for loans, deposits and business days.
+ */
+export const LEDGER_HELP: Readonly<Record<string, HelpText>> = {
+  ledger: [
+    'add and list ledgers',
+    'A ledger holds one currency or other asset. Each account belongs to one ledger, and a transfer stays within it.',
+    'ledger list',
+  ],
+  'ledger add': [
+    'add a ledger',
+    'Add a ledger with a number and a code. The code is an ISO 4217 currency such as EUR, or a name of your own, which needs --scale or --currency. Ledgers may share a --currency, and one that exists can be given it once. A ledger cannot be removed.',
+    'ledger add 756 CHF',
+    'ledger add 9001 POINTS --scale 0',
+    'ledger add 7001 minibank --currency CNY',
+  ],
+  'ledger reserve': [
+    'let only the bank book on its own accounts',
+    "Reserve an institution's ledger for the bank. While rights are in force, other writers can then pay on current accounts and savings, but can't book on loans or control records, or close or unlock a deposit. Staff need the role lender, and the runner needs it beside reader and writer.",
+    'ledger reserve minibank',
+    'ledger reserve minibank --undo',
+  ],
+  'ledger list': [
+    'list all ledgers',
+    'List all ledgers with their number, currency and decimal places.',
+    'ledger list',
+  ],
+  account: [
+    'create accounts and show their balances',
+    'An account sums the debits and credits of its transfers, posted and pending, in one ledger.',
+    'account create 1 --ledger EUR --code 1000',
+    'account show 1',
+  ],
+  'account open': [
+    "open a customer's current account",
+    "Open the current account of an institution's customer, which cannot be overdrawn without a limit, and give it an IBAN or account number. The customer is a party number. Loans and deposits use this account. It is safe to repeat.",
+    'account open 7 DE89 3704 0044 0532 0130 00',
+  ],
+  'account overdraft': [
+    "set or show a current account's overdraft limit",
+    "Let a customer overdraw the current account up to a limit, or end the limit with 0. What is used bears the interest of a loan product, by the day, and that is posted monthly. It is safe to repeat. Without a limit, show the account's overdraft.",
+    'account overdraft 7 2,000.00',
+    'account overdraft 7 500 --product 3',
+    'account overdraft 7',
+  ],
+  'account close': [
+    "close a customer's current account",
+    "Post the last interest of an overdraft, end its limit, pay out the rest and close the current account of an institution's customer, all at once. It is refused, with the list, while loans, deposits, holds or blocks depend on the account, or it is overdrawn. It is safe to repeat.",
+    'account close 7',
+    'account close 7 --to DE02120300000000202051',
+  ],
+  'account create': [
+    'create an account',
+    'Create an account. The id is a 128-bit number, in decimal or in hex with 0x. Repeating the command with the same values changes nothing.',
+    'account create 1 --ledger EUR --code 1000',
+    'account create 2 --ledger EUR --code 2000 --debits-must-not-exceed-credits',
+  ],
+  'account show': [
+    'show accounts and their balances',
+    'Show the current balances, names, flags and user data of one or more accounts, each given by its id or a name.',
+    'account show 1 2',
+  ],
+  'account claim': [
+    'give an account an IBAN or account number',
+    'Give an account a name for good, which commands then take in place of its id. A name of digits alone is written there as name:12345678. Repeating the command changes nothing.',
+    'account claim 2 DE89370400440532013000',
+  ],
+  'account names': [
+    'list the names of accounts',
+    'List the names of an account, or of all accounts, oldest first, each with the transfer that claimed it.',
+    'account names 2',
+    'account names --ledger EUR',
+  ],
+  transfer: [
+    'book a transfer, or post or void a pending one',
+    "Debit one account and credit another. The amount is written as in its currency, such as 12.34. With --pending the amount is only reserved, until a later transfer posts or voids it. A transfer is booked at most once for each id. Each kind takes a note, and 'transfer show ID' prints a transfer with its note.",
+    'transfer 1 2 12.34 --ledger EUR',
+    'transfer 2 1 5.00 --ledger EUR --pending --timeout 600 --id 100',
+    'transfer --post 100 --amount 4.50',
+    "transfer 1 2 800 --ledger EUR --reference INV-17 --text 'Rent for March'",
+    'transfer show 100',
+  ],
+  block: [
+    "block an account's debits, its credits or an amount",
+    'A block refuses new transfers on one side of an account, or on both, or keeps debits away from an amount, until it is lifted or ends. An account can have several. Setting and lifting need the role compliance.',
+    "block add 2 --debits --reason 'Court order' --id 900",
+    'block list 2',
+  ],
+  'block add': [
+    'block an account',
+    'Block the debits of an account, its credits, or both. Money still arrives on an account that is blocked for debits, and earlier pending transfers can still be posted. With --amount, debits can use only what the account has beyond that amount, now or later.',
+    "block add 2 --amount 1,500.00 --reason 'Garnishment order'",
+    "block add 2 --debits --reason 'Court order' --reference 2026-K-17 --for 180d",
+    "block add 2 --debits --credits --reason 'Sanctions review' --id 900",
+  ],
+  'block lift': [
+    'lift a block',
+    'Lift one block by its id. The other blocks of the account stay.',
+    "block lift 900 --reason 'Review closed'",
+  ],
+  'block list': [
+    "list an account's blocks",
+    'List the blocks that stand on an account, oldest first, with their reasons and ends.',
+    'block list 2',
+  ],
+  note: [
+    'erase the notes of transfers',
+    'A note says what a transfer was for. It never changes, but it can be erased.',
+    'note erase 100',
+  ],
+  'note erase': [
+    'erase notes for good',
+    'Erase the notes of up to 256 transfers, except for their value days. The id of a loan order erases its note from all its transfers. The transfers and all audit proofs stay valid. This needs the role compliance, and under four eyes a second person for notes that the servers have. Exits with 1 if a transfer is not found, or if it is archived and --backup is missing.',
+    'note erase 100 101',
+    'note erase 100 --backup /backups/retail',
+  ],
+  statement: [
+    "print an account's statement",
+    "Print a statement for the account's holder, with the opening and closing balance, and the dates, reference, other party and text of each booking. It has the latest bookings, or all of --month, --day or --from. In an institution dates are business days, except that --json and --details read --from and --to in UTC.",
+    'statement 2',
+    'statement 2 --from 2026-01-01 --to 2026-01-31',
+    'statement 2 --month 2026-01 --camt053',
+  ],
+  balance: [
+    "show an account's balance at any time",
+    'Show the balances of an account, now or at any time since it was created.',
+    'balance 2 --at 2026-01-31',
+  ],
+  'trial-balance': [
+    'check that debits equal credits',
+    'Sum all accounts of all units at one consistent cut, by ledger and account code. Exits with 1 if the books do not balance.',
+    'trial-balance --ledger EUR',
+  ],
+  query: [
+    'search transfers or accounts',
+    'Search all units for the transfers or accounts that meet every given condition.',
+    'query transfers --ledger EUR --amount-min 1000',
+  ],
+  'query transfers': [
+    'search transfers',
+    'List the transfers that meet every given condition, in the order in which they were booked.',
+    'query transfers --pending-state pending',
+    'query transfers --user-data-64 4711',
+    'query transfers --reference INV-17',
+  ],
+  'query accounts': [
+    'search accounts',
+    'List the accounts that meet every given condition, in the order in which they were created.',
+    'query accounts --ledger EUR --code 2000',
+  ],
+  watch: [
+    'print events as they are booked',
+    'Print new accounts, transfers and expiries until Ctrl-C. The events of one unit are in order; there is no order between units.',
+    'watch',
+    'watch --from 0 --count 10 --json',
+  ],
+  bank: [
+    'open an institution, or run the bank demo',
+    'An institution has its own ledger, products for loans and deposits, and business days.',
+    'bank open institution.json',
+  ],
+  'bank open': [
+    'create or update an institution',
+    'Create an institution with its accounts and products from a JSON file. Run it again with a changed file to add terms, a currency or codes of the chart, or to correct the institution. A field that new terms leave out keeps its value, and each change is printed. docs/develop/bank.md describes the file.',
+    'bank open institution.json',
+  ],
+  'bank close-year': [
+    'close a year into retained earnings',
+    'Take the income and expenses of a calendar year to retained earnings. Its last day must be closed and have its interest. The reports of profit and loss stay as they are.',
+    'bank close-year 2026 --into 3100',
+  ],
+  'bank demo': [
+    'run a year of lending on a temporary cluster',
+    'Start three zones, run a year of credit lines, instalment loans and deposits on them, with arrears and write-offs, and check all interest, collections and schedules with an independent Python program.',
+    'bank demo --borrowers 100 --days 30',
+  ],
+  loan: [
+    'plan, open, draw, repay and inspect loans',
+    'Manage the credit lines and instalment loans of an institution. A loan is named by the party number of its borrower, or by a name of the current account, and by --loan if the borrower has several.',
+    'loan open 7 --product 1 --limit 5000',
+    'loan draw 7 1000',
+  ],
+  'loan plan': [
+    'work out a schedule of instalments',
+    'Print the instalments of a loan with its total cost and its effective yearly rate. It needs no cluster.',
+    'loan plan --principal 10,000.00 --rate 12% --start 2026-01-31 --count 6 --every 1m --day-count MONTH/12',
+  ],
+  'loan open': [
+    'open a loan',
+    'Open a credit line, or with a schedule an instalment loan, which one draw then pays out. The borrower is a party number; without one, a new number is chosen and printed.',
+    'loan open 7 --product 1 --limit 5000 --margin 1.5%',
+    'loan open 7 --product 1 --principal 10,000.00 --count 6 --every 1m --rate 12%',
+  ],
+  'loan draw': [
+    'draw on a loan',
+    "Pay an amount out of the credit line into the borrower's current account. An instalment loan is paid out by one draw. A borrower in arrears cannot draw.",
+    'loan draw 7 1000',
+  ],
+  'loan repay': [
+    'repay a loan',
+    "Charge the interest of all closed days, then pay the borrower's debts from the current account. On a loan that is written off, the payment is a recovery.",
+    'loan repay 7 250 --pay-in',
+    'loan repay 7 250 --id 1001 --reference INV-2026-17',
+  ],
+  'loan fee': ['charge a fee', 'Add a fee to what the borrower owes.', 'loan fee 7 15'],
+  'loan list': [
+    "list a borrower's loans",
+    'List the loans of a borrower, with what is owed and what is past due.',
+    'loan list 7',
+  ],
+  'loan show': [
+    'show a loan',
+    'Show the terms of a loan, its accounts, and what the borrower owes. An instalment loan also has its schedule with what is paid, its payments, its days past due and its pay-off figure.',
+    'loan show 7',
+    'loan show 7 --loan 1 --day 2026-06-30',
+  ],
+  'loan correct': [
+    'book a backdated draw or repayment',
+    'Book a draw or a repayment that counts for interest from an earlier business day.',
+    'loan correct 7 --repay 250 --day 2026-01-15',
+  ],
+  'loan reverse': [
+    'reverse a repayment that bounced',
+    'Correct a loan as if the repayment or collection with this id had never come, and send its money back to where it came from.',
+    'loan reverse 7 1001 --reference RETURN-17',
+  ],
+  'loan limit': [
+    "change a loan's limit",
+    'Set how much principal the borrower may owe. A limit below what is drawn leaves no credit, and takes nothing back.',
+    'loan limit 7 8000',
+  ],
+  'loan write-off': [
+    'write a loan off',
+    'Take the principal, interest and fees of a loan to the losses. Interest stops, and the borrower still owes the sum.',
+    'loan write-off 7 --loan 1',
+  ],
+  'loan change': [
+    'give an instalment loan new terms',
+    'Change the rate, the number of instalments or the due day, grant a payment holiday, or defer the arrears. What you leave out stays. If the day is past, the loan is worked out again, and the difference is booked today.',
+    "loan change 7 --holiday 3 --reason 'Parental leave' --preview",
+    'loan change 7 --arrears capitalise --count 36 --rate 6%',
+  ],
+  'loan waive': [
+    'waive fees or interest',
+    'Waive fees, with late fees and penalty interest, or interest, in part or whole. It lowers the income.',
+    "loan waive 7 --fees all --reason 'First time late'",
+  ],
+  'loan refund': [
+    'give back a fee that was paid',
+    "Give fees that were paid, late charges too, back to the current account. The amount may be 'all'. It lowers the income.",
+    "loan refund 7 15.00 --reason 'Our mistake'",
+  ],
+  'loan cancel': [
+    'cancel a loan that was never paid out',
+    'Cancel a loan that was never paid out, so that it cannot be drawn. A credit line gets the limit 0.',
+    'loan cancel 7 --loan 2',
+  ],
+  'loan undo': [
+    'undo a write-off, new terms, a waiver or a refund',
+    'Take back an order that was a mistake. Without the id of an order, this is the write-off. An instalment loan then stands as if the order had never been given.',
+    "loan undo 7 --loan 1 --reason 'Wrong borrower'",
+  ],
+  'loan import': [
+    'bring running loans from another system',
+    'Read instalment loans from a CSV file with the columns borrower, principal, next_due, rate, and count or instalment. docs/reference/imports.md lists the others. The whole file is checked before anything is booked, and it is safe to repeat.',
+    'loan import loans.csv --against 2990 --product 1 --dry-run',
+  ],
+  'loan cost': [
+    'estimate what a loan costs to run',
+    'Estimate, at your prices, the CPU and disk that one loan has used, and its share of the whole cluster.',
+    'loan cost 7 --core-hour 0.04 --gb-month 0.08 --years 10',
+  ],
+  deposit: [
+    'plan, open, close and inspect savings and term deposits',
+    'Manage the deposits of an institution. A deposit is named by the party number of its customer, or by a name of the current account, and by --deposit if the customer has several.',
+    'deposit open 7 --product 10 --amount 500',
+    'deposit show 7',
+  ],
+  'deposit plan': [
+    'work out the interest of a term deposit',
+    'Print the interest of a term deposit and its yearly yield, by the formula of Regulation DD. It needs no cluster.',
+    'deposit plan --amount 1,000.00 --rate 5% --start 2025-01-01 --until 2026-01-01',
+    'deposit plan --amount 1,000.00 --rate 5% --start 2025-01-01 --until 2026-01-01 --compound daily --tax 25% --surcharge 5.5%',
+  ],
+  'deposit open': [
+    'open savings or a term deposit',
+    'Open savings, which ordinary transfers pay into and out of, or with --until a term deposit, which takes and pays nothing until that day. With --renew it then begins again for the same term, at the rate that the product has then. The customer needs a current account. It is safe to repeat.',
+    'deposit open 7 --product 10 --amount 500',
+    'deposit open 7 --deposit 2 --product 11 --amount 10,000.00 --until 2027-01-01',
+    'deposit open 7 --deposit 3 --product 11 --amount 10,000.00 --until 2027-01-01 --renew principal',
+  ],
+  'deposit import': [
+    'bring running deposits from another system',
+    'Read savings and term deposits from a CSV file with the columns customer, amount and start, and for a term until and rate. docs/reference/imports.md lists the others. The whole file is checked before anything is booked, and it is safe to repeat.',
+    'deposit import deposits.csv --against 2990 --product 10 --dry-run',
+  ],
+  'deposit list': [
+    "list a customer's deposits",
+    'List the deposits of a customer, with their rates and balances.',
+    'deposit list 7',
+  ],
+  'deposit show': [
+    'show a deposit',
+    'Show the terms of a deposit, its balance, the interest that is not posted yet, its renewal, what closing it today would pay, and all postings with their tax.',
+    'deposit show 7 --deposit 2',
+  ],
+  'deposit close': [
+    'close a deposit',
+    'Post the interest of all closed days, take the penalty that is given or else that of the product, pay the rest into the current account, and close the deposit. It is safe to repeat.',
+    'deposit close 7 --deposit 2 --preview',
+    'deposit close 7 --deposit 2 --penalty 25.00',
+  ],
+  day: [
+    'close business days and book interest',
+    'Close the business days of an institution, book their interest and charges, and check the result.',
+    'day close',
+    'day status',
+  ],
+  'day close': [
+    'close business days and book their interest',
+    "Close a business day, then book its interest and charges. Without a date, close every day that has ended in the institution's time zone.",
+    'day close --all',
+    'day close 2026-01-31',
+  ],
+  'day run': [
+    'book outstanding interest and charges',
+    'Book the interest and charges of all closed days that do not have them yet, post the interest of deposits, and collect the instalments that are due. It is safe to run again after an interruption.',
+    'day run --all',
+  ],
+  'day status': [
+    'show the open day and outstanding work',
+    'Show the open business day, the last closed one, and how many days still need their interest or are overdue.',
+    'day status --all',
+  ],
+  'day check': [
+    'check the balances of a closed day',
+    'Compare the balances recorded for a closed day with the individual accounts, and fail if the day lacks its interest. Without a date, check the last closed day.',
+    'day check 2026-01-31',
+  ],
+  report: [
+    'show the financial reports, the journal or the loan book',
+    "Report on an institution's closed business days, by the classes of its chart of accounts, or on its loans.",
+    'report balance-sheet',
+  ],
+  'report balance-sheet': [
+    'show the balance sheet of a closed day',
+    "Show assets, liabilities and equity at the end of a closed day, with that day's interest. Without a date, show the last closed day.",
+    'report balance-sheet 2026-01-31',
+  ],
+  'report journal': [
+    "show each day's balances by code",
+    'Show the opening balance, change and closing balance of each account code on each closed day, for the general ledger. Debits are positive. The changes of income and expenses add up to the profit and loss account.',
+    'report journal --month 2026-01 --csv',
+  ],
+  'report loan-book': [
+    'show the loans by days past due',
+    'Count the loans, their principal and what is due by days past due, as they stand now, and those that are written off.',
+    'report loan-book',
+  ],
+  'report profit-and-loss': [
+    'show income and expenses of closed days',
+    'Show income, expenses and the result up to a closed day, by default the last one, from the start of its year or from --from. For one day alone, give it as --from too.',
+    'report profit-and-loss',
+    'report profit-and-loss --from 2026-01-01 --to 2026-01-31',
+  ],
+};

@@ -1,0 +1,224 @@
+import { copy, greater } from '../u128.ts';
+import { IdFilter } from './filter.ts';
+import { IdGaps, isFarAbove } from './gaps.ts';
+
+export interface IdFilterOptions {
+  /**
+   * Memory limit of the Bloom filter of evicted ids. Beyond it, more ids are looked up in the
+   * books.
+   */
+  readonly bytesMax: number;
+  /**
+   * Size of the windows in which checked ids are counted. A Bloom filter is built as soon as more
+   * than 1 in 16 of a window's ids need a lookup in the books.
+   */
+  readonly windowIds: number;
+}
+
+/**
+ * A Bloom filter is worth filling from the books if more than 1 in WORTH checked ids need a lookup.
+ */
+const WORTH = 16;
+/**
+ * Number of recent ids from which the Bloom filter's id range is chosen, ignoring OUTLIERS at each
+ * end.
+ */
+const SAMPLES = 128;
+const OUTLIERS = 3;
+/**
+ * The Bloom filter's id range extends above the samples by this multiple of their spread, because
+ * ids may ascend.
+ */
+const HEADROOM = 64n;
+/**
+ * While the Bloom filter is being filled, the number of reads that fill it for each read that
+ * probes for an unused id range.
+ */
+const FILLS_A_PROBE = 7;
+const ID_MAX = 2n ** 128n - 1n;
+
+/** A Bloom filter of the evicted ids in the range (`from`, `to`]. */
+interface RangeFilter {
+  readonly filter: IdFilter;
+  readonly from: Uint32Array;
+  readonly to: Uint32Array;
+  /** The id after which filling from the books continues, or null if the filter is complete. */
+  filledTo: Uint32Array | null;
+}
+
+/**
+ * Answers whether a transfer id may have been evicted from memory, and so needs a lookup in the
+ * books. It has not if it is above the greatest evicted id, or in a known gap between evicted ids,
+ * which covers ascending ids. Frequent lookups trigger a probe of the books for a gap, and a Bloom
+ * filter that is filled incrementally. It affects only lookups, never results, so replicas may
+ * differ.
+ */
+export class EvictedIds {
+  readonly #hashSeed: number;
+  readonly #options: IdFilterOptions;
+  readonly #max = new Uint32Array(4);
+  readonly #gaps = new IdGaps();
+  #some = false;
+  #range: RangeFilter | null = null;
+  /**
+   * The Bloom filter that replaces `#range` at the next `fill`. The switch is deferred, because no
+   * answer may change while an entry is being applied.
+   */
+  #planned: RangeFilter | null = null;
+  /** Ring buffer of the most recent ids that neither `#max` nor a gap ruled out. */
+  readonly #samples = new Uint32Array(SAMPLES * 4);
+  #sampled = 0;
+  /**
+   * Ids that needed a lookup since the last probe. With enough of them, the books are probed for
+   * the gap after the newest sample.
+   */
+  #missesSinceProbe = 0;
+  #fills = 0;
+  #checks = 0;
+  #misses = 0;
+
+  constructor(hashSeed: number, options: IdFilterOptions) {
+    this.#hashSeed = hashSeed;
+    this.#options = options;
+  }
+
+  get some(): boolean {
+    return this.#some;
+  }
+
+  get bytes(): number {
+    return this.#range?.filter.bytes ?? 0;
+  }
+
+  /** Records at start-up that the books have rows that are not in memory, with ids up to `max`. */
+  load(max: Uint32Array): void {
+    copy(max, 0, this.#max, 0);
+    this.#some = true;
+  }
+
+  /** Records that rows have been evicted, even if they had no ids of their own. */
+  addRows(): void {
+    this.#some = true;
+  }
+
+  add(id: Uint32Array, at: number): void {
+    if (greater(id, at, this.#max, 0)) {
+      if (isFarAbove(id, at, this.#max, 0)) this.#gaps.open(this.#max, 0, id, at);
+      copy(id, at, this.#max, 0);
+    } else this.#gaps.cut(id, at);
+    this.#some = true;
+    if (this.#range !== null && isIn(this.#range, id, at)) this.#range.filter.add(id, at);
+  }
+
+  mayContain(id: Uint32Array, at: number): boolean {
+    if (!this.#some || greater(id, at, this.#max, 0) || this.#gaps.has(id, at)) return false;
+    copy(id, at, this.#samples, (this.#sampled++ % SAMPLES) * 4);
+    const range = this.#range;
+    if (range === null || range.filledTo !== null || !isIn(range, id, at)) return true;
+    return range.filter.mayContain(id, at);
+  }
+
+  /**
+   * Counts the id that was last passed to `mayContain`, and whether it needs a lookup in the books.
+   * Plans a Bloom filter if many do.
+   */
+  countCheck(needsLookUp: boolean): void {
+    const { windowIds } = this.#options;
+    if (needsLookUp) {
+      const many = Math.floor(windowIds / WORTH) + 1;
+      const mayBeSpent = ++this.#missesSinceProbe === many && this.#range?.filter.isOverfull;
+      if (++this.#misses === many || mayBeSpent) this.#chooseRange();
+    }
+    if (++this.#checks < windowIds) return;
+    this.#checks = 0;
+    this.#misses = 0;
+  }
+
+  /**
+   * Whether the caller should read the ids after `filledTo` from the books, and pass them to
+   * `fill`.
+   */
+  get isFilling(): boolean {
+    return this.#isProbeNext || this.#filterFilledTo !== null;
+  }
+
+  /**
+   * The id after which the next ids must be read from the books for `fill`, or null if none are
+   * needed.
+   */
+  get filledTo(): Uint32Array | null {
+    if (!this.#isProbeNext) return this.#filterFilledTo;
+    const at = ((this.#sampled - 1) % SAMPLES) * 4;
+    return this.#samples.slice(at, at + 4);
+  }
+
+  /**
+   * Takes the books' next ids after `filledTo`, ascending, 4 words each. An empty array means that
+   * there are no more. No other call may come between reading `filledTo` and this one.
+   */
+  fill(ids: Uint32Array): void {
+    if (this.#isProbeNext) {
+      // All evicted ids are in the books, so there is none before the first id returned.
+      if (ids.length > 0) this.#gaps.open(this.filledTo!, 0, ids, 0);
+      this.#missesSinceProbe = 0;
+      this.#fills = 0;
+      return;
+    }
+    const range = this.#planned ?? this.#range!;
+    this.#range = range;
+    this.#planned = null;
+    let at = 0;
+    for (; at < ids.length && isIn(range, ids, at); at += 4) range.filter.add(ids, at);
+    // Ids below this position that are written back meanwhile are still in memory, and are added on
+    // eviction.
+    range.filledTo = at === 0 || at < ids.length ? null : ids.slice(-4);
+    this.#fills += 1;
+  }
+
+  get #filterFilledTo(): Uint32Array | null {
+    return (this.#planned ?? this.#range)?.filledTo ?? null;
+  }
+
+  get #isProbeNext(): boolean {
+    if (this.#sampled === 0 || this.#missesSinceProbe * WORTH <= this.#options.windowIds)
+      return false;
+    return this.#filterFilledTo === null || this.#fills >= FILLS_A_PROBE;
+  }
+
+  /**
+   * Plans a Bloom filter for the range of the recently sampled ids, unless the current filter
+   * serves as well.
+   */
+  #chooseRange(): void {
+    const count = Math.max(1, Math.min(SAMPLES, this.#sampled));
+    const ids = Array.from({ length: count }, (_, i) => numberOf(this.#samples, i * 4));
+    ids.sort((a, b) => (a < b ? -1 : 1));
+    const outliers = count === SAMPLES ? OUTLIERS : 0;
+    const [least, greatest] = [ids[outliers]!, ids[count - 1 - outliers]!];
+    const spread = greatest - least + 1n;
+    const from = least > spread ? least - spread : 0n;
+    const to = greatest + HEADROOM * spread < ID_MAX ? greatest + HEADROOM * spread : ID_MAX;
+    const range = this.#planned ?? this.#range;
+    if (range !== null) {
+      const [had, hadTo] = [numberOf(range.from, 0), numberOf(range.to, 0)];
+      const isMuchWider = hadTo - had > HEADROOM * (to - from);
+      const isSpent = range.filter.isOverfull && isMuchWider;
+      if (had <= least && greatest <= hadTo && !isSpent) return;
+    }
+    const filter = new IdFilter(this.#hashSeed, this.#options.bytesMax);
+    this.#planned = { filter, from: wordsOf(from), to: wordsOf(to), filledTo: wordsOf(from) };
+    this.#fills = FILLS_A_PROBE;
+  }
+}
+
+function isIn({ from, to }: RangeFilter, id: Uint32Array, at: number): boolean {
+  return greater(id, at, from, 0) && !greater(id, at, to, 0);
+}
+
+function numberOf(id: Uint32Array, at: number): bigint {
+  return id.subarray(at, at + 4).reduceRight((high, word) => (high << 32n) | BigInt(word), 0n);
+}
+
+function wordsOf(id: bigint): Uint32Array {
+  return Uint32Array.from([0n, 32n, 64n, 96n], (shift) => Number(BigInt.asUintN(32, id >> shift)));
+}

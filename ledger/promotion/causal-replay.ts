@@ -1,0 +1,182 @@
+/**
+ * Decides which entries may be kept in a disaster promotion, where the surviving server has only a
+ * prefix of each unit's log (server/core/promotion/). An entry that was derived from another unit's
+ * state depends on that state, and may be kept only if the other unit's kept entries lead to it. 3
+ * kinds of sub-batch have such causal dependencies:
+ * - A Decide depends on the open crossings that it asks about, and on the completion of those that
+ *   it lets the far unit forget.
+ * - A Complete depends on the far unit's decision.
+ * - A part of a spread account depends on the account in its own unit.
+ *
+ * A log may end with entries of a deposed leader, which the lost servers have since replaced. There
+ * a sequence number can denote another transfer, a transfer can have another outcome, and a seal
+ * can come earlier. So comparing counters is not enough: records, statuses and amounts must match,
+ * and the other unit must have had them before it sealed a later epoch than its message names.
+ *
+ * broken-channels.ts checks the result without looking at entries, and formal/cut.pml models these rules.
+ */
+import { crossingKindOf, isNewTransfer, openFlagsOf } from '../crossing-kind.ts';
+import { kindOfItem, readEntry, type SubBatch } from '../entry.ts';
+import type { OpenSlot } from '../handle.ts';
+import {
+  AccountWord,
+  COMPLETE_EPOCH_WORD,
+  COMPLETE_ITEM_WORDS,
+  DECIDE_EPOCH_WORD,
+  DECIDE_HEADER_WORDS,
+  DECIDE_ITEM_WORDS,
+  DecideItemWord,
+  OPEN_ROW_WORDS,
+  OpenRowWord,
+  RECORD_WORDS,
+  SubBatchFlag,
+  SubBatchKind,
+} from '../layout.ts';
+import type { Machine } from '../machine/machine.ts';
+import { balancesBoth } from '../row-kind.ts';
+import { slotOf } from '../slot.ts';
+import { Channels, type ChannelsView, DecidedWord, finishedThrough } from '../state/channels.ts';
+import { CREATED } from '../status.ts';
+import { equal, isZero } from '../u128.ts';
+import { readSafeU64 } from '../words.ts';
+
+/**
+ * Checks causal dependencies between units while their logs are replayed side by side for a
+ * disaster promotion.
+ */
+export class CausalReplay {
+  readonly #machines: readonly Machine[];
+  /**
+   * For each unit, its cross-unit transfer state (channels) at each epoch seal made during the
+   * replay, oldest first.
+   */
+  readonly #sealed: { readonly epoch: number; readonly channels: Channels }[][];
+
+  /** `machines` has the state machines of all units, from unit 1 on. */
+  constructor(machines: readonly Machine[]) {
+    this.#machines = machines;
+    this.#sealed = machines.map(() => []);
+  }
+
+  /**
+   * Whether the other units have already applied everything on which this entry of `unit` depends.
+   */
+  mayApply(unit: number, words: Uint32Array): boolean {
+    return readEntry(words).subBatches.every((subBatch) => {
+      if (subBatch.kind === SubBatchKind.decide) return this.#isOpened(unit, subBatch, words);
+      if (subBatch.kind === SubBatchKind.complete) return this.#isDecided(unit, subBatch, words);
+      return (subBatch.flags & SubBatchFlag.parts) === 0 || this.#isCreated(unit, subBatch, words);
+    });
+  }
+
+  /**
+   * Records the unit's new epoch seals. Call it after each entry, because a state machine keeps
+   * only its newest seals.
+   */
+  applied(unit: number): void {
+    const sealed = this.#sealed[unit - 1]!;
+    for (const [epoch, rows] of this.#machines[unit - 1]!.sealedCrossings) {
+      if (epoch <= (sealed.at(-1)?.epoch ?? 0)) continue;
+      const channels = new Channels();
+      channels.load(rows.channels, rows.opened, rows.decisions);
+      for (let at = 0; at < rows.opened.length; at += OPEN_ROW_WORDS) {
+        channels.loadOpen(rows.opened, at);
+      }
+      sealed.push({ epoch, channels });
+    }
+  }
+
+  /**
+   * Returns the latest cross-unit transfer state (channels) from which `unit` could have sent a
+   * message of `epoch`.
+   */
+  #channelsIn(unit: number, epoch: number): ChannelsView {
+    const next = this.#sealed[unit - 1]!.find((seal) => seal.epoch > epoch);
+    return next?.channels ?? this.#machines[unit - 1]!.channels;
+  }
+
+  #isOpened(unit: number, decide: SubBatch, words: Uint32Array): boolean {
+    const { bodyAt, count } = decide;
+    const channels = this.#channelsIn(decide.unit, words[bodyAt + DECIDE_EPOCH_WORD]!);
+    const home = channels.find(unit);
+    if (home === undefined) return false;
+    if (readSafeU64(words, bodyAt) > finishedThrough(home)) return false;
+    for (let i = 0; i < count; i += 1) {
+      const sequence = readSafeU64(words, itemAt(decide, i) + DecideItemWord.sequence);
+      if (sequence > home.lastSequence) return false;
+      // A completed crossing was committed, so no deposed leader can have a different one with this
+      // sequence.
+      const place = channels.findOpen(home, sequence);
+      if (place >= 0 && !isSameCrossing(rowOf(channels, place), decide, words, i)) return false;
+    }
+    return true;
+  }
+
+  #isDecided(unit: number, complete: SubBatch, words: Uint32Array): boolean {
+    const { bodyAt, count, flags } = complete;
+    const own = this.#machines[unit - 1]!.channels;
+    const home = own.find(complete.unit)!;
+    for (let i = 0, at = bodyAt; i < count; i += 1, at += COMPLETE_ITEM_WORDS) {
+      const sequence = readSafeU64(words, at);
+      const status = words[at + 2]!;
+      const place = own.findOpen(home, sequence);
+      if (place < 0) continue;
+      const far = this.#channelsIn(complete.unit, words[at + COMPLETE_EPOCH_WORD]!).find(unit);
+      if (far === undefined) return false;
+      // The far unit's books may be so far ahead that they already reflect this entry.
+      if (sequence <= far.forgottenThrough) continue;
+      const decided = far.decided.find(sequence);
+      if (decided < 0 || far.decided.words[decided + DecidedWord.status] !== status) return false;
+      if (status !== CREATED || (flags & SubBatchFlag.amounts) === 0) continue;
+      const row = rowOf(own, place);
+      if (!isNewTransfer(crossingKindOf(row)) || !balancesBoth(row, OpenRowWord.record)) continue;
+      const [booked, reported] = [
+        far.amounts.get(sequence),
+        bodyAt + count * COMPLETE_ITEM_WORDS + i * 4,
+      ];
+      if (booked === undefined ? !isZero(words, reported) : !equal(booked, 0, words, reported))
+        return false;
+    }
+    return true;
+  }
+
+  #isCreated(unit: number, { bodyAt, count }: SubBatch, words: Uint32Array): boolean {
+    for (let i = 0, at = bodyAt; i < count; i += 1, at += RECORD_WORDS) {
+      const ownUnit = this.#machines[unit - 1]!.ownerOf(slotOf(words, at));
+      if (ownUnit === unit) continue;
+      const own = this.#machines[ownUnit - 1]!;
+      const handle = own.findAccount(words, at);
+      if (handle < 0 || own.ledgerOf(handle) !== words[at + AccountWord.ledger]) return false;
+      if (own.codeOf(handle) !== (words[at + AccountWord.codeAndFlags]! & 0xffff)) return false;
+    }
+    return true;
+  }
+}
+
+function rowOf({ pool }: ChannelsView, place: OpenSlot): Uint32Array {
+  return pool.pageOf(place).subarray(pool.offsetOf(place));
+}
+
+function itemAt({ bodyAt }: SubBatch, item: number): number {
+  return bodyAt + DECIDE_HEADER_WORDS + item * DECIDE_ITEM_WORDS;
+}
+
+/**
+ * Whether item `item` of a Decide sub-batch refers to exactly the open cross-unit transfer in
+ * `row`.
+ */
+function isSameCrossing(
+  row: Uint32Array,
+  decide: SubBatch,
+  words: Uint32Array,
+  item: number,
+): boolean {
+  const at = itemAt(decide, item);
+  if (crossingKindOf(row) !== kindOfItem(words, at)) return false;
+  const flags = (words[at + DecideItemWord.kind]! >>> 8) & 0xff;
+  if ((decide.flags & SubBatchFlag.hints) !== 0 && flags !== openFlagsOf(row)) return false;
+  for (let word = 0; word < RECORD_WORDS; word += 1) {
+    if (row[OpenRowWord.record + word] !== words[at + DecideItemWord.record + word]) return false;
+  }
+  return true;
+}

@@ -1,0 +1,126 @@
+/**
+ * Provisional refusals, which make a transfer's status independent of where its accounts live.
+ *
+ * An unsharded ledger checks a transfer's rules in a fixed order, and a chain member by member. The
+ * first failure is the result. A unit that finds a failure can't know whether a unit that has not
+ * been asked yet would find an earlier one: 1,000 from an account that has 100 to one that does not
+ * exist is `credit_account_not_found`, not `exceeds_credits`.
+ *
+ * So the unit changes nothing and returns a provisional refusal. The gateway then sends a
+ * confirming attempt along a route that ends in that unit. The other units check everything that
+ * precedes the failure, and earmark (reserve) it so that it stays true. The last unit finds the
+ * failure again, and now it is final. A confirming attempt never books: if the failure has gone, it
+ * is aborted too.
+ *
+ * A post or void that names no accounts may refer to a pending transfer in any unit, so no unit can
+ * refuse it alone. Its confirming attempt, a search, visits all units. Each locks both ids until
+ * the last unit has answered, and then records the id of the post or void as failed.
+ */
+import { TransferWord } from './layout.ts';
+import { resolves } from './row-kind.ts';
+import { TransferStatus } from './status.ts';
+import { isHighHalfMax, isZero } from './u128.ts';
+
+const S = TransferStatus;
+/**
+ * Bit position of the refusing unit in a packed provisional refusal: bits 0 to 7 are the status, 8
+ * to 18 the unit, and the rest the index of the chain member.
+ */
+const UNIT_SHIFT = 8;
+const MEMBER_SHIFT = 19;
+/** Replaces the member index when a provisional refusal is returned as that member's status. */
+const AS_STATUS = 0x800;
+
+/**
+ * Each refusal's precedence: the lower the rank, the earlier its rule is checked. TransferStatus
+ * lists the statuses in that order. Odd ranks are left free for `rankOf`.
+ */
+const RANKS = new Map<number, number>(Object.values(S).map((status, i) => [status, 2 * i]));
+const rank = (status: number): number => RANKS.get(status)!;
+
+/**
+ * The precedence (rank) of the last rule in each group of transfer rules. Lower ranks are checked
+ * first.
+ */
+export const RuleRank = {
+  head: rank(S.id_must_not_be_int_max),
+  id: rank(S.id_already_failed),
+  /** The last rule that needs only the transfer's record and id, and no account. */
+  fields: rank(S.code_must_not_be_zero),
+  accounts: rank(S.credit_account_not_found),
+  /** The last rule that does not depend on the amount that a balancing transfer books. */
+  closed: rank(S.credit_account_blocked),
+} as const;
+RANKS.set(S.crossing_chain_unsupported, RuleRank.head);
+RANKS.set(S.spread_account_must_not_balance_or_close, RuleRank.fields);
+
+/** Returns the event status for a refusal that `unit` found, but that other units must confirm. */
+export function provisionalStatus(unit: number, status: number): number {
+  return (AS_STATUS << MEMBER_SHIFT) | (unit << UNIT_SHIFT) | status;
+}
+
+/** Whether an event's status is a refusal that other units must still confirm. */
+export function isProvisional(status: number): boolean {
+  return status >>> MEMBER_SHIFT === AS_STATUS;
+}
+
+/**
+ * Packs a provisional refusal for a confirming attempt, from the provisional `status` that a chain
+ * member got and that member's index.
+ */
+export function provisionalOf(status: number, member: number): number {
+  return ((member << MEMBER_SHIFT) | (status & ((1 << MEMBER_SHIFT) - 1))) >>> 0;
+}
+
+export function refusedMember(provisional: number): number {
+  return provisional >>> MEMBER_SHIFT;
+}
+
+export function refusingUnit(provisional: number): number {
+  return (provisional & ((1 << MEMBER_SHIFT) - 1)) >>> UNIT_SHIFT;
+}
+
+export function refusedStatus(provisional: number): number {
+  return provisional & ((1 << UNIT_SHIFT) - 1);
+}
+
+/**
+ * Returns the precedence of the refusal `status` for the transfer record at `at`: lower ranks are
+ * checked first. `isHome`: the unit of the debit side found the refusal.
+ */
+export function rankOf(status: number, record: Uint32Array, at: number, isHome: boolean): number {
+  const own = RANKS.get(status) ?? RuleRank.head;
+  const closed = rank(S.debit_account_already_closed);
+  if (!resolves(record, at) || own <= RuleRank.fields || own >= closed) return own;
+  if (lacksAccounts(record, at)) return RuleRank.fields;
+  // Both units store a cross-unit pending transfer, but the debit unit's refusals take precedence.
+  return isHome ? own : closed - 1;
+}
+
+/**
+ * Whether a post or void has no usable account ids, which means that the gateway found no pending
+ * transfer to copy them from.
+ */
+export function lacksAccounts(record: Uint32Array, at: number): boolean {
+  const debit = at + TransferWord.debitAccountId;
+  const isReserved = isZero(record, debit) || isHighHalfMax(record, debit);
+  return isReserved || isZero(record, at + TransferWord.creditAccountId);
+}
+
+/**
+ * Whether the record is a post or void that leaves an account id 0, to inherit it from its pending
+ * transfer.
+ */
+export function omitsAccount(record: Uint32Array, at: number): boolean {
+  const { debitAccountId, creditAccountId } = TransferWord;
+  if (!resolves(record, at)) return false;
+  return isZero(record, at + debitAccountId) || isZero(record, at + creditAccountId);
+}
+
+/**
+ * Whether every unit must confirm this refusal: the pending transfer was not found, and the post or
+ * void omits an account that would locate it.
+ */
+export function isSearch(status: number, record: Uint32Array, at: number): boolean {
+  return status === S.pending_transfer_not_found && omitsAccount(record, at);
+}

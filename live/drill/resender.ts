@@ -1,0 +1,68 @@
+import { PromotionCutover, type PromotionNotice } from '../../sim/load/promotion-cutover.ts';
+import type { LoadReadResult } from '../../sim/load/read-results.ts';
+import type { NewRequest, RequestTable } from '../../sim/load/requests.ts';
+
+/**
+ * Does what applications must do after a disaster promotion: once a client has switched to the new
+ * cluster, it resends the requests that may have been lost.
+ */
+export class Resender {
+  sentAgain = 0;
+  readonly #succession: PromotionCutover;
+  readonly #send: (request: NewRequest) => void;
+  /**
+   * For each client that has not yet switched to the promoted cluster, the indexes of the requests
+   * that the predecessor cluster answered.
+   */
+  readonly #waiting: Map<number, number[]>;
+
+  /**
+   * Must be called before the promoted server starts, while all responses so far are from the
+   * predecessor cluster.
+   */
+  constructor(
+    requests: RequestTable,
+    promised: PromotionNotice,
+    clients: number,
+    send: (request: NewRequest) => void,
+  ) {
+    const succession = new PromotionCutover(requests, promised);
+    requests.succession = succession;
+    this.#succession = succession;
+    this.#send = send;
+    this.#waiting = new Map(Array.from({ length: clients }, (_, i) => [i, succession.leave(i)]));
+  }
+
+  get haveAllSwitched(): boolean {
+    return this.#waiting.size === 0;
+  }
+
+  onPredecessorAnswer(client: number, row: number): void {
+    this.#succession.formerRows.add(row);
+    const waiting = this.#waiting.get(client);
+    if (waiting === undefined) this.#repeat(row);
+    else waiting.push(row);
+  }
+
+  onSwitched(client: number): void {
+    const rows = this.#waiting.get(client) ?? [];
+    this.#waiting.delete(client);
+    for (const row of rows) this.#repeat(row);
+  }
+
+  /**
+   * Whether a read may be used in the safety checks. It may not if the predecessor cluster answered
+   * it at or after `resendFrom` and the promotion was lossy, because it may show lost transfers.
+   */
+  isCheckable({ row }: LoadReadResult, answeredNs: bigint): boolean {
+    const { promised, formerRows } = this.#succession;
+    return promised.isLossless || !formerRows.has(row) || answeredNs < promised.resendFrom;
+  }
+
+  #repeat(row: number): void {
+    const request = this.#succession.toSendAgain(row);
+    if (request === null) return;
+    this.sentAgain += 1;
+    this.#send(request);
+  }
+}

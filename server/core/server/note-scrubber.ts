@@ -1,0 +1,147 @@
+import type { Books } from '../books/books.ts';
+import { ERASURE_ROUND_MS, ERASURE_STEP_MS, ERASURE_WAIT_MS } from '../limits.ts';
+import type { Log } from '../log/log.ts';
+import type { LedgerUnit } from '../unit/unit.ts';
+import type { Environment } from './environment.ts';
+
+export type ErasingUnit = Pick<LedgerUnit, 'unit' | 'books' | 'hasDirtyErasure' | 'compactThrough'>;
+
+/**
+ * Timing of the removal of erased transfer notes: the minimum interval between rounds, the delay
+ * before a round, and the polling interval.
+ */
+export interface ErasureTimes {
+  readonly roundMs: number;
+  readonly waitMs: number;
+  readonly stepMs: number;
+}
+
+const TIMES = { roundMs: ERASURE_ROUND_MS, waitMs: ERASURE_WAIT_MS, stepMs: ERASURE_STEP_MS };
+
+type Indexes = Pick<Books, 'erasedIndex' | 'archivedIndex'>;
+
+/**
+ * The removal in progress of one unit's notes that were erased or archived up to these log indexes.
+ */
+interface Task extends Indexes {
+  /** The greater of `erasedIndex` and `archivedIndex`. */
+  readonly index: number;
+  books: 'waiting' | 'scrubbing' | 'scrubbed';
+}
+
+/**
+ * Physically removes erased and archived transfer notes from this server's files.
+ *
+ * A write-back has already overwritten or deleted them in the books, but they remain in the books'
+ * old pages, in partly received snapshots, and in the log entries that created them. So the books
+ * are scrubbed, the unit's log is compacted past the erasure, and the segments with those entries
+ * are purged. A deleted replica learns of no later erasure, so its entries are purged without
+ * waiting for one.
+ *
+ * A purge rewrites all units' entries, so erasures are batched into rounds. No progress is stored:
+ * after a restart, the books and the log show what is left to do.
+ */
+export class NoteScrubber {
+  readonly #units: readonly ErasingUnit[];
+  readonly #log: Log;
+  readonly #env: Pick<Environment, 'log' | 'fatal'>;
+  readonly #times: ErasureTimes;
+  /** For each replica, the log indexes up to which removal is complete. */
+  readonly #done = new WeakMap<ErasingUnit, Indexes>();
+  readonly #tasks = new WeakMap<ErasingUnit, Task>();
+  #stepDueMs = 0;
+  /** Start time of the next round, or null if nothing waits for one. */
+  #roundDueMs: number | null = null;
+  #roundMs = Number.NEGATIVE_INFINITY;
+  #purgeDueMs = 0;
+  /** The last segment with entries of deleted replicas that the current round purges. */
+  #emptiedIn = 0;
+
+  /** `units` is a live list, which changes in place. */
+  constructor(
+    units: readonly ErasingUnit[],
+    log: Log,
+    env: Pick<Environment, 'log' | 'fatal'>,
+    times: ErasureTimes = TIMES,
+  ) {
+    this.#times = times;
+    this.#units = units;
+    this.#log = log;
+    this.#env = env;
+  }
+
+  /**
+   * Number of units that may still have an erased or archived note in a file on this server. All
+   * deleted replicas together count as 1.
+   */
+  get pending(): number {
+    const units = this.#units.filter((unit) => unit.hasDirtyErasure || this.#isBehind(unit));
+    return units.length + Number(!this.#log.isPurged(this.#log.emptiedIn));
+  }
+
+  /**
+   * Starts a round if one is due, and advances the scrubbing and purging. Call it in every
+   * maintenance step.
+   */
+  step(nowMs: number): void {
+    if (nowMs < this.#stepDueMs) return;
+    this.#stepDueMs = nowMs + this.#times.stepMs;
+    this.#beginRoundIfDue(nowMs);
+    let segment = this.#emptiedIn;
+    let areAllCompacted = true;
+    for (const unit of this.#units) {
+      const task = this.#tasks.get(unit);
+      if (task === undefined) continue;
+      const last = this.#log.unit(unit.unit).drops.lastSegmentWith(task.index);
+      areAllCompacted &&= last !== null;
+      segment = Math.max(segment, last ?? 0);
+      if (task.books === 'waiting') this.#scrub(unit, task);
+      else if (task.books === 'scrubbed' && last !== null && this.#log.isPurged(last)) {
+        if (!unit.books.hasBuild) this.#finish(unit, task);
+      }
+    }
+    // A unit whose compaction waits for a peer must not hold up the others for long.
+    if (!areAllCompacted && nowMs < this.#purgeDueMs) return;
+    this.#log.purge(segment);
+  }
+
+  #isBehind(unit: ErasingUnit): boolean {
+    const { erasedIndex = 0, archivedIndex = 0 } = this.#done.get(unit) ?? {};
+    return unit.books.erasedIndex > erasedIndex || unit.books.archivedIndex > archivedIndex;
+  }
+
+  #beginRoundIfDue(nowMs: number): void {
+    const waiting = this.#units.filter((unit) => this.#isBehind(unit) && !this.#tasks.has(unit));
+    const { emptiedIn } = this.#log;
+    if (waiting.length === 0 && emptiedIn <= this.#emptiedIn) return;
+    const { roundMs, waitMs } = this.#times;
+    this.#roundDueMs ??= Math.max(nowMs + waitMs, this.#roundMs + roundMs);
+    if (nowMs < this.#roundDueMs) return;
+    this.#roundDueMs = null;
+    this.#roundMs = nowMs;
+    this.#purgeDueMs = nowMs + 2 * waitMs;
+    this.#emptiedIn = emptiedIn;
+    for (const unit of waiting) {
+      const { erasedIndex, archivedIndex } = unit.books;
+      const index = Math.max(erasedIndex, archivedIndex);
+      this.#tasks.set(unit, { erasedIndex, archivedIndex, index, books: 'waiting' });
+      unit.compactThrough(index);
+    }
+  }
+
+  #scrub(unit: ErasingUnit, task: Task): void {
+    task.books = 'scrubbing';
+    unit.books.scrub((error, isDone) => {
+      if (error !== null) this.#env.fatal(error);
+      else task.books = isDone ? 'scrubbed' : 'waiting';
+    });
+  }
+
+  #finish(unit: ErasingUnit, task: Task): void {
+    this.#tasks.delete(unit);
+    this.#done.set(unit, task);
+    this.#env.log('info', `unit ${unit.unit}: no file of this server has an erased note`, {
+      index: task.index,
+    });
+  }
+}

@@ -1,0 +1,59 @@
+import type { ServerId } from '../../consensus/types.ts';
+import type { LedgerUnit } from '../../server/core/unit/unit.ts';
+import type { SimulatedBackup } from '../books/backup.ts';
+
+/**
+ * One server's replica of a unit: that of a running server, or the books that a stopped one has
+ * left.
+ */
+export interface UnitReplica {
+  readonly server: ServerId;
+  readonly unit: ReplicaView;
+}
+
+/** What the checks read of a replica: its stored books and the position of its state machine. */
+export interface ReplicaView {
+  readonly unit: number;
+  readonly books: Pick<LedgerUnit['books'], 'load' | 'index' | 'lookUp' | 'scan'>;
+  readonly machine: Pick<LedgerUnit['machine'], 'index' | 'digest' | 'lastTimestamp'>;
+}
+
+/**
+ * The part of a cluster that checks of the books need. Both a simulated `World` and the files of
+ * real servers can supply it.
+ */
+export interface ClusterView<Unit extends ReplicaView = ReplicaView> {
+  readonly topology: { readonly units: number };
+  readonly backup?: Pick<SimulatedBackup, 'unpruned' | 'requestedTime'>;
+  readonly hosts: readonly {
+    readonly id: ServerId;
+    /** Null if the server is not running. */
+    readonly server: { readonly units: readonly Unit[] } | null;
+  }[];
+}
+
+/** Returns the replicas of a unit on the servers that are running. */
+export function replicasOf<Unit extends ReplicaView>(
+  { hosts }: ClusterView<Unit>,
+  unit: number,
+): (UnitReplica & { readonly unit: Unit })[] {
+  return hosts.flatMap(({ id, server }) => {
+    const replica = server?.units.find((held) => held.unit === unit);
+    return replica === undefined ? [] : [{ server: id, unit: replica }];
+  });
+}
+
+/**
+ * Returns a reader of all rows of a replica's unit: the books rebuilt from the backup if rows may
+ * have been archived, and otherwise the replica's own. horizons.ts compares the two.
+ */
+export function allRowsOf(
+  { backup }: ClusterView,
+  { unit }: UnitReplica,
+): Pick<ReplicaView['books'], 'lookUp' | 'scan'> {
+  return backup?.unpruned(unit.unit) ?? unit.books;
+}
+
+export function unitNumbers({ topology }: Pick<ClusterView, 'topology'>): number[] {
+  return Array.from({ length: topology.units }, (_, i) => i + 1);
+}
