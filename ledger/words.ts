@@ -3,6 +3,8 @@ import { WORD_BYTES } from './layout.ts';
 
 const LENGTH_MIN = 64;
 
+export const NO_WORDS = new Uint32Array(0);
+
 /** A growable array of 32-bit words, to which rows are appended until `take` removes them all. */
 export class WordBuffer {
   #words = new Uint32Array(LENGTH_MIN);
