@@ -21,8 +21,8 @@ it('is not refused while the server is polling for it', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'evenkeel-stop-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const lockModule = new URL('../system/files/data-folder.ts', import.meta.url).href;
-  const look = `const { lock } = await import('${lockModule}');
-    setTimeout(lock(process.argv[1], 'promote-lock'), 200);
+  const look = `const { lockFolder } = await import('${lockModule}');
+    setTimeout(lockFolder(process.argv[1], 'promote-lock'), 200);
     console.log('looking');`;
   const server = spawn(process.execPath, ['--input-type=module', '-e', look, folder]);
   await once(server.stdout, 'data');

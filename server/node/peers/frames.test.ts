@@ -125,8 +125,8 @@ const LaneFrame = protobuf
 /** Returns a message as protobufjs reads it with peer.proto. */
 function asProto(message: PeerMessage): object {
   if (message.type === 'envelope') {
-    const { type, ...body } = message;
-    return { [type]: body };
+    const { type, isUnhealthy, ...body } = message;
+    return { [type]: { ...body, isSick: isUnhealthy } };
   }
   if (message.type === 'relay') {
     const { from: sender, to: receiver, message: inner } = message;

@@ -23,9 +23,9 @@ it('a file has all of its text', () => {
 it('a file that is only partly written is not renamed into place', () => {
   const folder = makeFolder();
   const script = `
-    import { writeWholeText } from ${JSON.stringify(new URL('./atomic-file.ts', import.meta.url))};
+    import { writeAtomicText } from ${JSON.stringify(new URL('./atomic-file.ts', import.meta.url))};
     try {
-      writeWholeText(${JSON.stringify(folder)}, '${NAME}', 'a'.repeat(${TEXT.length}));
+      writeAtomicText(${JSON.stringify(folder)}, '${NAME}', 'a'.repeat(${TEXT.length}));
     } catch (error) {
       console.log(error.code);
     }`;
