@@ -39,7 +39,7 @@ export interface MachineBenchReport {
 const UNIT = 1;
 /**
  * Maximum number of transfers cached in memory. Equals the servers' default for
- * `residentTransfers`.
+ * `residentTransfersMax`.
  */
 const RESIDENT_TRANSFERS_MAX = 131_072;
 const ID_FILTER = { bytesMax: 64 << 20, windowIds: 65_536 };

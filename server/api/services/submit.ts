@@ -78,7 +78,7 @@ export interface SubmitDeps {
  * Serves one SubmitTransfers stream.
  *
  * Single-transfer messages that are read in one event-loop iteration and have the same route are
- * coalesced into one gateway request (bundle.ts). Every other message is its own request. If a
+ * coalesced into one gateway request. Every other message is its own request. If a
  * coalesced request is refused for its content, or some of its transfers must wait, those without a
  * result are resent one by one.
  *
