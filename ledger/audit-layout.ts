@@ -16,9 +16,13 @@ export const RECORD_KIND = {
   rules: 7,
   seal: 8,
   keys: 9,
-  /** Occurs only in the cluster-wide log of epochs, never in a unit's audit log. */
+  /**
+   * One snapshot of all units. Occurs only in the cluster-wide audit log, never in a unit's own.
+   */
   epoch: 10,
-  /** A transfer note was stored. note.ts defines the bodies of `note` and `erasure` records. */
+  /**
+   * A transfer's remittance information (note) was stored. The record has only its header and hash.
+   */
   note: 11,
   erasure: 12,
 } as const;
@@ -30,7 +34,7 @@ export const AuditRecordWord = {
   rowKind: 1,
   /** Time of the record (u64, ns). */
   time: 2,
-  /** Start of the body: BODY_WORDS words, whose layout depends on the record's kind. */
+  /** Start of the audit record's body: 32 words, whose layout depends on the record's kind. */
   body: 4,
   requested: 36,
 } as const;
@@ -47,24 +51,30 @@ export const HASH_BYTES = 32;
 export const SlotsBodyWord = { contentHash: 0, contentBytes: 8 } as const;
 
 /**
- * Word offsets in the body of a `seal` audit record (a unit's balance snapshot at an epoch). The
- * state machine writes the fields up to `contentBytes`, and the audit log computes the rest.
+ * Word offsets in the body of the audit record for a unit's balance snapshot (seal). The state
+ * machine writes the fields up to `contentBytes`, and the audit log computes the hashes.
  */
 export const SealBodyWord = {
   epoch: 0,
   after: 1,
-  /** Time of the seal (u64, ns). */
+  /** Time (u64, ns) at which the unit took the balance snapshot. */
   timestamp: 2,
   accountCount: 4,
   contentBytes: 5,
-  /** Index (u64) of the previous seal's record in the audit log, plus 1. 0 for the first seal. */
+  /**
+   * Links to the unit's previous balance snapshot: the index (u64) of its record in the audit log,
+   * plus 1. 0 if there is none.
+   */
   sealBefore: 6,
   contentHash: 8,
   accountsRoot: 16,
   totalsRoot: 24,
 } as const;
 
-/** Size in words of the per-account state that an epoch seal (balance snapshot) commits to. */
+/**
+ * Size in words of one account's state, as it is hashed into a unit's audited balance snapshot
+ * (seal).
+ */
 export const SEALED_ACCOUNT_WORDS = 32;
 export const SealedAccountWord = {
   id: 0,

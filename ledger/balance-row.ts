@@ -2,14 +2,17 @@ import { addFlags, clearFlags, hasAny, highHalf } from './fields.ts';
 import { AccountFlag, AccountRowWord, AccountWord, BALANCES_WORDS } from './layout.ts';
 import { copy } from './u128.ts';
 
-/** Size in words of a BALANCE row, which holds only the mutable fields of an account. */
+/**
+ * Size in words of a packed account update. It holds only the fields that transfers change, so that
+ * the whole account need not be stored again.
+ */
 export const BALANCE_ROW_WORDS = 4 + BALANCES_WORDS;
 export const BalanceRowWord = {
   handle: 0,
   transferCount: 1,
   /**
-   * Row timestamp (u64) of the account's latest transfer. Timestamps are below 2^63, so the top bit
-   * stores the flag `closed`.
+   * Booking time (u64, ns) of the account's latest transfer. Timestamps are below 2^63, so the top
+   * bit stores the account's flag `closed`.
    */
   latestTransfer: 2,
   balances: 4,
@@ -18,14 +21,17 @@ export const BalanceRowWord = {
 const CLOSED_BIT = 1 << 31;
 
 /**
- * Returns the high word of a BALANCE row's `latestTransfer`: `latestHi`, with the top bit set if
- * the account is closed.
+ * Packs an account's flag `closed` into the unused top bit of `latestHi`, the high word of the time
+ * of its latest transfer.
  */
 export function withClosedBit(latestHi: number, codeAndFlags: number): number {
   return hasAny(highHalf(codeAndFlags), AccountFlag.closed) ? latestHi | CLOSED_BIT : latestHi;
 }
 
-/** Updates the ACCOUNT row at `to` with the mutable fields in the BALANCE row at `at`. */
+/**
+ * Applies the packed account update at `at` of `balances` (balances, transfer count, latest
+ * transfer and flag `closed`) to the full account row at `to` of `accounts`.
+ */
 export function applyBalances(
   balances: Uint32Array,
   at: number,

@@ -1,12 +1,12 @@
 /**
- * Account blocks (freezes). A block is a pending transfer of 0 from the blocked account to a spread
- * (sharded) account, with the flag `blockingDebit`, `blockingCredit` or both. It is in force until
- * it is voided or expires. So it has an id, a timeout and an audit record like any transfer, and
- * never crosses units. Its void carries the same blocking flags, so that a gateway can authorize
- * the void from the record alone.
+ * Account freezes (blocks). A freeze is a pending transfer of 0 from the frozen account to an
+ * account that is sharded over all units, with the flag `blockingDebit`, `blockingCredit` or both.
+ * It is in force until it is voided or expires. So it has an id, a timeout and an audit record like
+ * any transfer, and never crosses units. Its void carries the same flags, so that the receiving
+ * server can authorize the void from the record alone.
  *
- * A block with `blockingAmount` stops neither side. It reserves its amount instead, even beyond the
- * balance, and the account's limit then keeps ordinary debits away from that money.
+ * A freeze with `blockingAmount` stops neither side. It reserves its amount instead, even beyond
+ * the balance, and the account's limit then keeps ordinary debits away from that money.
  */
 import { flagsOf, hasAny, hasFlag } from './fields.ts';
 import { AccountFlag, RuleVersion, TransferFlag } from './layout.ts';
@@ -24,7 +24,10 @@ export const PAST_LIMIT = TransferFlag.overdrawing | TransferFlag.blockingAmount
 /** The account flags that make an account's available balance 0. */
 export const TAKES_NO_DEBITS = AccountFlag.closed | AccountFlag.debitsBlocked;
 
-/** Returns the blocking (account freeze) flags that transfers may have under `ruleVersion`. */
+/**
+ * Returns the account-freeze flags that transfers may have under this version of the ledger's
+ * rules.
+ */
 export function blockingIn(ruleVersion: number): number {
   if (ruleVersion >= RuleVersion.overdrawing) return BLOCKING;
   return ruleVersion >= RuleVersion.blocks ? BLOCKING_SIDES : 0;

@@ -2,9 +2,10 @@ import { highHalf, packHalves } from './fields.ts';
 import { CLEARING_ACCOUNTS_MAX, CLEARING_NUMBER_SHIFT } from './layout.ts';
 
 /**
- * Writes at `at` the id of the clearing account that represents the other unit in a cross-unit
- * transfer row. `kindWord` is the row's `TransferRowWord.kind`. The id is 2^128 - 2^64 + (ledger <<
- * 32 | other unit << 16 | number), where numbers start at 1.
+ * Writes at `at` the id of the clearing account that takes the remote side of a stored cross-unit
+ * transfer. `kindWord` is the transfer's word that packs the other unit and the clearing account's
+ * number. The id is 2^128 - 2^64 + (ledger << 32 | other unit << 16 | number), where numbers start
+ * at 1.
  */
 export function writeClearingId(
   kindWord: number,

@@ -1,8 +1,8 @@
 import type { Digest } from './digest.ts';
 
 /**
- * Number of log entries between two samples of the execution digest. It must be the same on all
- * replicas, or their samples would never be of the same index.
+ * Number of log entries between two samples of the running hash of results, which replicas compare
+ * to detect divergence. It must be equal on all replicas, so that they sample the same indexes.
  */
 const SAMPLE_EVERY = 256;
 
@@ -15,18 +15,23 @@ export interface DigestSample {
 }
 
 /**
- * Detects a diverged replica: the leader puts samples of its execution digest into the log, and
- * each replica compares them with its own. A mismatch is only recorded, because it does not show
- * which side is wrong. Not part of the replicated state.
+ * Detects a diverged replica: the leader puts samples of its running hash of all results (digest)
+ * into the log, and each replica compares them with its own. A mismatch is only recorded, because
+ * it does not show which side is wrong. Not part of the replicated state.
  */
 export class DigestComparison {
-  /** The latest sample of this replica's digest. Its index is 0 before the first sample. */
+  /**
+   * The latest sample of this replica's running hash of results. Its index is 0 before the first.
+   */
   sample: DigestSample = { index: 0, a: 0, b: 0 };
-  /** Log index of the last sample that was compared with the leader's. 0: none since loading. */
+  /**
+   * Log index at which this replica's hash of results was last compared with the leader's. 0: not
+   * since startup.
+   */
   comparedIndex = 0;
   /**
-   * Log index of the first sample that differed from the leader's. 0: none. Digests are chained, so
-   * later samples differ too.
+   * Log index at which this replica's hash of results first differed from the leader's. 0: it has
+   * not. The hash is cumulative, so later samples differ too.
    */
   differsIndex = 0;
 

@@ -1,48 +1,54 @@
 import { hasAny } from './fields.ts';
 import { CrossingKind, OpenRowWord, TransferWord } from './layout.ts';
 
-/** Returns the CrossingKind of the open cross-unit transfer whose row is at `at`. */
+/**
+ * Returns what kind of operation (CrossingKind) the in-flight cross-unit transfer at `at` is: a new
+ * transfer, an expiry and so on.
+ */
 export function crossingKindOf(opened: Uint32Array, at = 0): number {
   return opened[at + OpenRowWord.kindAndFlags]! & 0xffff;
 }
 
-/** Returns the OpenFlag bits of the open cross-unit transfer whose row is at `at`. */
+/** Returns the flags (OpenFlag) of the in-flight cross-unit transfer whose row is at `at`. */
 export function openFlagsOf(opened: Uint32Array, at = 0): number {
   return opened[at + OpenRowWord.kindAndFlags]! >>> 16;
 }
 
-/** Whether the open crossing's row at `at` has at least one of the OpenFlag bits in `flags`. */
+/**
+ * Whether the in-flight cross-unit transfer whose row is at `at` has at least one of `flags`
+ * (OpenFlag).
+ */
 export function hasOpenFlag(opened: Uint32Array, at: number, flags: number): boolean {
   return hasAny(openFlagsOf(opened, at), flags);
 }
 
 /**
- * Whether a CrossingKind is a single new transfer, as opposed to a chain member, a post, a void or
- * an expiry.
+ * Whether a cross-unit operation of this kind is a single new transfer, as opposed to part of a
+ * linked chain, a post, a void or an expiry.
  */
 export function isNewTransfer(kind: number): boolean {
   return kind === CrossingKind.transfer || kind === CrossingKind.earmarked;
 }
 
 /**
- * Whether a cross-unit transfer of this CrossingKind reserves its amount by an earmark, which shows
- * in no balance.
+ * Whether a cross-unit transfer of this kind reserves its amount internally (an earmark) while it
+ * is in flight, rather than in the account's pending balance.
  */
 export function isEarmarking(kind: number): boolean {
   return kind === CrossingKind.earmarked || kind === CrossingKind.chain;
 }
 
 /**
- * Whether a CrossingKind is a member of a linked chain that spans units. Members are sent and
- * decided together, and have no transfer row while they are open.
+ * Whether a cross-unit operation of this kind belongs to an atomic chain of linked transfers or
+ * accounts. A chain's members are sent and decided together, and book nothing while in flight.
  */
 export function isChainMember(kind: number): boolean {
   return kind === CrossingKind.chain || kind === CrossingKind.account;
 }
 
 /**
- * Returns the offset, within its record, of the id that an open crossing of this CrossingKind
- * locks: the pending transfer that it resolves, or the account that it creates.
+ * Returns the word offset, within its record, of the id that an in-flight cross-unit operation of
+ * this kind locks: that of the pending transfer that it ends, or of the account that it creates.
  */
 export function claimedWordOf(kind: number): number {
   const isOwn = kind === CrossingKind.expiry || kind === CrossingKind.account;

@@ -1,13 +1,13 @@
 /**
- * In-request dependencies. A request's events are sent to their units in parallel, but must get the
- * results that they would get one by one. So each event carries an ordering hint for each of its
- * two accounts, which bounds what the earlier, unfinished events of its request may do to that
- * account. The unit treats this as undecided money (transfers/undecided.ts): the event runs at once
- * unless the order could matter.
+ * In-request dependencies. A request's transfers are sent to their units in parallel, but must get
+ * the results that they would get one by one. So each transfer carries a hint for each of its two
+ * accounts, which bounds what the request's earlier, unfinished transfers may still debit or credit
+ * there. The unit runs the transfer at once if its result is the same within those bounds, and
+ * otherwise has it retried (transfers/undecided.ts).
  *
  * A hint has 16 bits: 7 for the earlier debits, 7 for the earlier credits, and 2 for a
  * DependencyKind. A sum is encoded as the exponent of a power of two that it does not exceed; 0
- * means none. An event's word has the debit account's hint in its low half, and the credit
+ * means none. A transfer's word has the debit account's hint in its low half, and the credit
  * account's in its high half.
  */
 
@@ -16,44 +16,58 @@ import { BALANCING, flagsOf, hasAny, highHalf, lowHalf, packHalves } from './fie
 import { TransferFlag, TransferWord } from './layout.ts';
 
 /**
- * The strongest effect that earlier, unfinished events of the same request may have on an account.
- * Each value includes the lower ones.
+ * The strongest effect that a request's earlier, unfinished transfers may have on an account, which
+ * determines whether a later one must wait for them. Each value includes the lower ones.
  */
 export const DependencyKind = {
   ordinary: 0,
-  /** An earlier event posts a pending transfer, which may free reserved money. */
+  /**
+   * An earlier, unfinished transfer of the request posts a pending transfer, which may free
+   * reserved money.
+   */
   posts: 1,
-  /** An earlier event voids a pending transfer, which may also reopen a closed account. */
+  /**
+   * An earlier, unfinished transfer of the request voids a pending transfer, which may free money
+   * and reopen a closed account.
+   */
   voids: 2,
   /**
-   * An earlier event balances, closes, blocks or unblocks the account, or may overflow it. Later
-   * events must wait.
+   * An earlier, unfinished transfer of the request may drain, close, freeze, unfreeze or overflow
+   * the account. The request's later transfers on it must wait.
    */
   exclusive: 3,
 } as const;
 
 /**
- * Dependency word of an event whose ordering hints were lost in a restart. It assumes the worst
- * about both accounts, so the event must be sent again.
+ * Each transfer carries bounds on what its request's earlier, unfinished transfers may still debit
+ * or credit. This value replaces bounds that were lost in a restart: it assumes the worst, so the
+ * transfer is retried.
  */
 export const DEPENDENCIES_UNKNOWN = 0xffff_ffff;
-/** Maximum bit length of an amount that is assumed not to overflow a balance. */
+/**
+ * Maximum bit length of an amount that is assumed not to overflow a balance. A request's transfer
+ * with a larger amount must finish before its later ones on that account run.
+ */
 export const ORDINARY_BITS_MAX = 120;
-/** The exponent in an ordering hint that means "unbounded". Also the mask of the 7-bit field. */
+/**
+ * The sum of a request's earlier debits or credits is sent as an upper bound 2^n, with n in 7 bits.
+ * This n means "unbounded", and is also the field's mask.
+ */
 export const EXPONENT_MAX = 127;
 
 /**
- * Size in words of a tally, which sums up a request's unfinished events on one account. Words 0 and
- * 1 are for debits and credits: the bit length of the largest amount (high half) and a count (low
- * half). Word 2 is a DependencyKind.
+ * Size in words of a tally, which bounds what a request's unfinished transfers may do to one
+ * account. Words 0 and 1 are for debits and credits: the bit length of the largest amount (high
+ * half) and a count (low half). Word 2 is their strongest other effect (DependencyKind).
  */
 export const TALLY_WORDS = 3;
 const KIND = 2;
 const F = TransferFlag;
 
 /**
- * Adds the debit or credit side of the transfer record at `r` to the account's tally of unfinished
- * events at `at`. `blocking` has the account-freeze flags that the rule version supports.
+ * Counts the debit or credit side of the unfinished transfer at `r` in the account's tally at `at`,
+ * which tells the request's later transfers whether they must wait for it. `blocking` has the
+ * account-freeze flags that the rules in force allow.
  */
 export function addToTally(
   tally: Int32Array,
@@ -79,12 +93,18 @@ export function addToTally(
   tally[at + KIND] = Math.max(tally[at + KIND]!, kind);
 }
 
-/** Encodes the tally at `at` as a 16-bit ordering hint: upper bounds of its debits and credits. */
+/**
+ * Compresses the tally at `at`, of a request's unfinished transfers on one account, into a 16-bit
+ * hint for its later transfers: upper bounds of what may still be debited and credited.
+ */
 export function hintOf(tally: Int32Array, at: number): number {
   return exponentOf(tally[at]!) | (exponentOf(tally[at + 1]!) << 7) | (tally[at + KIND]! << 14);
 }
 
-/** Combines two ordering hints for one account into a hint that bounds the events of both. */
+/**
+ * Adds two hints, each a 16-bit upper bound of what some unfinished transfers may still debit and
+ * credit to the same account. Returns a hint that bounds both.
+ */
 export function joinHints(a: number, b: number): number {
   if (a === 0 || b === 0) return a | b;
   const debits = joinExponents(exponentIn(a, true), exponentIn(b, true));
@@ -93,13 +113,17 @@ export function joinHints(a: number, b: number): number {
 }
 
 /**
- * Returns n such that the hint's earlier debits (or credits) total at most 2^n. 0: there are none.
+ * Returns n such that the request's earlier, unfinished debits (or credits) on an account total at
+ * most 2^n, according to the packed `hint`. 0: there are none.
  */
 export function exponentIn(hint: number, isDebit: boolean): number {
   return (isDebit ? hint : hint >>> 7) & EXPONENT_MAX;
 }
 
-/** Returns the DependencyKind in an ordering hint. */
+/**
+ * Returns, from the packed `hint`, the strongest effect that a request's earlier, unfinished
+ * transfers may have on an account (DependencyKind).
+ */
 export function hintKindIn(hint: number): number {
   return hint >>> 14;
 }

@@ -4,9 +4,9 @@ const HEX_DIGITS = 16;
 
 /**
  * The execution digest: a 64-bit running hash over every log index (empty entries too), each
- * event's status and timestamp, and each balance that the event wrote. Replicas that applied the
- * same entries have the same digest, regardless of write-back, eviction and restarts, so a
- * difference means that one computed wrongly. It is not cryptographic.
+ * result's status and timestamp, and each balance that was written. Replicas that applied the same
+ * entries have the same digest, regardless of caching and restarts, so a difference means that one
+ * computed wrongly. It is not cryptographic.
  */
 export class Digest {
   /**
@@ -40,7 +40,7 @@ export class Digest {
     this.#mix4(status | 0, timestampLo | 0, timestampHi | 0, 2);
   }
 
-  /** Hashes in the u128 balance at `at`, as it is after an event. */
+  /** Adds the u128 balance at `at` to the hash. Call it after each change of a balance. */
   column(words: Uint32Array, at: number): void {
     this.#mix4(words[at]! | 0, words[at + 1]! | 0, words[at + 2]! | 0, words[at + 3]! | 0);
   }

@@ -29,7 +29,10 @@ import {
 import { ERASURE_WORDS } from './note.ts';
 import { writeSafeU64, writeU64 } from './words.ts';
 
-/** Assembles sub-batches into the payload of one Raft log entry. */
+/**
+ * Assembles the payload of one Raft log entry from several encoded commands (sub-batches), such as
+ * clients' requests.
+ */
 export class EntryBuilder {
   #subBatches: Uint32Array[] = [];
   #words = ENTRY_HEADER_WORDS;
@@ -38,15 +41,18 @@ export class EntryBuilder {
     return this.#words * WORD_BYTES;
   }
 
-  /** Appends a sub-batch, including its header. It must not change until `finish` has copied it. */
+  /**
+   * Appends an encoded command (sub-batch), including its header. It is copied only when the entry
+   * is finished, and must not change before.
+   */
   add(subBatch: Uint32Array): void {
     this.#subBatches.push(subBatch);
     this.#words += subBatch.length;
   }
 
   /**
-   * Returns the entry's payload and resets the builder. `timestamp` (ns) is that of the first
-   * event.
+   * Returns the log entry's payload and resets the builder. The entry's first event gets
+   * `timestamp` (ns), and each further one 1 ns more.
    */
   finish(timestamp: bigint, ruleVersion: number = RuleVersion.last): Uint8Array {
     if (this.byteLength > ENTRY_BYTES_MAX) {
@@ -68,7 +74,8 @@ export class EntryBuilder {
 }
 
 /**
- * Builds a sub-batch that creates the first `count` account records. `flags` are SubBatchFlag bits.
+ * Encodes the log command that creates the first `count` accounts of `records`. `flags` are
+ * SubBatchFlag bits.
  */
 export function createAccountsSubBatch(
   records: Uint32Array,
@@ -89,16 +96,16 @@ export function createTransfersSubBatch(
 export interface DecideItem {
   readonly sequenceLo: number;
   readonly sequenceHi: number;
-  /** A CrossingKind. */
+  /** What the other unit is asked to apply: a new transfer, an expiry and so on (CrossingKind). */
   readonly kind: number;
   /** The transfer or account record, with the timestamp that the originating unit gave it. */
   readonly record: Uint32Array;
 }
 
 /**
- * Builds the sub-batch that asks the deciding (far) unit to book or refuse cross-unit transfers
- * from `homeUnit`. It also acknowledges all sequences up to `finished` (u64), so that their
- * decisions can be forgotten.
+ * Encodes the log command by which `homeUnit` asks another unit to commit or refuse the cross-unit
+ * transfers that it has prepared. It also reports that its transfers up to the sequence number
+ * `finished` (u64) are complete, so that the other unit can forget those decisions.
  */
 export function decideSubBatch(
   homeUnit: number,
@@ -128,17 +135,26 @@ export function decideSubBatch(
 export interface CompleteItem {
   readonly sequenceLo: number;
   readonly sequenceHi: number;
-  /** The status that the deciding (far) unit returned. */
+  /**
+   * The other unit's decision on the cross-unit transfer: the status `created`, or why it did not
+   * book it.
+   */
   readonly status: number;
-  /** The deciding unit's snapshot epoch when it answered. @default 0 */
+  /**
+   * Number of the latest cluster-wide snapshot that the other unit had taken when it answered.
+   * @default 0
+   */
   readonly epoch?: number;
-  /** The amount (u128) that the deciding unit booked, if it reported one. @default 0 */
+  /**
+   * The amount (u128) that the other unit booked, if it could be less than was requested. @default
+   * 0
+   */
   readonly amount?: Uint32Array;
 }
 
 /**
- * Builds the sub-batch that applies the decisions of `farUnit` to this unit's open cross-unit
- * transfers.
+ * Encodes the log command that commits or aborts this unit's prepared cross-unit transfers, as the
+ * other unit `farUnit` has decided them.
  */
 export function completeSubBatch(
   farUnit: number,
@@ -165,7 +181,10 @@ export function completeSubBatch(
   return words;
 }
 
-/** Builds the sub-batch that expires pending transfers. `items` come from `Machine.dueTimeouts`. */
+/**
+ * Encodes the log command that expires pending transfers. `items` names them, as returned by
+ * `Machine.dueTimeouts`.
+ */
 export function expireSubBatch(items: Uint32Array): Uint32Array {
   return itemsSubBatch(SubBatchKind.expire, items, EXPIRE_ITEM_WORDS);
 }
@@ -174,14 +193,17 @@ export function prioritiesSubBatch(items: readonly number[]): Uint32Array {
   return itemsSubBatch(SubBatchKind.priorities, items, PRIORITY_ITEM_WORDS);
 }
 
-/** Builds the sub-batch that erases transfer notes. Each item has ERASURE_WORDS words. */
+/**
+ * Encodes the log command that erases transfers' remittance information (notes). Each item has a
+ * transfer's id, timestamp and ledger, and the reason.
+ */
 export function eraseNotesSubBatch(items: Uint32Array): Uint32Array {
   return itemsSubBatch(SubBatchKind.eraseNotes, items, ERASURE_WORDS);
 }
 
 /**
- * Builds the sub-batch that makes each replica compare its execution digest with the leader's
- * sample (`Machine.digestSample`).
+ * Encodes the log command that detects diverged replicas: each compares its running hash of results
+ * at `index` with the leader's (`a`, `b`).
  */
 export function compareSubBatch({ index, a, b }: DigestSample): Uint32Array {
   const words = subBatch(SubBatchKind.compare, 0, COMPARE_WORDS, 0, 0);
@@ -192,8 +214,8 @@ export function compareSubBatch({ index, a, b }: DigestSample): Uint32Array {
 }
 
 /**
- * Builds the sub-batch that makes a unit seal (snapshot its balances at) `epoch`, which is at least
- * 1.
+ * Encodes the log command that makes a unit record its balances for the cluster-wide snapshot
+ * number `epoch`, which is at least 1.
  */
 export function sealSubBatch(epoch: number): Uint32Array {
   const words = subBatch(SubBatchKind.seal, 1, SEAL_WORDS, 0, 0);
@@ -202,8 +224,8 @@ export function sealSubBatch(epoch: number): Uint32Array {
 }
 
 /**
- * Builds the sub-batch that rotates the audit log's signing key. `body` has the generation, the new
- * public key and the old key's signature.
+ * Encodes the log command that rotates the audit log's signing key. `body` has the key's
+ * generation, the new public key and the old key's signature.
  */
 export function keysSubBatch(body: Uint32Array): Uint32Array {
   invariant(body.length === KEYS_WORDS, 'a key has another length');
@@ -216,7 +238,10 @@ export function horizonSubBatch(horizon: Horizon): Uint32Array {
   return words;
 }
 
-/** Builds a unit's first sub-batch. `slots` maps each hash slot to the unit that owns it. */
+/**
+ * Encodes the first command of a unit's log, which stores the sharding: `slots` maps each hash slot
+ * to the unit that owns it.
+ */
 export function unitInitSubBatch(unit: number, slots: Uint16Array): Uint32Array {
   invariant(slots.length === SLOT_COUNT, 'a slot table is short');
   const words = subBatch(SubBatchKind.unitInit, 0, SLOT_COUNT / 2, unit, 0);

@@ -46,15 +46,16 @@ export class MalformedEntryError extends Error {
 const SEQUENCE_HIGH_END = 1 << 21;
 
 /**
- * The parsed header of a sub-batch: one request's events, or one protocol step, within a log entry.
+ * The parsed header of a sub-batch, which is one command within a log entry: a client's accounts or
+ * transfers, or an internal step such as expiring transfers.
  */
 export interface SubBatch {
   readonly kind: number;
   readonly flags: number;
   readonly count: number;
   /**
-   * The other unit for `decide` and `complete`, this unit for `unitInit`, and 0 for all other
-   * kinds.
+   * For a step of cross-unit transfers, the other unit. For the command that initialises a unit,
+   * that unit. Otherwise 0.
    */
   readonly unit: number;
   /** Word offset of the sub-batch's body in the entry's payload. */
@@ -63,10 +64,12 @@ export interface SubBatch {
 
 export interface LedgerEntry {
   readonly ruleVersion: number;
-  /** Low word of the first event's timestamp (ns). */
+  /** Low 32 bits of the timestamp (ns) that the entry's first event gets. */
   readonly timestampLo: number;
   readonly timestampHi: number;
-  /** Number of events in all sub-batches. Each event takes one timestamp. */
+  /**
+   * Number of accounts, transfers and other operations in the log entry. Each takes one timestamp.
+   */
   readonly eventCount: number;
   readonly subBatches: readonly SubBatch[];
 }
@@ -123,21 +126,24 @@ function isSerializable({ kind, flags }: SubBatch): boolean {
 }
 
 /**
- * Returns the word offset of a `createTransfers` sub-batch's ordering hints (HintWord), or 0 if it
- * has none.
+ * Returns the word offset of a batch of transfers' scheduling data: the request's age, and what its
+ * earlier, unfinished transfers may still debit or credit. 0 if the batch has none.
  */
 export function hintsOf({ flags, count, bodyAt }: SubBatch): number {
   return hasAny(flags, SubBatchFlag.hints) ? bodyAt + count * RECORD_WORDS : 0;
 }
 
-/** Whether a sub-batch carries or erases transfer notes, and so needs RuleVersion.notes. */
+/**
+ * Whether a log command carries or erases transfers' remittance information (notes), which older
+ * rule versions don't support.
+ */
 export function concernsNotes({ kind, flags }: Pick<SubBatch, 'kind' | 'flags'>): boolean {
   return kind === SubBatchKind.eraseNotes || hasAny(flags, SubBatchFlag.notes);
 }
 
 /**
- * Whether a sub-batch may decide to create accounts, and so can refuse them when memory is full.
- * Parts of spread (sharded) accounts and the chain members in a `complete` are decided already.
+ * Whether a log command of this kind decides on new accounts, and so can refuse them when memory is
+ * full. False for commands that only add accounts on which another unit has already decided.
  */
 export function mayAddAccounts(kind: number, flags: number): boolean {
   const isRequested = kind === SubBatchKind.createAccounts && !hasAny(flags, SubBatchFlag.parts);
@@ -145,20 +151,24 @@ export function mayAddAccounts(kind: number, flags: number): boolean {
 }
 
 /**
- * Returns the word offset of the transfer notes in a `createTransfers` sub-batch that has notes.
+ * Returns the word offset of the remittance information (notes) at the end of a batch of transfers.
+ * The batch must have some.
  */
 export function notesOf({ kind, count, flags, bodyAt }: SubBatch): number {
   return bodyAt + bodyWordsOf(kind, count, flags);
 }
 
-/** Returns the CrossingKind of the item at `at` of a `decide` sub-batch. */
+/**
+ * Returns what kind of operation (CrossingKind) another unit asks this one to commit, in the
+ * request item at `at`.
+ */
 export function kindOfItem(words: Uint32Array, at: number): number {
   return words[at + DecideItemWord.kind]! & 0xff;
 }
 
 /**
- * Validates a sub-batch from another server before it enters the log. Returns what is wrong with
- * it, or null if it is well formed.
+ * Validates an encoded command (sub-batch) from another server before it enters the log. Returns
+ * what is wrong with it, or null if it is well formed.
  */
 export function subBatchProblem(words: Uint32Array): string | null {
   try {
@@ -171,8 +181,8 @@ export function subBatchProblem(words: Uint32Array): string | null {
 }
 
 /**
- * Returns the RuleVersion of a log entry's payload, or 0 if it is empty. Every release stores the
- * version in the first word.
+ * Returns the version of the ledger's rules under which a log entry is applied, or 0 if the payload
+ * is empty. Every release stores it in the first word.
  */
 export function ruleVersionOf(payload: Uint8Array): number {
   return asEntryWords(payload.subarray(0, WORD_BYTES))[EntryWord.ruleVersion] ?? 0;
@@ -300,8 +310,8 @@ function endOfNotes(payload: Uint32Array, records: number, count: number, first:
 }
 
 /**
- * Decodes the body of a `unitInit` sub-batch: the owning unit of each hash slot, as little-endian
- * u16.
+ * Decodes the table at `at` that maps each hash slot to the unit that owns it, stored as
+ * little-endian u16.
  */
 export function slotsAt(payload: Uint32Array, at: number): Uint16Array {
   const slots = new Uint16Array(SLOT_COUNT);

@@ -1,9 +1,10 @@
 // Accessors for the packed fields of layout.ts. Each takes an array of words and the offset of a
-// record or sub-batch in it. Account and transfer records keep code, flags and ledger in the same
-// words, and a row begins with its record, so the accessors for records serve rows too.
+// record or log command (sub-batch) in it. Account and transfer records keep code, flags and ledger
+// in the same words, and a stored row begins with its record, so the accessors for records serve
+// rows too.
 //
-// row-kind.ts has the accessors for transfer rows, crossing-kind.ts those for open crossings, and
-// state/account-store.ts those for accounts in memory.
+// row-kind.ts has the accessors for stored transfers, crossing-kind.ts those for in-flight
+// cross-unit transfers, and state/account-store.ts those for accounts in memory.
 
 import { DecideItemWord, SubBatchWord, TransferFlag, TransferWord } from './layout.ts';
 
@@ -102,22 +103,28 @@ export function isVoid(words: Uint32Array, at = 0): boolean {
   return hasFlag(words, at, F.voidPendingTransfer);
 }
 
-/** Returns the SubBatchKind of the sub-batch whose header is at `at`. */
+/** Returns the kind (SubBatchKind) of the log command whose header is at `at`. */
 export function subBatchKindOf(words: Uint32Array, at = 0): number {
   return lowHalf(words[at + SubBatchWord.kindAndFlags]!);
 }
 
-/** Returns the SubBatchFlag bits of the sub-batch whose header is at `at`. */
+/** Returns the flags (SubBatchFlag) of the log command whose header is at `at`. */
 export function subBatchFlagsOf(words: Uint32Array, at = 0): number {
   return highHalf(words[at + SubBatchWord.kindAndFlags]!);
 }
 
-/** Returns the OpenFlag bits of the item at `at` of a `decide` sub-batch. */
+/**
+ * Returns the flags (OpenFlag) of the cross-unit transfer at `at`, in another unit's request to
+ * commit it.
+ */
 export function flagsOfItem(words: Uint32Array, at: number): number {
   return (words[at + DecideItemWord.kind]! >>> 8) & 0xff;
 }
 
-/** Returns the priority ticket (the request's age) of the item at `at` of a `decide` sub-batch. */
+/**
+ * Returns the age (16-bit arrival time) of the client request behind the cross-unit transfer at
+ * `at`, which another unit asks to commit. Older requests go first on contended accounts.
+ */
 export function ticketOfItem(words: Uint32Array, at: number): number {
   return highHalf(words[at + DecideItemWord.kind]!);
 }

@@ -1,14 +1,15 @@
 /**
- * The archive horizon: the epoch seal (snapshot) up to which a unit's rows live only in the backup.
- * It arrives as a log entry, so all replicas adopt it at the same index. Each then deletes at its
- * own pace, and apply and reads treat an archived row as gone even while it is still stored.
+ * The archive horizon: the cluster-wide snapshot up to which a unit's transfers are deleted, and
+ * exist only in the backup. It arrives as a log entry, so all replicas adopt it at the same index.
+ * Each then deletes at its own pace, and treats an archived transfer as gone even while it is still
+ * stored.
  *
- * Two kinds of rows are kept: those that match a keep rule, and pending transfers that were
- * unresolved at the seal. Their notes are kept with them (server/core/books/retention.ts).
+ * Two kinds of transfers are kept, with their remittance information: those that match a keep rule,
+ * and pending transfers that were unresolved at the snapshot (server/core/books/retention.ts).
  *
  * No id may be booked twice. Most ids begin with a time, and those from before the horizon are
  * retired: they leave the index, and no new transfer may have one. That depends on the id alone.
- * All other ids stay in the index for ever, without their rows.
+ * All other ids stay in the index for ever, without their transfers.
  */
 
 import { HASH_BYTES } from './audit-layout.ts';
@@ -18,24 +19,32 @@ import { PendingState, TransferRowWord, TransferWord } from './layout.ts';
 import { isHighHalfMax } from './u128.ts';
 import { readSafeU64, readU64, writeSafeU64, writeU64 } from './words.ts';
 
-/** Exempts transfer rows from archiving, by account and transfer code. All ranges are inclusive. */
+/**
+ * A rule that exempts transfers from being archived and deleted, by account and transfer code. All
+ * ranges are inclusive.
+ */
 export interface KeepRule {
-  /** Lower bound on the lowest 32 bits of the debit or credit account's id. */
+  /**
+   * Start of the range of accounts whose transfers are exempt from archiving. It is compared with
+   * the lowest 32 bits of the account id, where the bank encodes the account's type. Either account
+   * of a transfer may match.
+   */
   readonly accountFrom: number;
   readonly accountTo: number;
   readonly codeFrom: number;
   readonly codeTo: number;
   /**
-   * Only rows with a later timestamp (ns) are kept. A rule that is added later starts at the
-   * previous archive horizon, because older rows are gone.
+   * The rule exempts only transfers booked after this time (ns) from archiving. A rule that is
+   * added later can't start before the time up to which transfers are already deleted.
    */
   readonly since: bigint;
 }
 
 /**
- * A special keep rule that matches no row, and instead exempts remote notes from archiving. A
- * chain's transfer notes are stored in its first unit, even for members with no account there, and
- * that unit can't know whether their rows are kept. Needs RuleVersion.keptNotes.
+ * A marker among the rules that exempt transfers from archiving. It matches no account, and instead
+ * keeps the remittance information (notes) of transfers that were booked only in other units. The
+ * first unit of a linked chain stores all its notes, and can't know which of those transfers are
+ * kept. Needs RuleVersion.keptNotes.
  */
 export const REMOTE_NOTES: Omit<KeepRule, 'since'> = {
   accountFrom: 1,
@@ -50,18 +59,25 @@ export function isRemoteNotesRule({ accountFrom, accountTo }: Omit<KeepRule, 'si
 
 export interface HorizonFields {
   readonly epoch: number;
-  /** Time (ns) of the latest of all units' seals of this epoch. No unit archives a later row. */
+  /**
+   * Time (ns) at which the last unit took the cluster-wide snapshot up to which transfers are
+   * archived. No unit archives a later transfer.
+   */
   readonly time: bigint;
   /**
-   * Row timestamp (ns) of this unit's last transfer row before its seal: the newest row that may be
-   * archived.
+   * Booking time (ns) of the newest transfer that this unit may archive and delete: its last one
+   * before the chosen cluster-wide snapshot.
    */
   readonly row: bigint;
-  /** Merkle root of the unit's audit log, up to and including the epoch's seal. */
+  /**
+   * Merkle root of the unit's audit log at the snapshot up to which transfers are archived, as the
+   * backup has it.
+   */
   readonly root: Uint8Array;
   /**
-   * Start of the range of retired ids, which no new transfer may have: those whose first 48 bits,
-   * read as Unix time in ms, are from `idsFromMs` up to but excluding `idsToMs`.
+   * Start of the range of transfer ids that are refused as too old, because archiving forgets which
+   * of them were used. An id is in the range if its first 48 bits, read as Unix time in ms, are
+   * from `idsFromMs` up to but excluding `idsToMs`.
    */
   readonly idsFromMs: number;
   readonly idsToMs: number;
@@ -79,12 +95,11 @@ export const HORIZON_WORDS = Word.rules + KEEP_RULES_MAX * RULE_WORDS;
 const DAY_MS = 86_400_000;
 
 /**
- * A unit's archive horizon: decides which transfer rows are archived, and which ids are retired.
+ * The point up to which a unit's transfers are archived and deleted. Decides which stored transfers
+ * count as gone, and which ids are too old for new transfers.
  */
 export class Horizon implements HorizonFields {
-  /**
-   * The horizon's packed form (HORIZON_WORDS words), as stored in the log and the unit's database.
-   */
+  /** This object's fields in packed form, as stored in the log and the unit's database. */
   readonly words: Uint32Array;
   readonly epoch: number;
   readonly time: bigint;
@@ -135,16 +150,18 @@ export class Horizon implements HorizonFields {
   }
 
   /**
-   * Whether the transfer id at `at` is retired: its leading 48 bits are a time in the archived
-   * range. An id whose time is exactly midnight UTC is never retired, because it names a day and
-   * may be derived from that day years later.
+   * Whether the transfer id at `at` is too old to be used, because archiving has forgotten the ids
+   * of its time (its leading 48 bits). An id whose time is exactly midnight UTC never is, because
+   * it names a day and may be derived from that day years later.
    */
   retires(id: Uint32Array, at: number): boolean {
     const ms = id[at + 3]! * 0x1_0000 + (id[at + 2]! >>> 16);
     return ms < this.idsToMs && ms >= this.idsFromMs && ms % DAY_MS !== 0;
   }
 
-  /** Whether the transfer row at `at` was booked at or before the archive horizon. */
+  /**
+   * Whether the stored transfer at `at` is old enough to be archived, whether or not it is exempt.
+   */
   covers(rows: Uint32Array, at: number): boolean {
     const hi = rows[at + TransferRowWord.rowTimestamp + 1]!;
     const ownHi = this.words[Word.row + 1]!;
@@ -153,8 +170,8 @@ export class Horizon implements HorizonFields {
   }
 
   /**
-   * Whether a keep rule exempts the transfer row at `at` from archiving, for the account whose id
-   * is at offset `side` of the row.
+   * Whether a rule exempts the stored transfer at `at` from archiving because of one of its
+   * accounts. `side` is the offset of the debit or the credit account's id in the transfer.
    */
   keepsFor(rows: Uint32Array, at: number, side: number): boolean {
     const end = rows[at + side]!;
@@ -174,25 +191,26 @@ export class Horizon implements HorizonFields {
   }
 
   /**
-   * Whether a transfer note with this timestamp is exempt from archiving when this unit has no row
-   * of its transfer.
+   * Whether remittance information (a note) with this timestamp is exempt from archiving, if this
+   * unit stores it for a transfer that was booked only in other units.
    */
   keepsRemoteNote(timestamp: bigint): boolean {
     return this.rules.some((rule) => isRemoteNotesRule(rule) && timestamp > rule.since);
   }
 
   /**
-   * Whether the transfer row at `at` is archived, so that apply and reads must treat it as gone.
-   * `state` is the transfer's current PendingState.
+   * Whether the stored transfer at `at` is archived, and so must be treated as gone even if it is
+   * not deleted yet. `state` is its current PendingState: an unresolved pending transfer is never
+   * archived.
    */
   archives(rows: Uint32Array, at: number, state: number): boolean {
     return this.covers(rows, at) && state !== PendingState.pending && !this.keeps(rows, at);
   }
 
   /**
-   * Returns the row timestamp after which no row of this account and transfer code is archived.
-   * Null means any account, or any code. Keep rules never match a clearing account, because no
-   * record names one.
+   * Returns the booking time (ns) after which archiving has deleted no transfer of this account and
+   * transfer code, so that a query from then on is complete. Null means any account, or any code.
+   * The exemptions from archiving never match a clearing account, because no transfer names one.
    */
   completeAfter(accountId: Uint32Array | null, code: number | null): bigint {
     let after = this.row;
@@ -208,8 +226,9 @@ export class Horizon implements HorizonFields {
   }
 
   /**
-   * Whether this archive horizon may replace `previous`. It must move forward, keep all retired ids
-   * and keep rules, and add no rule for rows that are archived already.
+   * Whether this archiving limit may replace `previous`. It must move forward, keep refusing all
+   * ids that were too old, keep all exemptions (`rules`), and add none for transfers that are
+   * deleted already.
    */
   follows(previous: Horizon | null): boolean {
     if (previous === null) return this.epoch > 0;
