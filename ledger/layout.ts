@@ -58,8 +58,8 @@ export const AccountFlag = {
   closed: 1 << 5,
   spread: 1 << 6,
   /**
-   * Set while a block (freeze) stops the account's debits. All three `…Blocked` flags are derived
-   * from the blocking transfers in force, and never stored.
+   * Set while a freeze stops the account's debits. Like the other `…Blocked` flags, it is derived
+   * from the freezes in force, and never stored.
    */
   debitsBlocked: 1 << 7,
   creditsBlocked: 1 << 8,
@@ -76,7 +76,10 @@ export const TransferFlag = {
   closingDebit: 1 << 6,
   closingCredit: 1 << 7,
   imported: 1 << 8,
-  /** The transfer has a note (remittance information). Set by the gateway. */
+  /**
+   * The transfer has remittance information (a note), which is stored separately. Set by the
+   * server, not the client.
+   */
   noted: 1 << 9,
   /** Freezes the debits of the transfer's debit account while the transfer is pending. */
   blockingDebit: 1 << 10,
@@ -89,15 +92,18 @@ export const TransferFlag = {
 } as const;
 
 /**
- * Size in words of a log entry's header, which the sub-batches follow. Event i of the entry,
- * counted over all sub-batches, gets the header's timestamp plus i.
+ * Size in words of a log entry's header, which its commands (sub-batches) follow. Operation i of
+ * the entry, counted over all commands, gets the header's timestamp plus i.
  */
 export const ENTRY_HEADER_WORDS = 4;
 export const EntryWord = {
-  /** The RuleVersion under which the entry is applied. */
+  /** The version of the ledger's rules (RuleVersion) under which the log entry is applied. */
   ruleVersion: 0,
   subBatchCount: 1,
-  /** Timestamp of the first event (u64, ns since the Unix epoch). */
+  /**
+   * Timestamp (u64, ns since 1970) of the log entry's first operation. Each further one gets 1 ns
+   * more.
+   */
   timestamp: 2,
 } as const;
 
@@ -109,9 +115,9 @@ export const EntryWord = {
  */
 export const RuleVersion = {
   /**
-   * The oldest version, which the first release used for a new unit until it had heard from all
-   * replicas. It has no epoch seals, and chains, imports and transfers that balance both sides
-   * can't cross units.
+   * The oldest version of the rules, which the first release used for a new unit until it had heard
+   * from all replicas. It has no cluster-wide snapshots. Linked chains, imports and transfers that
+   * are capped at both accounts' balances can't cross units.
    */
   first: 8,
   /** The version of release 0.1.0, which every release can apply. */
@@ -127,13 +133,15 @@ export const RuleVersion = {
    */
   moreClearing: 16,
   /**
-   * From this version, results are serializable across units: none depends on an undecided
-   * cross-unit transfer, and such transfers reserve by earmarks instead of `reservation` rows.
+   * From this version, results are serializable across units: none depends on a cross-unit transfer
+   * that may still abort. Such a transfer's amount is reserved internally, instead of being booked
+   * as pending.
    */
   serializable: 20,
   /**
-   * From this version, an arbiter (tie-breaker between cities) can be set. Also, a failed id that
-   * has left memory is refused as failed while a post or void is searching the units for it.
+   * From this version, a cluster can have a tie-breaker (arbiter) between its two cities. The
+   * version also fixes a ledger rule: a transfer id that has failed before is refused even while a
+   * post or void with that id is in flight, whether or not the replica has it cached.
    */
   arbiter: 22,
   /**
@@ -142,11 +150,12 @@ export const RuleVersion = {
   notes: 23,
   /** From this version, accounts may be blocked (frozen). */
   blocks: 23,
-  /** From this version, old transfer rows may be archived. */
+  /** From this version, old transfers may be archived and deleted from the servers. */
   horizon: 24,
   /**
-   * From this version, archiving can keep the notes of transfers whose rows are in other units, and
-   * erasure also reaches notes older than the archive horizon.
+   * From this version, archiving can keep the remittance information (notes) that a unit stores for
+   * other units' transfers, and notes can also be erased if they are older than the archived
+   * transfers.
    */
   keptNotes: 25,
   /**
@@ -155,39 +164,41 @@ export const RuleVersion = {
    */
   overdrawing: 25,
   /**
-   * On an upgrade to this version, a leader sends each other unit an empty `decide`, so that it
-   * forgets its decisions on completed cross-unit transfers.
+   * On an upgrade to this version, each unit tells the others once which of its cross-unit
+   * transfers are complete, so that they discard the commit decisions that they still store for
+   * those.
    */
   reminders: 25,
   /**
-   * From this version, servers compare their replicas' fingerprints with each other. No ledger rule
-   * changes.
+   * From this version, servers compare hashes of their replicas' state with each other, to detect
+   * divergence. No ledger rule changes.
    */
   comparedReplicas: 26,
   /**
-   * From this version, replicas supply the proofs that link an audit bundle to an older checkpoint.
-   * No ledger rule changes.
+   * From this version, an export for auditors includes the proofs that link it to an older signed
+   * checkpoint of the audit log. No ledger rule changes.
    */
   linkedBundles: 26,
   /**
-   * From this version, the cluster registry can reserve a ledger for the bank service. No ledger
-   * rule changes.
+   * From this version, a ledger can be reserved for the bank service, so that only it may book on
+   * the bank's accounts. No ledger rule changes.
    */
   reservedLedgers: 26,
   /** From this version, an access grant can name a group. No ledger rule changes. */
   groupGrants: 26,
   /**
-   * From this version, leaders report the results of a coalesced request one by one as they arrive.
-   * No ledger rule changes.
+   * From this version, when independent transfers are sent to a leader as one request, it reports
+   * each result as soon as it is known. No ledger rule changes.
    */
   partialResults: 26,
   /**
-   * From this version, servers report when their memory reserve is used up. No ledger rule changes.
+   * From this version, a server tells its peers when even its last reserve of memory for new
+   * accounts is used up. No ledger rule changes.
    */
   memoryReserve: 26,
   /**
-   * From this version, servers record the progress of backups in the cluster registry. No ledger
-   * rule changes.
+   * From this version, servers record the progress of backups in the cluster's replicated metadata.
+   * No ledger rule changes.
    */
   backupProgress: 26,
   /** The newest version that this release can apply. */
@@ -195,19 +206,23 @@ export const RuleVersion = {
 } as const;
 
 /**
- * Size in words of a sub-batch's header. A sub-batch is one client request's events for one unit,
- * or one protocol step such as a batch of cross-unit decisions. It is never split or merged.
+ * Size in words of the header of a sub-batch, which is one command within a log entry: a client
+ * request's accounts or transfers for one unit, or an internal step such as committing cross-unit
+ * transfers. It is never split or merged.
  */
 export const SUB_BATCH_HEADER_WORDS = 4;
 export const SubBatchWord = {
-  /** The SubBatchKind in the low 16 bits, and SubBatchFlag bits in the high 16. */
+  /**
+   * The log command's kind (SubBatchKind) in the low 16 bits, and its flags (SubBatchFlag) in the
+   * high 16.
+   */
   kindAndFlags: 0,
-  /** Number of events in the sub-batch. Each takes one timestamp. */
+  /** Number of accounts, transfers or other items in the log command. Each takes one timestamp. */
   count: 1,
   bodyWords: 2,
   /**
-   * The other unit for `decide` and `complete`, this unit for `unitInit`, and 0 for all other
-   * kinds.
+   * For a step of cross-unit transfers, the other unit. For the command that initialises a unit,
+   * that unit. Otherwise 0.
    */
   unit: 3,
 } as const;
@@ -223,13 +238,14 @@ export const SubBatchKind = {
   /** Creates transfers. The body has `count` transfer records. */
   createTransfers: 3,
   /**
-   * Books or refuses cross-unit transfers that the originating unit `unit` has prepared. The body
-   * has DECIDE_HEADER_WORDS, then `count` items of DECIDE_ITEM_WORDS.
+   * Second step of a two-phase commit: books or refuses the cross-unit transfers that another unit
+   * has prepared. The body has DECIDE_HEADER_WORDS, then `count` items of DECIDE_ITEM_WORDS.
    */
   decide: 4,
   /**
-   * Finishes this unit's cross-unit transfers as the unit `unit` has decided them. The body has
-   * `count` items of COMPLETE_ITEM_WORDS, then amounts if SubBatchFlag.amounts is set.
+   * Last step of a two-phase commit: commits or aborts this unit's prepared cross-unit transfers,
+   * as the other unit has decided. The body has `count` items of COMPLETE_ITEM_WORDS, then amounts
+   * if SubBatchFlag.amounts is set.
    */
   complete: 5,
   /**
@@ -239,13 +255,14 @@ export const SubBatchKind = {
    */
   expire: 6,
   /**
-   * Carries the leader's execution digest after an earlier entry, for each replica to compare with
-   * its own. Changes no state. The body has COMPARE_WORDS, and the count is 0.
+   * Carries the leader's running hash of results at an earlier log index, which each replica
+   * compares with its own to detect divergence. Changes no state. The body has COMPARE_WORDS, and
+   * the count is 0.
    */
   compare: 7,
   /**
-   * Seals an epoch (snapshots the unit's balances), unless that or a later epoch is sealed already.
-   * The body has SEAL_WORDS, and the count is 1.
+   * Records the unit's balances for a numbered cluster-wide snapshot, unless it has already taken
+   * that or a later one. The body has SEAL_WORDS, and the count is 1.
    */
   seal: 8,
   /**
@@ -254,116 +271,136 @@ export const SubBatchKind = {
    */
   keys: 9,
   /**
-   * Gives waiting requests priority on contended accounts until the end of this entry, to prevent
-   * starvation. The body has `count` items of PRIORITY_ITEM_WORDS.
+   * Reserves contended accounts for the oldest waiting requests until the end of this log entry, to
+   * prevent starvation. The body has `count` items of PRIORITY_ITEM_WORDS.
    */
   priorities: 10,
-  /** Erases transfer notes that this unit stores. The body has `count` items of ERASURE_WORDS. */
+  /**
+   * Erases transfers' remittance information (notes) that this unit stores. The body has `count`
+   * items of ERASURE_WORDS.
+   */
   eraseNotes: 11,
-  /** Adopts a new archive horizon. The body has HORIZON_WORDS, and the count is 0. */
+  /**
+   * Advances the time up to which transfers are archived and deleted (horizon). The body has
+   * HORIZON_WORDS, and the count is 0.
+   */
   horizon: 12,
 } as const;
 
 export const SubBatchFlag = {
-  /** Each result includes both accounts' balances after its event. */
+  /** The client wants each transfer's result to include both accounts' balances after it. */
   balances: 1 << 0,
-  /** The request's first event is `imported`, so all of its events must be. */
+  /**
+   * The request imports history with the client's own timestamps. Set if its first account or
+   * transfer has the flag `imported`, which all must then have.
+   */
   imported: 1 << 1,
   /**
-   * The sub-batch consists of whole linked chains, of transfers or accounts, that also touch other
-   * units.
+   * The batch consists of whole atomic chains of linked transfers or accounts that also involve
+   * other units.
    */
   overUnits: 1 << 2,
   /**
-   * Creates this unit's parts of spread (sharded) accounts, which the units that own their ids have
-   * created already.
+   * The batch creates this unit's share of accounts that are sharded over all units. The unit that
+   * owns each id has already accepted the account.
    */
   parts: 1 << 3,
   /**
-   * The sub-batch has a u128 per event after its items and hints, used only for balancing
-   * transfers:
-   * - in a `complete`, what the deciding unit booked of a transfer that balances both sides;
-   * - in a `createTransfers`, the gateway's guess at the amount of a member of a multi-unit chain;
-   * - in a `decide`, the amount that the client requested for such a member.
+   * The batch has a further amount (u128) per item, after its items and hints. It is for transfers
+   * whose amount is capped at an account's balance (balancing), when several units are involved:
+   * - in a `complete` (commit), the amount that the other unit booked;
+   * - in a `createTransfers`, a guess at the capped amount of a linked transfer, from an earlier
+   *   attempt;
+   * - in a `decide` (request to another unit), the amount that the client requested.
    */
   amounts: 1 << 4,
   /**
-   * Ignored. Gateways of the first release set it on multi-unit chains of more than 4,096 members.
+   * Ignored. Servers of the first release set it on chains of more than 4,096 linked transfers that
+   * span units.
    */
   long: 1 << 5,
   /**
-   * The sub-batch has ordering hints (HintWord): after the records of a `createTransfers`, or in
-   * the header and items of a `decide`. Needs RuleVersion.serializable.
+   * The batch carries scheduling data: the request's age, and what its earlier, unfinished
+   * transfers may still debit or credit. It follows a client's transfer records, or is in the
+   * header and items of another unit's request. Needs RuleVersion.serializable.
    */
   hints: 1 << 6,
   /**
-   * A `createTransfers` ends with one transfer note for each record that has the flag `noted`, in
-   * order. Without this flag such a record is refused with `reserved_flag`. A `decide` carries no
-   * notes: there the flag only makes the deciding unit adopt RuleVersion.notes first.
+   * A batch of transfers ends with the remittance information (note) of each record that has the
+   * flag `noted`, in order. Without this flag such a record is refused with `reserved_flag`.
+   * Another unit's request carries no notes: there the flag only makes the receiver upgrade to
+   * RuleVersion.notes first.
    */
   notes: 1 << 7,
   /**
-   * A server of the unit has no memory for more accounts, so this `createAccounts` or `decide`
-   * refuses new ones. Set by the unit's leader, from RuleVersion.horizon on.
+   * A server of the unit has no memory for more accounts, so new accounts in this batch are
+   * refused. Set by the unit's leader, from RuleVersion.horizon on.
    */
   memoryFull: 1 << 8,
   /**
-   * A transfer in this `createTransfers` has a flag that needs RuleVersion.overdrawing. A leader of
-   * release 0.4.0 raises its unit to that version first.
+   * A transfer in this batch overdraws its account or freezes an amount, which older rules don't
+   * allow. The flag makes a leader of release 0.4.0 upgrade its unit to RuleVersion.overdrawing
+   * first.
    */
   overdrawing: 1 << 9,
 } as const;
 
 /**
- * Word offsets of the ordering hints that a gateway adds to a sub-batch of transfers. Results
- * depend on them.
+ * Word offsets of the scheduling data that the receiving server adds to a client's transfers, so
+ * that they get the same results on several units as they would on one. Results depend on it.
  */
 export const HintWord = {
   /**
-   * The request's priority ticket: a 16-bit time at which a unit first saw it. 0: the request is
-   * new.
+   * The request's age: a 16-bit time at which a unit first saw it. Older requests go first on
+   * contended accounts. 0: the request is new.
    */
   ticket: 0,
   /**
-   * The provisional refusal that each transfer or chain is sent to confirm (provisional-refusal.ts). 0 for an
-   * ordinary attempt.
+   * Nonzero if one unit has refused the transfer or chain, and it is sent again only so that its
+   * other units can check for a refusal of higher precedence. Packs the first refusal's status,
+   * unit and index in the chain.
    */
   provisional: 1,
   /**
-   * Start of one word per event, which bounds what earlier, unfinished events of its request may do
-   * to its accounts (dependencies.ts).
+   * Start of one word per transfer, which bounds what the request's earlier, unfinished transfers
+   * may still debit or credit to its accounts (dependencies.ts).
    */
   dependencies: 2,
 } as const;
 
 /**
- * Size in words of an item of a `priorities` sub-batch: an account handle, and the priority ticket
- * of the request that gets the account.
+ * Size in words of one reservation of a contended account for the oldest waiting request, in a log
+ * entry: the account's index, and the request's age.
  */
 export const PRIORITY_ITEM_WORDS = 2;
 
 /**
- * Size in words of the header of a `decide` sub-batch's body. It begins with the sequence (u64) up
- * to which the originating unit has completed all its cross-unit transfers.
+ * Size in words of the header of one unit's request that another commit its cross-unit transfers.
+ * It begins with the sequence number (u64) up to which the sender has completed all of them.
  */
 export const DECIDE_HEADER_WORDS = 4;
 /**
- * Offset in a `decide` header of the originating unit's snapshot epoch when it sent the request.
+ * Word offset, in the header of a cross-unit commit request, of the number of the sender's latest
+ * cluster-wide snapshot. The receiver takes that snapshot first (Chandy-Lamport).
  */
 export const DECIDE_EPOCH_WORD = 2;
-/** Offset in a `decide` header of the provisional refusal that its chains are to confirm, or 0. */
+/**
+ * Word offset, in the header of a cross-unit request, of a refusal that one unit has already found.
+ * The transfers are then only checked for a refusal of higher precedence, and never booked. The
+ * word is 0 in an ordinary request.
+ */
 export const DECIDE_PROVISIONAL_WORD = 3;
-/** What a cross-unit operation (crossing) asks of the deciding (far) unit. */
+/** The kinds of operations that one unit prepares and then asks another unit to commit. */
 export const CrossingKind = {
   /**
-   * A new transfer whose amount the originating unit holds as pending, by a `reservation` row.
-   * Opened only before RuleVersion.serializable.
+   * A new cross-unit transfer whose amount the sending unit has booked as pending until the other
+   * unit decides. Created only under old rules, before RuleVersion.serializable.
    */
   transfer: 0,
   /**
-   * The debit unit has posted or voided a cross-unit pending transfer, and the credit unit must
-   * follow. From RuleVersion.serializable on only imports use this kind; other posts and voids go
-   * as a chain of one.
+   * The debit unit has already posted or voided a cross-unit pending transfer, and the credit unit
+   * must do so too. From RuleVersion.serializable on, only imports use this kind: other posts and
+   * voids can be refused, and are sent as kind `chain`.
    */
   resolution: 1,
   /**
@@ -371,15 +408,19 @@ export const CrossingKind = {
    * The record is the pending transfer's, with the timestamp of the expiry.
    */
   expiry: 2,
-  /** A transfer in a linked chain that spans units. All members are sent together, in order. */
+  /**
+   * A transfer in an atomic chain of linked transfers that spans units. All of them are sent
+   * together, in order.
+   */
   chain: 3,
   /**
-   * A new transfer, which the deciding unit checks against all rules of its side. The originating
-   * unit reserves the amount by an earmark, which has no row and shows in no balance. Before
-   * RuleVersion.serializable only imports and transfers that balance both sides used this kind.
+   * A single new cross-unit transfer, which the other unit checks and may refuse. Meanwhile the
+   * sending unit reserves the amount internally (an earmark), which shows in no balance. Before
+   * RuleVersion.serializable only imports and transfers capped at both accounts' balances used this
+   * kind.
    */
   earmarked: 4,
-  /** A new account in a linked chain that spans units. */
+  /** A new account in an atomic chain of linked accounts that spans units. */
   account: 5,
 } as const;
 
@@ -387,82 +428,91 @@ export const DECIDE_ITEM_WORDS = 4 + RECORD_WORDS;
 export const DecideItemWord = {
   sequence: 0,
   /**
-   * The CrossingKind in bits 0 to 7, OpenFlag bits in 8 to 15, and the request's priority ticket in
-   * 16 to 31.
+   * The kind of cross-unit operation (CrossingKind) in bits 0 to 7, its flags (OpenFlag) in 8 to
+   * 15, and the client request's age, for fairness on contended accounts, in 16 to 31.
    */
   kind: 2,
   /**
-   * Bounds on what earlier, unfinished events of the same request may do to the transfer's accounts
-   * (dependencies.ts).
+   * Bounds on what the client request's earlier, unfinished transfers may still debit or credit to
+   * this transfer's accounts (dependencies.ts).
    */
   dependencies: 3,
   record: 4,
 } as const;
 /**
- * Size in words of an item of a `complete` sub-batch: the cross-unit transfer's sequence (u64), the
- * deciding unit's status, and that unit's snapshot epoch when it answered.
+ * Size in words of the log item that commits or aborts a prepared cross-unit transfer: its sequence
+ * number (u64), the other unit's decision, and the number of that unit's latest cluster-wide
+ * snapshot.
  */
 export const COMPLETE_ITEM_WORDS = 4;
 export const COMPLETE_EPOCH_WORD = 3;
 /**
- * Size in words of an item of an `expire` sub-batch: the pending transfer's row timestamp (u64),
- * and 2 zero words.
+ * Size in words of the log item that expires a pending transfer: its booking time (u64), which is
+ * its key, and 2 zero words.
  */
 export const EXPIRE_ITEM_WORDS = 4;
 /**
- * Size in words of a `compare` sub-batch's body: a log index (u64), and the leader's 64-bit
- * execution digest after that entry.
+ * Size in words of the log command that detects diverged replicas: a log index (u64), and the
+ * leader's 64-bit running hash of results at that index.
  */
 export const COMPARE_WORDS = 4;
-/** Size in words of a `seal` sub-batch's body: the epoch to snapshot, and 3 zero words. */
+/**
+ * Size in words of the log command that makes a unit record its balances for a cluster-wide
+ * snapshot: the snapshot's number, and 3 zero words.
+ */
 export const SEAL_WORDS = 4;
 /**
- * Size in words of a `keys` sub-batch's body: the audit key's generation, the new public key (8
- * words), and a signature by the old key (16 words).
+ * Size in words of the log command that rotates the audit log's signing key: the key's generation,
+ * the new public key (8 words), and a signature by the old key (16 words).
  */
 export const KEYS_WORDS = 25;
 
-/** Maximum number of events (accounts or transfers) in a request, and in a sub-batch. */
+/**
+ * Maximum number of accounts or transfers in a client's request, and of items in one log command.
+ */
 export const EVENTS_PER_REQUEST_MAX = 8_190;
 /**
- * Size in bytes up to which sub-batches are added to a log entry. A full request of 8,190 records
- * fits, with both headers.
+ * Size in bytes up to which a leader batches requests into one log entry. The largest client
+ * request, of 8,190 records, fits with its headers.
  */
 export const ENTRY_BYTES_FULL = 1 << 20;
 /**
- * Hard limit on a log entry's size in bytes. It leaves space for the largest single sub-batch: the
- * `decide` of a chain of 8,190 members.
+ * Hard limit on a log entry's size in bytes. It leaves space for the largest single command:
+ * another unit's request to commit a chain of 8,190 linked transfers.
  */
 export const ENTRY_BYTES_MAX = 5 << 18;
 
-/** Size in words of an event's result. All kinds of events share one layout (ResultWord). */
+/**
+ * Size in words of the packed result of one account, transfer or other operation in a log entry.
+ */
 export const RESULT_WORDS = 8;
 export const ResultWord = {
   status: 0,
   /**
-   * The event's timestamp (u64, ns). With the status `exists` it is the original's. A cross-unit
-   * transfer has the time at which it was prepared.
+   * The timestamp (u64, ns) of the account or transfer. For a duplicate (`exists`) it is the
+   * original's. A cross-unit transfer has the time at which it was prepared.
    */
   timestamp: 1,
   /**
-   * With ResultFlag.amount, a u128 that overlays the timestamp, the unit and the low word of the
-   * sequence.
+   * The amount (u128) of a transfer that is capped at a balance, if the result has the flag
+   * `amount`. It then overlays the timestamp, the unit and the low word of the sequence.
    */
   amount: 1,
-  /**
-   * The other unit, if the event opened, decided or completed a cross-unit transfer. Otherwise 0.
-   */
+  /** The other unit, if this is the result of a step of a cross-unit transfer. Otherwise 0. */
   unit: 3,
-  /** Sequence (u64) of the cross-unit transfer among those between its two units, or 0. */
+  /**
+   * Sequence number (u64) that identifies a cross-unit transfer among those from one unit to the
+   * other, or 0.
+   */
   sequence: 4,
   /**
-   * ResultFlag bits. If an amount overlays the timestamp of an event that must be retried, the high
-   * 16 bits are its priority ticket.
+   * ResultFlag bits. If the result carries an amount instead of a timestamp, and the transfer must
+   * be retried, the high 16 bits are the request's age, which the retry needs for fairness.
    */
   flags: 6,
   /**
-   * The unit's snapshot epoch after the event. 0 if a later member of its chain failed and rolled
-   * it back.
+   * Number of the latest cluster-wide snapshot that the unit had taken after this operation. 0 if
+   * the operation was rolled back with its linked chain.
    */
   epoch: 7,
 } as const;
@@ -470,8 +520,8 @@ export const ResultFlag = {
   debitBalances: 1 << 0,
   creditBalances: 1 << 1,
   /**
-   * The result has an amount instead of a timestamp: what the deciding unit booked of a transfer
-   * that balances both sides, or the guess with which to retry a balancing chain member.
+   * The result has an amount instead of a timestamp. For a cross-unit transfer that is capped at an
+   * account's balance, it is the amount that was booked, or the amount to assume in a retry.
    */
   amount: 1 << 2,
 } as const;
@@ -488,48 +538,51 @@ export const BALANCES_WORDS = 16;
 export const RESULT_WITH_BALANCES_WORDS = RESULT_WORDS + 2 * BALANCES_WORDS;
 
 /**
- * Size in words of a transfer row: the record plus history links, kind and key. Memory and the
- * unit's database use the same layout.
+ * Size in words of a booked transfer as it is stored (a row): the client's record, links to its
+ * accounts' previous transfers, its kind and its booking time. Memory and the unit's database use
+ * the same layout.
  */
 export const TRANSFER_ROW_WORDS = 40;
 export const TransferRowWord = {
   record: 0,
   /**
-   * Row timestamp (u64) of the debit account's previous row in this unit, or 0 if there is none.
+   * Link in the debit account's history: the booking time (u64) of its previous transfer in this
+   * unit, or 0 if there is none.
    */
   previousDebit: 32,
   previousCredit: 34,
   /**
-   * The RowKind in bits 0 to 7, RowKindFlag.chained in bit 8, the number (from 0) of the row's
-   * clearing account in bits 9 to 15, and the other unit in bits 16 to 31.
+   * Which sides of the transfer are in this unit (RowKind) in bits 0 to 7, and RowKindFlag.chained
+   * in bit 8. A cross-unit transfer also has its clearing account's number (from 0) in bits 9 to
+   * 15, and the other unit in bits 16 to 31.
    */
   kind: 36,
   /**
-   * CRC-32 of the 37 preceding words, in a row that is stored individually rather than in a block
-   * of rows.
+   * CRC-32 of the 37 preceding words. Used only for a transfer that the database stores
+   * individually, rather than packed together with others.
    */
   crc: 37,
   /**
-   * The transfer's PendingState, in rows that a look-up or scan returns. It is 0 in write batches
-   * and in the state machine's own rows.
+   * Whether the transfer is still pending, or posted, voided or expired (PendingState). Filled in
+   * only in the rows that a read returns, and otherwise 0.
    */
   pendingState: 37,
   /**
-   * The row's key (u64, ns): when this unit booked it, so rows ascend in booking order. An import
-   * has its given timestamp, or the next free one if newer rows were booked while it crossed units.
+   * The booking time in this unit (u64, ns), which is the stored transfer's key. An import has its
+   * given timestamp, or the next free one if newer transfers were booked while it crossed units.
    * Differs from the record's timestamp only for cross-unit transfers and expiries.
    */
   rowTimestamp: 38,
 } as const;
 /**
- * Number of words stored for a transfer row that is stored individually: all except its key, the
- * row timestamp.
+ * Size in words of a transfer that the database stores individually: all of its fields except the
+ * booking time, which is its key.
  */
 export const TRANSFER_ROW_STORED_WORDS = 38;
 
 /**
- * What a transfer row records: which sides of a transfer are in this unit, or a change of pending
- * amounts.
+ * What a stored transfer row records: a transfer with one or both sides in this unit, or only a
+ * change of pending balances, such as an expiry.
  */
 export const RowKind = {
   /** A transfer whose debit and credit accounts are both in this unit. */
@@ -538,16 +591,16 @@ export const RowKind = {
   debitSide: 1,
   /** The credit side of a cross-unit transfer. A clearing account takes the debit. */
   creditSide: 2,
-  // The kinds from `reservation` on are not transfers. They only change pending amounts, so that
-  // the balances at any time can be computed from the rows alone. No look-up by id finds them.
+  // The kinds from `reservation` on are not transfers. They only change pending balances, and are
+  // stored so that the balances at any time can be recomputed. No look-up by id finds them.
   /**
-   * Reserves the amount of a cross-unit transfer as pending, against a clearing account, in the
-   * unit where it starts. Written only before RuleVersion.serializable.
+   * Holds the amount of a cross-unit transfer as pending, against a clearing account, until the
+   * other unit decides. Written only under old rules, before RuleVersion.serializable.
    */
   reservation: 3,
   /**
-   * Returns the amount of a `reservation` row after the deciding unit refused the transfer. Both
-   * rows have the same record.
+   * Frees the amount that was held as pending for a cross-unit transfer, after the other unit
+   * refused it. The row repeats the refused transfer's record.
    */
   release: 4,
   /**
@@ -568,14 +621,17 @@ export const RowKind = {
 } as const;
 export const RowKindFlag = {
   /**
-   * No `reservation` row preceded this row, and its record has the timestamp from the unit where
-   * the transfer started. Set on all rows of multi-unit chains. Also set on a single cross-unit
-   * transfer's row in its originating unit, unless it is imported or balances both sides, which
-   * never have a reservation.
+   * The transfer was booked without first being held as pending by a `reservation` row, and its
+   * record has the timestamp from the unit where it started. Set for all transfers of linked chains
+   * that span units. Also set for a single cross-unit transfer in the unit where it started, unless
+   * it is imported or capped at both accounts' balances, which never had a reservation.
    */
   chained: 1 << 8,
 } as const;
-/** Bit position of the clearing account's number in a transfer row's `TransferRowWord.kind`. */
+/**
+ * Bit position of the clearing account's number in a stored cross-unit transfer's `kind` word. A
+ * ledger may have several clearing accounts for the same other unit.
+ */
 export const CLEARING_NUMBER_SHIFT = 9;
 /** Maximum number of clearing accounts per ledger and other unit. Must be a power of two. */
 export const CLEARING_ACCOUNTS_MAX = 128;
@@ -588,7 +644,8 @@ export const ACCOUNT_ROW_WORDS = 36;
 export const AccountRowWord = {
   record: 0,
   /**
-   * Row timestamp (u64) of the account's latest transfer row in this unit, or 0 if there is none.
+   * Booking time (u64) of the account's latest transfer in this unit, where its history starts. 0
+   * if there is none.
    */
   latestTransfer: 32,
   transferCount: 34,
@@ -599,8 +656,8 @@ export const AccountRowWord = {
 } as const;
 
 /**
- * Number of an account's transfer rows between two snapshots of its balances (HISTORY rows). An
- * account with the flag `history` gets a snapshot for every row.
+ * An account's balances are saved after every 64th transfer, so that past balances can be
+ * recomputed quickly. With the flag `history`, they are saved after every transfer.
  */
 export const HISTORY_EVERY = 64;
 export const HISTORY_ROW_WORDS = 4 + BALANCES_WORDS;
@@ -611,44 +668,48 @@ export const HistoryRowWord = {
 } as const;
 
 /**
- * Size in words of a PENDING row, which records a pending transfer's state. One is written when the
- * transfer is booked, and a second, which supersedes it, when it is resolved.
+ * Size in words of the row that records a pending transfer's state. One is written when the
+ * transfer is booked, and a second, which supersedes it, when it is posted, voided or expires.
  */
 export const PENDING_ROW_WORDS = 8;
 export const PendingRowWord = {
-  /** Row timestamp (u64) of the pending transfer. */
+  /** The pending transfer's key: its booking time (u64, ns) in this unit. */
   timestamp: 0,
-  /** A PendingState, followed by a zero word. */
+  /**
+   * Whether the transfer is still pending, or posted, voided or expired (PendingState). Followed by
+   * a zero word.
+   */
   state: 2,
   /** Time (u64, ns) at which the transfer expires. 0: never. */
   deadline: 4,
   /**
-   * Row timestamp (u64) of the post, void or expiry that resolved the transfer. 0 while it is
+   * Booking time (u64) of the post, void or expiry that ended the pending transfer. 0 while it is
    * pending.
    */
   resolved: 6,
 } as const;
 
 /**
- * Size in words of a TIMEOUT row. At startup the state machine loads one for each pending transfer
- * that has a deadline.
+ * Size in words of a stored expiry timer. At startup the state machine loads one for each pending
+ * transfer that has a deadline.
  */
 export const TIMEOUT_ROW_WORDS = 4;
 export const TimeoutRowWord = {
-  /** Row timestamp (u64) of the pending transfer. */
+  /** The pending transfer's key: its booking time (u64, ns) in this unit. */
   timestamp: 0,
   deadline: 2,
 } as const;
 
 /**
- * Size in words of a REQUESTED row, which keeps the amount that the client sent when a balancing
- * transfer, post or void booked a different one.
+ * Size in words of the row that keeps the amount that the client sent, if a different one was
+ * booked: by a transfer that is capped at a balance, or by a post or void of the whole pending
+ * amount.
  */
 export const REQUESTED_ROW_WORDS = 8;
 export const RequestedRowWord = {
   /**
-   * Row timestamp (u64) of the transfer, or of its `reservation` row if it had one. Followed by 2
-   * zero words.
+   * The transfer's key: its booking time (u64), or the time at which its amount was first held as
+   * pending while it crossed units. Followed by 2 zero words.
    */
   timestamp: 0,
   amount: 4,
@@ -662,99 +723,124 @@ export const FAILED_ID_ROW_WORDS = 8;
 export const FailedIdRowWord = { id: 0, timestamp: 4 } as const;
 
 /**
- * Size in words of an OPEN row, which the originating unit keeps for each cross-unit transfer
- * (crossing) from prepare to complete.
+ * Size in words of the row that a unit keeps for each cross-unit transfer in flight, from when it
+ * prepares it until it commits or aborts it.
  */
 export const OPEN_ROW_WORDS = 14 + RECORD_WORDS;
 export const OpenRowWord = {
   farUnit: 0,
-  /** The CrossingKind in the low 16 bits, and OpenFlag bits in the high 16. */
+  /**
+   * The kind of cross-unit operation (CrossingKind) in the low 16 bits, and its flags (OpenFlag) in
+   * the high 16.
+   */
   kindAndFlags: 1,
   sequence: 2,
-  /** The transfer or account record that is sent to the deciding unit. */
+  /** The transfer or account record that is sent to the other unit for its decision. */
   record: 4,
   /**
-   * The previous unit on a multi-unit chain's route, which waits for this unit's decision. 0 if the
-   * crossing started here.
+   * A chain of linked transfers visits its units in turn: this is the unit that forwarded it here,
+   * and waits for the decision. 0 if the operation started here.
    */
   requester: 36,
   /**
-   * Number (from 0) of the local clearing account that represents the other unit's side of a new
-   * transfer.
+   * Number (from 0) of the local clearing account against which this unit's side of a new
+   * cross-unit transfer is booked.
    */
   clearing: 37,
-  /** Sequence (u64) under which the previous unit on the chain's route sent this member, or 0. */
+  /**
+   * If another unit forwarded this linked transfer here, the sequence number (u64) under which that
+   * unit expects the decision. Otherwise 0.
+   */
   requesterSequence: 38,
   /**
-   * For a post, void or expiry: the amount (u128) that the pending transfer reserved here. In a
-   * chain it stays pending until the chain is decided, and is 0 if this unit has no side of the
-   * pending transfer.
+   * For a post, void or expiry: the amount (u128) that the pending transfer held in this unit. In a
+   * linked chain it stays held until the chain commits, and is 0 if neither of the pending
+   * transfer's accounts is here.
    */
   released: 40,
   /**
-   * For an earmarked (reserved) transfer or a balancing chain member: the amount (u128) that the
-   * client requested. Shares its words with `released`.
+   * For a new transfer: the amount (u128) that the client requested, before any cap at an account's
+   * balance. In a linked chain it is set only if there is such a cap. Shares its words with
+   * `released`.
    */
   requested: 40,
-  /** Time (u64, ns) at which this unit opened the cross-unit transfer. */
+  /** Time (u64, ns) at which this unit prepared the cross-unit transfer. */
   openedAt: 44,
 } as const;
 export const OpenFlag = {
   balances: 1 << 0,
   /**
-   * Earlier events of the same request were unfinished, so the deciding unit needs this transfer's
-   * ordering hints.
+   * Earlier transfers of the same request were unfinished, so the other unit must be told what they
+   * may still debit or credit. If a restart loses those bounds, this flag makes the unit assume the
+   * worst.
    */
   dependent: 1 << 1,
-  /** The chain visits its units only to confirm a provisional refusal, and is never booked. */
+  /**
+   * One unit has already refused this chain of linked transfers. It visits the others only to check
+   * for a refusal of higher precedence, and is never booked.
+   */
   confirming: 1 << 2,
-  /** This member of a chain that only confirms a refusal has reserved no money in this unit. */
+  /**
+   * No amount is reserved for this transfer in this unit, because its chain is already refused, and
+   * travels only to settle which refusal is reported.
+   */
   noMoney: 1 << 3,
-  /** This member of a chain that only confirms a refusal has not locked its id in this unit. */
+  /**
+   * The transfer's id is not locked in this unit, because its chain is already refused, and travels
+   * only to settle which refusal is reported.
+   */
   noId: 1 << 4,
   /**
-   * The record's ledger was replaced by that of this unit's account, which differs from the
-   * requested one. The next unit uses it to choose between the two ledger refusals.
+   * This unit's account is not in the transfer's ledger, and the forwarded record has the account's
+   * ledger instead. From that the next unit can tell whether the two accounts' ledgers differ from
+   * each other, or only from the transfer's, which are different refusals.
    */
   otherLedger: 1 << 5,
   /**
-   * A balancing chain member's amount is below what this unit's side allows, so the unit of the
-   * other side must verify that its own side causes the cap.
+   * The transfer is capped at its accounts' balances, and the forwarded amount is a guess below
+   * what this unit's account allows. The other account's unit must verify that its own balance
+   * gives exactly that amount.
    */
   guessed: 1 << 6,
   /**
-   * An expiry that the other unit has not applied yet. The money that it freed counts as undecided
-   * until then.
+   * A pending transfer has expired here, but not yet in its other unit. Until it has, transfers
+   * that need the freed money must wait.
    */
   undelivered: 1 << 7,
 } as const;
 /**
- * Size in words of an open cross-unit transfer in memory: its OPEN row, then the ordering hints
- * (HintWord) that the leader forwards with it. The hints affect no result in this unit, and are
- * lost in a restart.
+ * Size in words of an in-flight cross-unit transfer in memory: its stored row, then 3 words of
+ * scheduling data (HintWord) that the leader forwards to the other unit. Those affect no result in
+ * this unit, and are lost in a restart.
  */
 export const OPEN_HINTED_WORDS = OPEN_ROW_WORDS + 3;
 
 /**
- * Size in words of a DECISION row. The deciding unit keeps one for each cross-unit transfer until
- * the originating unit acknowledges it, so that a repeated request gets the same answer.
+ * Size in words of a stored decision to commit or refuse another unit's cross-unit transfer. It is
+ * kept until that unit acknowledges it, so that a repeated request gets the same answer.
  */
 export const DECISION_ROW_WORDS = 12;
 export const DecisionRowWord = {
   homeUnit: 0,
   status: 1,
   sequence: 2,
-  /** Time (u64, ns) of the decision. If it booked a single transfer, the timestamp of that row. */
+  /**
+   * Time (u64, ns) at which the cross-unit transfer was committed or refused. For a committed
+   * single transfer, its booking time.
+   */
   timestamp: 4,
-  /** A CrossingKind, followed by a zero word. */
+  /** The kind of cross-unit operation that was decided (CrossingKind), followed by a zero word. */
   kind: 6,
-  /** The amount (u128) booked by a transfer that balances both sides. 0 for all other transfers. */
+  /**
+   * The amount (u128) that was booked, if the transfer is capped at both accounts' balances, so
+   * that the other unit can't know it. Otherwise 0.
+   */
   amount: 8,
 } as const;
 
 /**
- * Size in words of a CHANNEL row: this unit's sequence counters for cross-unit transfers to and
- * from one other unit.
+ * Size in words of the row with this unit's sequence counters for cross-unit transfers to and from
+ * one other unit.
  */
 export const CHANNEL_ROW_WORDS = 8;
 export const ChannelRowWord = {
@@ -762,20 +848,21 @@ export const ChannelRowWord = {
   /** The last sequence (u64) that this unit assigned to a transfer to the other unit. */
   lastSequence: 2,
   /**
-   * The sequence (u64) up to which this unit has discarded its decisions on transfers from the
-   * other unit.
+   * The sequence number (u64) up to which the other unit has acknowledged this unit's commit
+   * decisions, so that they are discarded.
    */
   forgottenThrough: 4,
   /**
-   * Number (u64) of assigned sequences whose crossings wrote no row when they opened: chain members
-   * and the kind `earmarked`.
+   * Number (u64) of cross-unit operations sent to the other unit that stored no transfer row when
+   * they were prepared. Verification adds those that did, and must get `lastSequence`.
    */
   chained: 6,
 } as const;
 
 /**
- * Size in words of a TOTAL row: the summed balances of all accounts with one ledger and code, or of
- * a ledger's clearing accounts for one other unit. Each sum is a u160, because it adds many u128.
+ * Size in words of a trial balance row: the summed balances of all accounts with one ledger and
+ * code, or of a ledger's clearing accounts for one other unit. Each sum is a u160, because it adds
+ * many u128.
  */
 export const TOTAL_ROW_WORDS = 24;
 export const TotalRowWord = {
@@ -794,68 +881,78 @@ export const TotalRowWord = {
 } as const;
 
 /**
- * Size in words of the header of a seal, a unit's snapshot at an epoch. The header is followed by
- * TOTAL rows (sorted by ledger, unit and code), OPEN rows, DECISION rows that the originating units
- * may not have completed, and zeros up to a multiple of SEAL_CHUNK_WORDS.
+ * Size in words of the header of a seal, which is one unit's share of a cluster-wide snapshot. The
+ * header is followed by the summed balances (sorted by ledger, unit and code), the cross-unit
+ * transfers in flight, the commit decisions that other units may not have applied yet, and zeros up
+ * to a multiple of SEAL_CHUNK_WORDS.
  */
 export const SEAL_HEADER_WORDS = 12;
 export const SealWord = {
   epoch: 0,
   /**
-   * The epoch of the unit's previous seal. This seal serves for every epoch after that one, up to
-   * its own.
+   * Number of the previous cluster-wide snapshot that the unit took. A unit may skip numbers: this
+   * snapshot serves for all after that one, up to its own.
    */
   after: 1,
-  /** Log index (u64) of the entry that made the seal. */
+  /** Log index (u64) of the entry at which the unit took this balance snapshot. */
   index: 2,
-  /** Time (u64, ns) of the seal. It includes exactly the events with a lower timestamp. */
+  /**
+   * Time (u64, ns) of the balance snapshot. It includes exactly the operations with a lower
+   * timestamp.
+   */
   timestamp: 4,
   totalCount: 6,
   openCount: 7,
   decisionCount: 8,
 } as const;
-/** Size in words of the fixed-length chunks in which an epoch seal (balance snapshot) is stored. */
+/** Size in words of the fixed-length chunks in which a unit's balance snapshot (seal) is stored. */
 export const SEAL_CHUNK_WORDS = 60;
 export const SEAL_ROW_WORDS = 4 + SEAL_CHUNK_WORDS;
 export const SealRowWord = {
   epoch: 0,
   chunks: 1,
-  /** Index (u64) of this chunk within its seal, from 0. */
+  /** Index (u64) of this chunk within the stored balance snapshot, from 0. */
   chunk: 2,
   words: 4,
 } as const;
-/** Number of most recent epoch seals (balance snapshots) that each unit keeps. */
+/** Number of most recent balance snapshots (seals) that each unit keeps. */
 export const SEALS_KEPT = 16;
 
 /**
- * Size in words of an EVENT row, which passes to the audit log a state change that has no transfer
- * row. Rows are numbered from 1 without gaps. Content longer than one body continues in the
- * following rows.
+ * Size in words of an event row, which passes to the audit log a state change other than a
+ * transfer, such as a new account. Rows are numbered from 1 without gaps. Content longer than one
+ * body continues in the following rows.
  */
 export const EVENT_ROW_WORDS = 40;
 export const EventRowWord = {
   sequence: 0,
-  /** Row timestamp (u64) of the newest transfer row before the event, or 0 if there is none. */
+  /**
+   * Booking time (u64) of the newest transfer before the event, which orders the two in the audit
+   * log. 0 if there is none.
+   */
   rowTimestamp: 2,
   /** The kind of audit record (RECORD_KIND) that the event becomes. */
   kind: 4,
   /**
-   * For a `remainder` (the unposted rest of a pending transfer), the post's `TransferRowWord.kind`.
-   * 0 for all other events.
+   * If the event frees the unposted rest of a pending transfer: the post's `TransferRowWord.kind`,
+   * which says which sides are in this unit. Otherwise 0.
    */
   rowKind: 5,
-  /** Number of rows that the event occupies. */
+  /** Number of consecutive rows over which the event's content is split. */
   chunks: 6,
   /** Index of this row among its event's rows, from 0. */
   chunk: 7,
   /**
-   * Start of the audit record's body (BODY_WORDS words), without the hashes that the audit log
-   * adds.
+   * Start of the event's data, in the layout of an audit record's body (32 words), but without the
+   * hashes that the audit log adds.
    */
   body: 8,
 } as const;
 
 /** Number of hash slots, which map account ids to units. */
 export const SLOT_COUNT = 1_024;
-/** The highest unit number. Units are numbered from 1, because 0 is the cluster registry. */
+/**
+ * The highest unit number. Units are numbered from 1, because 0 is the cluster's metadata Raft
+ * group.
+ */
 export const UNIT_MAX = 65_535;

@@ -1,13 +1,13 @@
 /**
- * Transfer notes (remittance information). A note is stored once, by the unit and the entry that
- * gave the transfer its timestamp (state/notes.ts). Rows and cross-unit messages carry only the
- * flag `noted`, so readers find a note by the transfer's id and timestamp.
+ * Word offsets in a note, which is a transfer's remittance information. A note is stored once, by
+ * the unit that gave the transfer its timestamp (state/notes.ts). The transfer itself carries only
+ * the flag `noted`, so readers find a note by the transfer's id and timestamp.
  *
  * The audit log gets only the note's header, with a hash over a random nonce and the content.
  * Erasure deletes nonce and content. Every proof still holds then, and no guess at the content can
  * be tested against the hash.
  *
- * Requests, log entries, write batches and responses use one packed form: the header, then nonce
+ * Requests, log entries, database writes and responses use one packed form: the header, then nonce
  * and content unless the note is erased. Notes are concatenated, and `noteEnd` finds the next.
  */
 
@@ -18,8 +18,8 @@ import { TransferFlag, WORD_BYTES } from './layout.ts';
 
 export const NoteWord = {
   /**
-   * The transfer's id. Id, timestamp and ledger are 0 until the note is stored, and the ledger
-   * stays 0 for a post or void that was sent without one.
+   * Id of the transfer that this remittance information belongs to. Id, timestamp and ledger are 0
+   * until it is stored, and the ledger stays 0 for a post or void that was sent without one.
    */
   id: 0,
   timestamp: 4,
@@ -29,64 +29,77 @@ export const NoteWord = {
   contentBytes: 8,
   /** SHA-256 of the nonce and the content. The last field that the audit record includes. */
   hash: 9,
-  /** A NoteForm. */
+  /** Whether the content follows this header, or was erased or archived (NoteForm). */
   form: 17,
-  /** Sequence (u64) of the EVENT row that records the note for the audit log. */
+  /**
+   * Sequence number (u64) of the event that reports this remittance information to the audit log.
+   */
   sequence: 18,
   nonce: 20,
   /**
-   * The protobuf `Note` of ledger.proto without `value_day`, in canonical form: fields by number,
-   * and metadata by key bytes. Zeros pad the last word.
+   * The remittance information, encoded as the protobuf message `Note` without `value_day`, in
+   * canonical form: fields by number, and metadata by key bytes. Zeros pad the last word.
    */
   content: 24,
 } as const;
 export const NoteForm = {
   whole: 0,
-  /** Only the header of a transfer note: its nonce and content were erased. */
+  /**
+   * The transfer's remittance information was erased: only the header remains, without nonce and
+   * content.
+   */
   erased: 1,
   /**
-   * An instruction to erase all earlier notes with this id and timestamp, found only in write
-   * batches. It begins with the body of its audit record, and has a sequence.
+   * An instruction to the database to erase the remittance information of the transfer with this id
+   * and timestamp. It begins with the body of the erasure's audit record, and has a sequence
+   * number.
    */
   erasure: 2,
-  /** A header that is a placeholder for an archived note. Found only in reads and backups. */
+  /**
+   * A header that is a placeholder for remittance information that archiving has deleted. Found
+   * only in reads and backups.
+   */
   archived: 3,
 } as const;
 export const NOTE_BODY_WORDS = NoteWord.form;
 export const NOTE_HEAD_WORDS = NoteWord.nonce;
 export const NONCE_BYTES = 16;
 /**
- * Maximum size of a transfer note's encoded content: up to 1,024 bytes of text, plus protobuf tags
- * and lengths.
+ * Maximum size of a transfer's encoded remittance information: up to 1,024 bytes of text, plus
+ * protobuf tags and lengths.
  */
 export const NOTE_CONTENT_BYTES_MAX = 1_152;
 
 /**
- * Size in words of a request to erase a transfer note: the transfer's id, timestamp and ledger, and
- * an ErasureReason. It is an item of `eraseNotes`, and begins the audit record's body.
+ * Size in words of a request to erase a transfer's remittance information: the transfer's id,
+ * timestamp and ledger, and an ErasureReason. The log and the audit record use the same layout.
  */
 export const ERASURE_WORDS = 8;
 export const ERASURE_REASON_WORD = 7;
 /**
- * Offset of the time (u64, ns) at which a note was erased, in the erasure's audit record and write
- * batch.
+ * Word offset of the time (u64, ns) in the record that a transfer's remittance information was
+ * erased.
  */
 export const ERASURE_TIME_WORD = 8;
 export const ErasureReason = {
   requested: 0,
   /**
-   * The note's transfer started in this unit but was never booked, because another unit refused it
-   * or made it abort.
+   * The remittance information was stored when its cross-unit transfer was prepared, but that
+   * transfer was then refused or aborted.
    */
   notBooked: 1,
   /**
-   * A user erased notes in other units, whose text earlier attempts at their transfers may have
-   * left in this unit's log. Such an erasure names no transfer: its other words are 0.
+   * A user erased remittance information that other units store. Failed attempts at its transfer
+   * may have left the text in this unit's log, which must therefore be purged. Such an erasure
+   * names no transfer: its other words are 0.
    */
   elsewhere: 2,
 } as const;
 
-/** The flag `noted` (the transfer has a note), as a bit of a record's `codeAndFlags` word. */
+/**
+ * The flag that says that a transfer has remittance information, as a bit of the record's
+ * `codeAndFlags` word.
+ */
 export const NOTED = TransferFlag.noted << 16;
 
 export function isNoted(records: Uint32Array, at: number): boolean {
@@ -97,25 +110,34 @@ export function isErased(notes: Uint32Array, at: number): boolean {
   return notes[at + NoteWord.form] !== NoteForm.whole;
 }
 
-/** Returns the size in words of an unerased transfer note with `contentBytes` of content. */
+/**
+ * Returns the size in words of a transfer's packed remittance information (note), with header,
+ * nonce and `contentBytes` of content.
+ */
 export function noteWords(contentBytes: number): number {
   return NoteWord.content + Math.ceil(contentBytes / WORD_BYTES);
 }
 
-/** Returns the offset just after the packed transfer note at `at`, where the next one begins. */
+/**
+ * Returns the offset just after the packed remittance information (note) at `at`, where the next
+ * note begins.
+ */
 export function noteEnd(notes: Uint32Array, at: number): number {
   if (isErased(notes, at)) return at + NOTE_HEAD_WORDS;
   return at + noteWords(notes[at + NoteWord.contentBytes]!);
 }
 
-/** Returns a view of the encoded content of the transfer note at `at`, which must not be erased. */
+/**
+ * Returns a view of the protobuf content of the remittance information (note) at `at`, which must
+ * not be erased.
+ */
 export function contentOf(notes: Uint32Array, at: number): Uint8Array {
   return bytesAt(notes, at + NoteWord.content, notes[at + NoteWord.contentBytes]!);
 }
 
 /**
- * Returns a map key for the transfer note or erasure at `at`: the 24 bytes of its id and timestamp,
- * as Latin-1.
+ * Returns a map key for the remittance information (note) or its erasure at `at`: the 24 bytes of
+ * the transfer's id and timestamp, as Latin-1.
  */
 export function noteKey(words: Uint32Array, at: number): string {
   const from = words.byteOffset + at * WORD_BYTES;
@@ -123,8 +145,8 @@ export function noteKey(words: Uint32Array, at: number): string {
 }
 
 /**
- * Computes and stores the hash of the transfer note at `at`, whose length, nonce and content are
- * set.
+ * Hashes the nonce and content of the remittance information (note) at `at`, and stores the hash in
+ * its header. The content's length must be set.
  */
 export function writeNoteHash(notes: Uint32Array, at: number): void {
   const digest = digestOf(notes, at);
@@ -133,7 +155,10 @@ export function writeNoteHash(notes: Uint32Array, at: number): void {
   }
 }
 
-/** Whether the nonce and content of the transfer note at `at` match the hash in its header. */
+/**
+ * Whether the nonce and content of the remittance information (note) at `at` match the hash in its
+ * header.
+ */
 export function fitsHash(notes: Uint32Array, at: number): boolean {
   const digest = digestOf(notes, at);
   for (let word = 0; word < HASH_BYTES / WORD_BYTES; word += 1) {
@@ -143,8 +168,8 @@ export function fitsHash(notes: Uint32Array, at: number): boolean {
 }
 
 /**
- * Returns the UTF-8 bytes of a transfer note's `reference` field. Empty if it has none or is
- * erased.
+ * Returns the UTF-8 bytes of the payment reference in the remittance information (note) at `at`.
+ * Empty if it has none or is erased.
  */
 export function referenceOf(notes: Uint32Array, at: number): Uint8Array {
   const content = isErased(notes, at) ? NO_BYTES : contentOf(notes, at);
@@ -158,8 +183,8 @@ const NO_BYTES = new Uint8Array(0);
 const REFERENCE_TAG = 0x0a;
 
 /**
- * Returns SHA-256 of a note's nonce and content as a binary string, which costs a third as much as
- * a Buffer.
+ * Returns SHA-256 of the nonce and content of the remittance information at `at`. A binary string
+ * costs a third as much as a Buffer.
  */
 function digestOf(notes: Uint32Array, at: number): string {
   const length = NONCE_BYTES + notes[at + NoteWord.contentBytes]!;

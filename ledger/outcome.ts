@@ -1,7 +1,7 @@
 import { type AccountHandle, NO_ACCOUNT } from './handle.ts';
 /**
- * The fields of the current event's result, apart from its status. One instance is reset and reused
- * for every event.
+ * The fields of the result of the account or transfer being applied, apart from its status. One
+ * instance is reset and reused, to avoid allocation.
  */
 export class EventOutcome {
   /** Low word of the result's timestamp (ns). Both words are held as signed 32-bit integers. */
@@ -9,14 +9,14 @@ export class EventOutcome {
   timestampHi = 0;
   /** The other unit, if the event is a step of a cross-unit transfer. Otherwise 0. */
   unit = 0;
-  /** The cross-unit transfer's sequence number, or 0 if the event is not a step of one. */
+  /** The cross-unit transfer's sequence number, or 0 if the result is not that of a step of one. */
   sequence = 0;
   /** The debit account whose balances the result may include, or NO_ACCOUNT. */
   debit: AccountHandle = NO_ACCOUNT;
   credit: AccountHandle = NO_ACCOUNT;
   /**
-   * An amount (u128) for the result: what the deciding unit booked of a transfer that balances both
-   * sides, or the next guess for a balancing chain member. Null: none.
+   * The amount (u128) to report for a cross-unit transfer that is capped at an account's balance:
+   * what was booked, or what its retry should assume. Null: none.
    */
   amount: Uint32Array | null = null;
 

@@ -113,7 +113,8 @@ function unpackBody(packed: Uint32Array, full: Uint32Array): void {
       before = start;
       to += RECORD_WORDS;
     }
-    // Copy the rest of the sub-batch, such as notes or `complete` items, which is not compressed.
+    // Copy the rest of the log command, after its account or transfer records. It is not
+    // compressed.
     if (to < end) full.set(packed.subarray(from, from + end - to), to);
     from += end - to;
     to = end;
@@ -122,8 +123,8 @@ function unpackBody(packed: Uint32Array, full: Uint32Array): void {
 }
 
 /**
- * Where the records are in a sub-batch that is `words` long: `count` of them, `stride` words apart,
- * from word `first`.
+ * Where the account or transfer records are in a log command that is `words` long: `count` of them,
+ * `stride` words apart, from word `first`.
  */
 interface Records {
   readonly words: number;

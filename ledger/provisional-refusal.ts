@@ -1,16 +1,16 @@
 /**
  * Provisional refusals, which make a transfer's status independent of where its accounts live.
  *
- * An unsharded ledger checks a transfer's rules in a fixed order, and a chain member by member. The
- * first failure is the result. A unit that finds a failure can't know whether a unit that has not
- * been asked yet would find an earlier one: 1,000 from an account that has 100 to one that does not
- * exist is `credit_account_not_found`, not `exceeds_credits`.
+ * An unsharded ledger checks a transfer's rules in a fixed order, and a chain of linked transfers
+ * one by one. The first failure is the result. A unit that finds a failure can't know whether a
+ * unit that has not been asked yet would find an earlier one: 1,000 from an account that has 100 to
+ * one that does not exist is `credit_account_not_found`, not `exceeds_credits`.
  *
- * So the unit changes nothing and returns a provisional refusal. The gateway then sends a
- * confirming attempt along a route that ends in that unit. The other units check everything that
- * precedes the failure, and earmark (reserve) it so that it stays true. The last unit finds the
- * failure again, and now it is final. A confirming attempt never books: if the failure has gone, it
- * is aborted too.
+ * So the unit changes nothing and returns a provisional refusal. The server that took the request
+ * then sends a confirming attempt along a route that ends in that unit. The other units check
+ * everything that precedes the failure, and reserve the amounts so that it stays true. The last
+ * unit finds the failure again, and now it is final. A confirming attempt never books: if the
+ * failure has gone, it is aborted too.
  *
  * A post or void that names no accounts may refer to a pending transfer in any unit, so no unit can
  * refuse it alone. Its confirming attempt, a search, visits all units. Each locks both ids until
@@ -23,17 +23,21 @@ import { isHighHalfMax, isZero } from './u128.ts';
 
 const S = TransferStatus;
 /**
- * Bit position of the refusing unit in a packed provisional refusal: bits 0 to 7 are the status, 8
- * to 18 the unit, and the rest the index of the chain member.
+ * Bit position of the refusing unit in a packed refusal that other units must still confirm: bits 0
+ * to 7 are the status, 8 to 18 the unit, and the rest the transfer's index in its linked chain.
  */
 const UNIT_SHIFT = 8;
 const MEMBER_SHIFT = 19;
-/** Replaces the member index when a provisional refusal is returned as that member's status. */
+/**
+ * Marks a result's status as a refusal that other units must still confirm. It goes in the high
+ * bits, which otherwise hold the transfer's index in its linked chain.
+ */
 const AS_STATUS = 0x800;
 
 /**
  * Each refusal's precedence: the lower the rank, the earlier its rule is checked. TransferStatus
- * lists the statuses in that order. Odd ranks are left free for `rankOf`.
+ * lists the statuses in that order. Odd ranks are left free, so that a refusal can be ranked
+ * between two others.
  */
 const RANKS = new Map<number, number>(Object.values(S).map((status, i) => [status, 2 * i]));
 const rank = (status: number): number => RANKS.get(status)!;
@@ -48,25 +52,35 @@ export const RuleRank = {
   /** The last rule that needs only the transfer's record and id, and no account. */
   fields: rank(S.code_must_not_be_zero),
   accounts: rank(S.credit_account_not_found),
-  /** The last rule that does not depend on the amount that a balancing transfer books. */
+  /**
+   * The last rule that can be checked without knowing the final amount of a transfer that is capped
+   * at a balance.
+   */
   closed: rank(S.credit_account_blocked),
 } as const;
 RANKS.set(S.crossing_chain_unsupported, RuleRank.head);
 RANKS.set(S.spread_account_must_not_balance_or_close, RuleRank.fields);
 
-/** Returns the event status for a refusal that `unit` found, but that other units must confirm. */
+/**
+ * Returns the internal status for a refusal that `unit` found, but that is not final until the
+ * transfer's other units have checked their rules.
+ */
 export function provisionalStatus(unit: number, status: number): number {
   return (AS_STATUS << MEMBER_SHIFT) | (unit << UNIT_SHIFT) | status;
 }
 
-/** Whether an event's status is a refusal that other units must still confirm. */
+/**
+ * Whether a status is a refusal that is not final until the transfer's other units have checked
+ * their rules.
+ */
 export function isProvisional(status: number): boolean {
   return status >>> MEMBER_SHIFT === AS_STATUS;
 }
 
 /**
- * Packs a provisional refusal for a confirming attempt, from the provisional `status` that a chain
- * member got and that member's index.
+ * Packs a refusal that is not final yet (`status`) with the refused transfer's index in its linked
+ * chain. The chain is sent again with this word, so that its other units check for a refusal of
+ * higher precedence.
  */
 export function provisionalOf(status: number, member: number): number {
   return ((member << MEMBER_SHIFT) | (status & ((1 << MEMBER_SHIFT) - 1))) >>> 0;
@@ -93,13 +107,14 @@ export function rankOf(status: number, record: Uint32Array, at: number, isHome: 
   const closed = rank(S.debit_account_already_closed);
   if (!resolves(record, at) || own <= RuleRank.fields || own >= closed) return own;
   if (lacksAccounts(record, at)) return RuleRank.fields;
-  // Both units store a cross-unit pending transfer, but the debit unit's refusals take precedence.
+  // Both units of a cross-unit pending transfer check its post or void, and the debit unit's
+  // refusals take precedence.
   return isHome ? own : closed - 1;
 }
 
 /**
- * Whether a post or void has no usable account ids, which means that the gateway found no pending
- * transfer to copy them from.
+ * Whether a post or void has no usable account ids. The receiving server copies them from the
+ * pending transfer, so this means that it found none.
  */
 export function lacksAccounts(record: Uint32Array, at: number): boolean {
   const debit = at + TransferWord.debitAccountId;
@@ -118,8 +133,8 @@ export function omitsAccount(record: Uint32Array, at: number): boolean {
 }
 
 /**
- * Whether every unit must confirm this refusal: the pending transfer was not found, and the post or
- * void omits an account that would locate it.
+ * Whether a refusal is final only after all units have been searched: a post's or void's pending
+ * transfer was not found here, and it omits an account id that would say which unit has it.
  */
 export function isSearch(status: number, record: Uint32Array, at: number): boolean {
   return status === S.pending_transfer_not_found && omitsAccount(record, at);

@@ -8,14 +8,18 @@ import {
   TransferRowWord,
 } from './layout.ts';
 
-/** Returns the RowKind of the transfer row at `at`. */
+/**
+ * Returns what the stored row at `at` records (RowKind): a local transfer, one side of a cross-unit
+ * transfer, an expiry and so on.
+ */
 export function rowKindOf(rows: Uint32Array, at = 0): number {
   return rows[at + TransferRowWord.kind]! & 0xff;
 }
 
 /**
- * Whether the transfer row has RowKindFlag.chained: it belongs to a multi-unit chain, or to a
- * cross-unit transfer that started here without a `reservation` row.
+ * Whether the stored transfer at `at` has the flag `chained`. That marks linked transfers whose
+ * chain spans units, and most cross-unit transfers that started here without being held as pending
+ * first.
  */
 export function isChained(rows: Uint32Array, at = 0): boolean {
   return (rows[at + TransferRowWord.kind]! & RowKindFlag.chained) !== 0;
@@ -27,21 +31,24 @@ export function otherUnitOf(rows: Uint32Array, at = 0): number {
 }
 
 /**
- * Returns the number (from 0) of a cross-unit row's clearing account, among those for its ledger
- * and other unit.
+ * Returns which clearing account (numbered from 0 per ledger and other unit) took the remote side
+ * of the stored cross-unit transfer at `at`.
  */
 export function clearingOf(rows: Uint32Array, at = 0): number {
   return (rows[at + TransferRowWord.kind]! >>> CLEARING_NUMBER_SHIFT) & (CLEARING_ACCOUNTS_MAX - 1);
 }
 
-/** Packs a RowKind and a clearing account's number into the low half of `TransferRowWord.kind`. */
+/**
+ * Packs a stored transfer's kind (RowKind) and the number of its clearing account into 16 bits, as
+ * the row stores them.
+ */
 export function rowKindOn(kind: number, clearing: number): number {
   return kind | (clearing << CLEARING_NUMBER_SHIFT);
 }
 
 /**
- * Whether the row books a transfer, as opposed to a reservation, release or expiry, which only
- * change pending amounts.
+ * Whether the stored row at `at` is a transfer, as opposed to an expiry or another internal row
+ * that only changes pending balances.
  */
 export function isTransfer(rows: Uint32Array, at = 0): boolean {
   return rowKindOf(rows, at) <= RowKind.creditSide;
@@ -58,9 +65,9 @@ export function resolvesPending(rows: Uint32Array, at = 0): boolean {
 }
 
 /**
- * Whether the row is indexed under its transfer's id. The credit side of a cross-unit post or void
- * is not, because that unit can't refuse it even if a client has used the id there for something
- * else.
+ * Whether a look-up by transfer id finds the stored row at `at`. It does not find the credit side
+ * of a cross-unit post or void, which must be booked even if a client has used the id in that unit
+ * for something else.
  */
 export function hasOwnId(rows: Uint32Array, at = 0): boolean {
   return (
@@ -77,17 +84,18 @@ export function isExpiry(rows: Uint32Array, at = 0): boolean {
 }
 
 /**
- * Whether a cross-unit transfer starts in its credit account's unit instead of its debit account's.
- * It does with `balancingCredit`, because only that unit knows the amount. Accepts records and
- * rows.
+ * Whether a cross-unit transfer is prepared in its credit account's unit instead of its debit
+ * account's. It is if its amount is capped at the credit account's balance, which only that unit
+ * knows. Accepts records and stored rows.
  */
 export function startsAtCredit(records: Uint32Array, at = 0): boolean {
   return hasFlag(records, at, TransferFlag.balancingCredit);
 }
 
 /**
- * Whether a new cross-unit transfer is reserved by an earmark, without a `reservation` row, under
- * every rule version: it is imported or balances both sides. Not for posts and voids.
+ * Whether a new cross-unit transfer's amount is reserved only internally (an earmark) even under
+ * the old rules that book others as pending while in flight. True for imports and transfers capped
+ * at both accounts' balances. Not for posts and voids.
  */
 export function isEarmarked(records: Uint32Array, at = 0): boolean {
   return isImported(records, at) || balancesBoth(records, at);
@@ -98,21 +106,24 @@ export function isImported(records: Uint32Array, at = 0): boolean {
 }
 
 /**
- * Whether the transfer record has both balancing flags. Across units, the unit that is asked last
- * then determines the amount.
+ * Whether the transfer's amount is capped at the balances of both its accounts. Across units, the
+ * unit that is asked last then determines the amount.
  */
 export function balancesBoth(records: Uint32Array, at = 0): boolean {
   return hasAll(flagsOf(records, at), BALANCING);
 }
 
-/** Whether the transfer record has a balancing flag, and so may book less than its amount. */
+/**
+ * Whether the transfer's amount is capped at an account's balance, so that it may book less than
+ * requested.
+ */
 export function isBalancing(records: Uint32Array, at = 0): boolean {
   return hasFlag(records, at, BALANCING);
 }
 
 /**
- * Whether the row is that of a new cross-unit transfer that started in this unit, and has no
- * RowKindFlag.chained.
+ * Whether the stored row at `at` is this unit's side of a new cross-unit transfer (not a post or
+ * void) that started here. False for rows with the flag `chained`, which callers test separately.
  */
 export function startedHere(rows: Uint32Array, at = 0): boolean {
   const kind = startsAtCredit(rows, at) ? RowKind.creditSide : RowKind.debitSide;
@@ -120,8 +131,8 @@ export function startedHere(rows: Uint32Array, at = 0): boolean {
 }
 
 /**
- * Whether a `reservation` row in this unit held the amount of this cross-unit transfer row as
- * pending before it was booked.
+ * Whether this unit booked the amount of the stored cross-unit transfer at `at` as pending while it
+ * was in flight, as old rules did. Recomputing balances must then release that amount.
  */
 export function hadReservation(rows: Uint32Array, at = 0): boolean {
   return startedHere(rows, at) && !isEarmarked(rows, at);

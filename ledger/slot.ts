@@ -10,9 +10,9 @@ function fmix32(value: number): number {
 }
 
 /**
- * Returns the hash slot (0 to 1023) of the account id at `offset`. It hashes the high 64 bits,
- * which name the customer (party), so that a customer's accounts share a unit. If those are 0, it
- * hashes the low 64 bits.
+ * Returns the hash slot (0 to 1023) of the account id at `offset`, which determines its unit. It
+ * hashes the high 64 bits, which name the customer, so that a customer's accounts share a unit. If
+ * those are 0, it hashes the low 64 bits.
  */
 export function slotOf(words: Uint32Array, offset: number): number {
   let lo = words[offset + 2]!;

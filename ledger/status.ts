@@ -134,59 +134,71 @@ export const LINKED_EVENT_CHAIN_OPEN = 2;
  */
 export const InternalStatus = {
   /**
-   * The transfer is prepared in this unit and goes on to another. Its final result comes when the
-   * crossing with this result's unit and sequence completes.
+   * The transfer is prepared in this unit, and waits for another unit's decision. This result names
+   * that unit and a sequence number, by which the final result is matched later.
    */
   crossing_opened: 0xffff_ff00,
   /**
-   * The event must wait, usually because an open cross-unit transfer holds its id. Nothing was
-   * done, and the sender must retry.
+   * The transfer or account must wait, usually because an in-flight cross-unit operation has locked
+   * its id. Nothing was done, and the sender must retry.
    */
   in_flight: 0xffff_ff01,
   /** The event was sent to the wrong unit, and must be routed again. */
   wrong_unit: 0xffff_ff02,
   /**
-   * A late duplicate of a `decide`: the originating unit has already acknowledged this sequence.
-   * Nothing was done.
+   * A late duplicate of a request to commit a cross-unit transfer: the sender has already
+   * acknowledged the decision, which is therefore discarded. Nothing was done.
    */
   decision_forgotten: 0xffff_ff03,
-  /** A duplicate of a `complete`: the cross-unit transfer is no longer open. Nothing was done. */
+  /**
+   * A duplicate commit or abort of a cross-unit transfer that has already finished. Nothing was
+   * done.
+   */
   already_complete: 0xffff_ff04,
   /**
-   * The event needs another unit but can't cross: its chain was sent without
-   * SubBatchFlag.overUnits, or the unit's rules are older than RuleVersion.common. Nothing was
+   * The transfer needs another unit, but can't go there: its linked chain was sent as one that
+   * stays within a unit, or the unit's rules are too old (before RuleVersion.common). Nothing was
    * done.
    */
   not_across_units: 0xffff_ff05,
   /**
-   * The pending transfer was not expired, because it is resolved, not due, or held up by an open
-   * cross-unit transfer.
+   * The pending transfer was not expired, because it has already ended, is not due, or must wait
+   * for an in-flight cross-unit transfer.
    */
   not_expired: 0xffff_ff06,
   /**
-   * Deadlock avoidance: the transfer or chain would have to wait while it holds earmarks
-   * (reservations) in another unit. It is aborted everywhere, and the gateway retries it.
+   * Deadlock avoidance: the transfer or linked chain would have to wait here while it holds
+   * reserved amounts in another unit. It is aborted everywhere, and the server that took the
+   * request retries it.
    */
   gives_way: 0xffff_ff07,
   /**
-   * The result could depend on an undecided cross-unit transfer, or on an earlier event of the same
-   * request. Nothing was done, and the gateway retries.
+   * The result could depend on a cross-unit transfer that may still commit or abort, or on an
+   * earlier transfer of the same request. Nothing was done, and the sender retries.
    */
   undecided: 0xffff_ff08,
   /**
-   * The amount guessed for a balancing member of a multi-unit chain was wrong. Nothing was done,
-   * and the gateway retries with a corrected guess.
+   * A chain of linked transfers that spans units has one whose amount is capped at a balance, and
+   * an earlier unit assumed the wrong amount for it. Nothing was done, and the sender retries with
+   * the corrected amount.
    */
   amount_differs: 0xffff_ff09,
   /**
-   * The provisional refusal that this attempt was to confirm no longer applies. Nothing was done.
+   * A refused transfer was sent through its other units to make the refusal final, but its cause
+   * has gone meanwhile. Nothing was done, and the sender retries.
    */
   refusal_gone: 0xffff_ff0a,
-  /** A `keys` sub-batch does not have the audit key's next generation. Nothing was done. */
+  /**
+   * A rotation of the audit log's signing key was ignored, because it is not for the key's next
+   * generation.
+   */
   other_key_generation: 0xffff_ff10,
 } as const;
 
-/** Exclusive upper bound of the statuses that clients see, except CREATED. */
+/**
+ * Exclusive upper bound of the numbers of the statuses that clients see, except the success status.
+ * Internal statuses are above it.
+ */
 const PUBLIC_STATUS_END = 0x100;
 
 /** Whether a status is one that clients see, other than CREATED. That includes `exists`. */
@@ -195,8 +207,8 @@ export function isRefusal(status: number): boolean {
 }
 
 /**
- * Whether the gateway must send a client's event again: the status is internal, and the event had
- * no effect.
+ * Whether a client's account or transfer must be sent to its unit again: the status is internal,
+ * and the attempt had no effect.
  */
 export function needsRetry(status: number): boolean {
   return !isRefusal(status) && status !== CREATED && status !== InternalStatus.crossing_opened;

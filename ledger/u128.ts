@@ -248,8 +248,8 @@ function takeBorrow(words: Uint32Array, at: number, taken: Uint32Array, takenAt:
 }
 
 /**
- * Caps the u128 `value` at max(0, have - used1 - used2), where these three are offsets of u128 in
- * `words`.
+ * Caps the u128 `value` at what is left of a balance: max(0, have - used1 - used2), where these
+ * three are offsets of u128 in `words`.
  */
 export function limitToRest(
   value: Uint32Array,
@@ -284,7 +284,7 @@ function setDifference(
   subtract(value, 0, words, used2);
 }
 
-/** Whether the u128 at `at` is below 2^52, so that `smallValue` can read it as an exact double. */
+/** Whether the u128 at `at` is below 2^52, so that arithmetic with doubles is exact for it. */
 export function isSmall(words: Uint32Array, at: number): boolean {
   return ((words[at + 1]! >>> 20) | words[at + 2]! | words[at + 3]!) === 0;
 }

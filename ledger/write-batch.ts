@@ -1,9 +1,9 @@
 import { RuleVersion } from './layout.ts';
 
 /**
- * Everything that a run of applied entries changed, packed to be written back to the unit's
- * database (books) in one transaction. Rows have the formats of layout.ts. The receiver owns every
- * buffer, and may change it.
+ * Everything that a run of applied log entries changed, packed to be written to the unit's SQLite
+ * database in one transaction. Rows have the formats of layout.ts. The receiver owns every buffer,
+ * and may change it.
  */
 export interface WriteBatch {
   readonly unit: number;
@@ -13,14 +13,16 @@ export interface WriteBatch {
   readonly throughIndex: number;
   /** Raft term of the entry at `throughIndex`. */
   readonly throughTerm: number;
-  /** The latest timestamp (ns) that the state machine has assigned to an event. */
+  /**
+   * The latest timestamp (ns) that the state machine has assigned to a transfer or other operation.
+   */
   readonly lastTimestamp: bigint;
   /**
-   * The execution digest (running hash of all results) at `throughIndex`, as 16 lower-case hex
-   * digits. Equal on all replicas.
+   * The running hash of all results up to the batch's last log entry, as 16 lower-case hex digits.
+   * Equal on all replicas.
    */
   readonly digest: string;
-  /** The RuleVersion in force at `throughIndex`. */
+  /** The version of the ledger's rules in force at the batch's last log entry. */
   readonly ruleVersion: number;
   /**
    * The unit's encoded Raft membership at `throughIndex`, or null if it has not changed. The state
@@ -32,55 +34,68 @@ export interface WriteBatch {
    * null.
    */
   readonly slots: Uint16Array | null;
-  /** ACCOUNT rows of the new accounts as of `throughIndex`, in order of creation. */
+  /**
+   * Full rows of the accounts created in this batch, with their latest balances, in order of
+   * creation.
+   */
   readonly accounts: Uint32Array;
   /**
-   * One BALANCE row (an account's mutable fields) for each older account that changed, in any
-   * order.
+   * For each previously stored account that changed, one row with its balances and other mutable
+   * fields, in any order.
    */
   readonly balances: Uint32Array;
-  /** New transfer rows of every RowKind, ascending by row timestamp. */
+  /**
+   * The newly booked transfers, including internal rows such as expiries, ascending by booking
+   * time.
+   */
   readonly transfers: Uint32Array;
   /**
-   * PENDING rows, in the order in which pending transfers were booked or resolved. A transfer may
-   * appear twice.
+   * State changes of pending transfers (booked, posted, voided or expired), in order. A transfer
+   * may appear twice.
    */
   readonly pendings: Uint32Array;
   /**
-   * The amounts that clients requested where a different amount was booked, ascending by row
-   * timestamp.
+   * The amounts that clients requested where a different amount was booked, ascending by booking
+   * time.
    */
   readonly requested: Uint32Array;
   readonly history: Uint32Array;
   readonly failedIds: Uint32Array;
-  /** OPEN rows of the cross-unit transfers that were opened in this batch and are still open. */
+  /** The cross-unit transfers that were prepared in this batch and are still in flight. */
   readonly opened: Uint32Array;
   /**
-   * Keys of stored OPEN rows to delete, because their cross-unit transfers completed: far unit, 0,
-   * sequence (u64).
+   * Keys of the stored in-flight cross-unit transfers to delete, because they have committed or
+   * aborted: the other unit, 0, and the sequence number (u64).
    */
   readonly closed: Uint32Array;
   /**
-   * New DECISION rows on other units' cross-unit transfers, except those acknowledged already. The
-   * database drops stored decisions up to each channel's `forgottenThrough`.
+   * New decisions to commit or refuse other units' cross-unit transfers, except those acknowledged
+   * already. The database deletes stored decisions once they are acknowledged (`forgottenThrough`).
    */
   readonly decisions: Uint32Array;
-  /** CHANNEL rows (sequence counters per other unit) that changed, as of `throughIndex`. */
+  /** The changed sequence counters of cross-unit transfers, one row per other unit. */
   readonly channels: Uint32Array;
   /**
-   * New epoch seals (balance snapshots) as SEAL rows, ascending by epoch and chunk. The database
-   * keeps the newest SEALS_KEPT seals.
+   * The unit's new balance snapshots (seals) in fixed-size chunks, ascending by snapshot number and
+   * chunk. The database keeps only the newest SEALS_KEPT.
    */
   readonly seals: Uint32Array;
   /**
-   * New EVENT rows for the audit log, in order. The database keeps them until they are archived.
+   * State changes other than transfers, such as new accounts, for the audit log, in order. The
+   * database keeps them until they are archived.
    */
   readonly events: Uint32Array;
-  /** New transfer notes and erasures, ascending by the sequence of their EVENT rows. */
+  /**
+   * Transfers' new remittance information (notes) and its erasures, in the order in which they
+   * happened.
+   */
   readonly notes: Uint32Array;
   /** Generation of the audit log's signing key at `throughIndex`. */
   readonly keyGeneration: number;
-  /** The packed archive horizon, if the unit adopted a new one in this batch. */
+  /**
+   * The packed limit up to which transfers are archived and deleted (horizon), if it advanced in
+   * this batch.
+   */
   readonly horizon?: Uint32Array | undefined;
 }
 
@@ -90,8 +105,8 @@ export const EMPTY_DIGEST = '0000000000000000';
 export const CLOSED_ROW_WORDS = 4;
 
 /**
- * What a state machine loads at startup from the unit's database (books), as of one log index. All
- * rows ascend by their key.
+ * What a state machine loads at startup from the unit's SQLite database (books), as of one log
+ * index. All rows ascend by their key.
  */
 export interface BooksImage {
   readonly unit: number;
@@ -105,29 +120,42 @@ export interface BooksImage {
   /** The owning unit of each hash slot, or null if the unit is not initialised. */
   readonly slots: Uint16Array | null;
   readonly accountCount: number;
-  /** All ACCOUNT rows in order of creation, in chunks of any whole number of rows. */
+  /**
+   * The packed rows of all accounts in order of creation, in chunks of any whole number of rows.
+   */
   readonly accounts: Iterable<Uint32Array>;
   readonly opened: Uint32Array;
   readonly decisions: Uint32Array;
   readonly channels: Uint32Array;
   readonly seals: Uint32Array;
   /**
-   * TIMEOUT rows of the unresolved pending transfers that have a deadline, ascending by timestamp,
-   * in chunks.
+   * The expiry timers of the unresolved pending transfers that have a deadline, ascending by
+   * booking time, in chunks.
    */
   readonly timeouts: Iterable<Uint32Array>;
-  /** The transfer row of each account block (freeze) in force. */
+  /**
+   * The account freezes (blocks) in force, each as the stored pending transfer that represents it.
+   */
   readonly blocks: readonly Uint32Array[];
-  /** Row timestamp of the newest transfer row, or 0n if there is none. */
+  /** Booking time (ns) of the newest stored transfer or expiry, or 0n if there is none. */
   readonly lastRowTimestamp: bigint;
-  /** Upper bound (u128) on all stored transfer ids, including failed ids. 0 if there are none. */
+  /**
+   * Upper bound (u128) on all stored transfer ids, including those of failed transfers, so that a
+   * higher id needs no look-up on disk. 0 if there are none.
+   */
   readonly maxTransferId: Uint32Array;
-  /** Number of transfer rows of every RowKind. */
+  /** Number of stored transfers, including internal rows such as expiries. */
   readonly transferCount: number;
-  /** Sequence of the newest EVENT row for the audit log. */
+  /**
+   * Number of state changes other than transfers that were ever recorded for the audit log. It is
+   * the sequence number of the newest.
+   */
   readonly eventCount: number;
   readonly keyGeneration: number;
-  /** The unit's packed archive horizon, if it has one. */
+  /**
+   * The packed limit up to which the unit's transfers are archived and deleted (horizon), if it has
+   * one.
+   */
   readonly horizon?: Uint32Array | undefined;
 }
 

@@ -1,4 +1,4 @@
-// One unit's handling of a new account in a linked chain that spans units.
+// One unit's share of atomically creating a chain of linked accounts that belong to several units.
 
 import { hasFlag } from '../fields.ts';
 import type { OpenSlot } from '../handle.ts';
@@ -13,25 +13,29 @@ import { createOwned, statusBeforeId } from './create-accounts.ts';
 
 const W = AccountWord;
 
-/** Whether this unit is to store the new account at `at`, or a part of it if it is spread. */
+/**
+ * Whether this unit is to store the new account at `at`: it owns the id, or the account is sharded
+ * over all units.
+ */
 export function isForUnit(state: LedgerState, record: Uint32Array, at: number): boolean {
   return isSpreadId(record, at + W.id) || state.owns(record, at + W.id);
 }
 
 /**
- * Checks the timestamp, reserved fields and id of a new account in a chain that spans units, and
- * refuses an imported one. Only the first unit on the chain's route does this, on behalf of all.
+ * Checks the timestamp, reserved fields and id of a new account in an atomic chain that spans
+ * units, and refuses an imported one. Only the first unit that the chain visits does this, on
+ * behalf of all.
  */
 export function statusOfNewAccount(state: LedgerState, record: Uint32Array, at: number): number {
-  // An imported account must be newer than all accounts of its unit, which may no longer be true
-  // once all units have agreed.
+  // An imported account must be newer than all accounts of its unit, which may no longer be true by
+  // the time that the chain commits in all units.
   const isImported = hasFlag(record, at, AccountFlag.imported);
   return isImported ? AccountStatus.crossing_chain_unsupported : statusBeforeId(state, record, at);
 }
 
 /**
- * Checks the remaining rules for a chain's new account and creates it, if it belongs to this unit.
- * Returns its status. The chain's undo log must be open.
+ * Tentatively creates one account of an atomic chain that spans units, if it belongs to this unit
+ * and its id and fields allow it. Returns its status. The caller must have opened the undo log.
  */
 export function tryAccount(
   state: LedgerState,
@@ -44,8 +48,8 @@ export function tryAccount(
 }
 
 /**
- * Locks the id of the new account in the open crossing at `slot`, so that no other request can
- * create it until its multi-unit chain is decided.
+ * Locks the id of the new account at `slot`, whose atomic chain is in flight between units, so that
+ * no other request can create it before the chain commits or aborts.
  */
 export function claimAccount(state: LedgerState, slot: OpenSlot): void {
   const { pool } = state.channels;
@@ -54,8 +58,8 @@ export function claimAccount(state: LedgerState, slot: OpenSlot): void {
 }
 
 /**
- * Applies a multi-unit chain's decision to the new account in the open crossing at `slot`: unlocks
- * its id, and creates it if `decided` is CREATED.
+ * Commits or aborts the new account at `slot`, whose atomic chain spans units: unlocks its id, and
+ * creates it if `decided` is CREATED.
  */
 export function settleAccount(state: LedgerState, slot: OpenSlot, decided: number): void {
   const { accounts, channels, claimedAccounts, outcome, time } = state;

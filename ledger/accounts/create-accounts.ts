@@ -35,8 +35,8 @@ const S = AccountStatus;
 const LIMITS = AccountFlag.debitsMustNotExceedCredits | AccountFlag.creditsMustNotExceedDebits;
 const KNOWN_FLAGS = 0x7f;
 /**
- * The flags that a spread (sharded) account can't have, because no unit knows its whole balance and
- * each unit books at its own times.
+ * The flags that an account sharded over all units (spread) can't have, because no unit knows its
+ * whole balance and each unit books at its own times.
  */
 const NOT_SPREAD = LIMITS | AccountFlag.history | AccountFlag.imported | AccountFlag.closed;
 
@@ -56,8 +56,9 @@ export function createAccount(
 }
 
 /**
- * Creates an account in this unit if the remaining rules allow it, and returns its status. The
- * record has passed `statusBeforeId`, here or in the first unit of its chain.
+ * Creates an account that belongs to this unit, if its id is free and its fields are valid, and
+ * returns its status. The caller, or the first unit of its linked chain, has checked the timestamp,
+ * the reserved fields and the id's range.
  */
 export function createOwned(
   state: LedgerState,
@@ -83,8 +84,8 @@ export function createOwned(
 }
 
 /**
- * Whether this unit handles the account id at `at`. Within a chain it also handles ids that no
- * account may have, whatever their hash slot, in order to refuse them.
+ * Whether this unit handles the account id at `at`. Within a chain of linked accounts it also
+ * handles invalid ids, whichever unit they hash to, in order to refuse them.
  */
 function ownsId(state: LedgerState, words: Uint32Array, at: number): boolean {
   if (state.isParts) return isSpreadId(words, at);
