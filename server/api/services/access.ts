@@ -20,11 +20,11 @@ import type { Caller } from '../access/caller.ts';
 import { checkHorizon } from './archive.ts';
 import { auditOf } from './audit.ts';
 import { changeCluster } from './cluster.ts';
+import type { ServiceDeps } from './deps.ts';
 import { eraseApproved } from './erase-notes.ts';
 import { changeLayout } from './layout.ts';
 import { asyncHandlers } from './method-handler.ts';
 import type { ReadAllDeps } from './read-all.ts';
-import type { ServiceDeps } from './register.ts';
 
 /** Maximum UTF-8 size of a caller name. A UTF-16 code unit takes at most 3 bytes. */
 const NAME_BYTES_MAX = 3 * NAME_CHARS_MAX;

@@ -5,9 +5,9 @@ import { FEED_NAME_CHARS_MAX, FEEDS_MAX, LEDGERS_MAX } from '../../core/limits.t
 import { type ArchiveOperation, describeRequest } from '../../core/registry/access-change.ts';
 import type { ClusterHorizon } from '../../core/registry/horizon.ts';
 import type { Caller } from '../access/caller.ts';
+import type { ServiceDeps } from './deps.ts';
 import { asyncHandlers } from './method-handler.ts';
 import { type ReadAllDeps, readAllFor } from './read-all.ts';
-import type { ServiceDeps } from './register.ts';
 
 /**
  * Maximum size of a text field in an archive request. It fits the JSON of the largest archive

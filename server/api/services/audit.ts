@@ -4,9 +4,9 @@ import type { Audit } from '../../audit/audit.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { ExportStreams } from './audit-export.ts';
 import { callerOf } from './authorizer.ts';
+import type { ServiceDeps } from './deps.ts';
 import { EXPORTED_UNITS_MAX, NOTE_BYTES_MAX } from './limits.ts';
 import { asyncHandlers } from './method-handler.ts';
-import type { ServiceDeps } from './register.ts';
 
 export function auditHandlers(deps: ServiceDeps) {
   const { method } = AuditService;

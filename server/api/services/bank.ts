@@ -40,7 +40,7 @@ type Call = ServerUnaryCall<Buffer, Buffer>;
 
 export interface BankDeps {
   readonly access: CallerDeps;
-  readonly allowances: RateLimits;
+  readonly rateLimits: RateLimits;
   readonly jobs: JobThread;
   readonly handlerOf: (method: DescMethod) => Handler;
   readonly calls: Pick<GrpcCalls, 'call'>;
@@ -90,7 +90,7 @@ export function bankHandlers(deps: BankDeps): Record<string, Handler> {
     if (method === Bank.method.openInstitution && call.request.length > BANK_REQUEST_BYTES_MAX)
       assertMayOpen(caller);
     const agent = new BankAgent(deps.access, caller, ledgerOf(method, call.request));
-    if (isWrite(caller.rule)) deps.allowances.of(caller)?.check();
+    if (isWrite(caller.rule)) deps.rateLimits.of(caller)?.check();
     const name = requesterOf(caller).caller;
     if (!slots.canTake(name))
       throw overloaded(`${name} has its share of this server's ${BANK_CALLS_MAX} calls of Bank`);

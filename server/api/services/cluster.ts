@@ -6,9 +6,9 @@ import { CROSSINGS_LISTED_MAX, SERVERS_MAX } from '../../core/limits.ts';
 import type { AccessState } from '../../core/registry/access-state.ts';
 import type { ClusterChange } from '../../core/registry/cluster-change.ts';
 import type { LedgerDefinition } from '../../core/topology.ts';
+import type { ServiceDeps } from './deps.ts';
 import { asyncHandlers, methodHandler } from './method-handler.ts';
 import { openCrossingsPage } from './open-crossings.ts';
-import type { ServiceDeps } from './register.ts';
 import { trialBalanceHandler } from './trial-balance.ts';
 
 export function clusterHandlers(deps: ServiceDeps) {

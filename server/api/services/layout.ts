@@ -13,9 +13,9 @@ import {
 import { isLayoutOperation } from '../../core/registry/access-change.ts';
 import { withReconnect } from '../../system/net/reconnect.ts';
 import type { Caller } from '../access/caller.ts';
+import type { ServiceDeps } from './deps.ts';
 import { assertFreeSpace } from './free-space.ts';
 import { asyncHandlers } from './method-handler.ts';
-import type { ServiceDeps } from './register.ts';
 
 /**
  * Returns the handlers that change the cluster's layout: zones, placement of units, full replicas

@@ -13,17 +13,10 @@ import { AccessLog } from '../../../proto/evenkeel/v1/access_log_pb.ts';
 import { Access } from '../../../proto/evenkeel/v1/access_pb.ts';
 import { Audit as AuditService } from '../../../proto/evenkeel/v1/audit_pb.ts';
 import { Bank } from '../../../proto/evenkeel/v1/bank_pb.ts';
-import { Cluster, type GetTopologyResponse } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
-import type { BucketProbe } from '../../arbiter/fitness.ts';
-import type { Audit } from '../../audit/audit.ts';
-import type { Gateway } from '../../core/gateway/api.ts';
-import type { ClusterChanges } from '../../core/gateway/cluster-changes.ts';
-import type { Ledgers } from '../../core/gateway/ledgers.ts';
 import { Slab } from '../../core/gateway/slab.ts';
-import type { ArchiveOperation } from '../../core/registry/access-change.ts';
 import { sanitizeStatuses } from '../../system/net/sanitize-statuses.ts';
-import type { AccessDeps } from '../access/access.ts';
 import { RateLimits } from '../access/rate-limit.ts';
 import { JobThread } from '../jobs/thread.ts';
 import { accessHandlers } from './access.ts';
@@ -32,13 +25,13 @@ import { openQueues } from './admission-queues.ts';
 import { archiveHandlers } from './archive.ts';
 import { auditHandlers } from './audit.ts';
 import type { Authorizer } from './authorizer.ts';
-import { type BankDeps, bankHandlers, relayEventsHandler } from './bank.ts';
+import { bankHandlers, relayEventsHandler } from './bank.ts';
 import { clusterHandlers } from './cluster.ts';
 import { clusterCheck, type Lineage } from './cluster-check.ts';
 import { definitionOf } from './definitions.ts';
+import type { ServiceDeps } from './deps.ts';
 import { eraseNotesHandler } from './erase-notes.ts';
 import { codeErrors, codeUnknownMethods } from './error-codes.ts';
-import type { FetchTopology } from './free-space.ts';
 import { type HealthName, knownHealthNames } from './health-names.ts';
 import { allowLargeFiles } from './large-files.ts';
 import { layoutHandlers } from './layout.ts';
@@ -49,12 +42,11 @@ import {
   REQUEST_BYTES_MAX,
   WINDOW_BYTES,
 } from './limits.ts';
-import type { ReadAll } from './read-all.ts';
 import { fileDescriptors } from './reflection.ts';
 import { takeSubmitBodies } from './stream-input.ts';
 import { SubmitStream } from './submit.ts';
-import { type OnDefect, unaryHandlers } from './unary.ts';
-import { type EventFeeds, WatchStreams } from './watch.ts';
+import { unaryHandlers } from './unary.ts';
+import { WatchStreams } from './watch.ts';
 
 export const SERVER_OPTIONS: ServerOptions = {
   interceptors: [sanitizeStatuses],
@@ -86,38 +78,6 @@ export function createUserServer(
     takeSubmitBodies(auth.limiter),
   ];
   return codeUnknownMethods(new Server(auth.limiter.options({ ...options, interceptors })));
-}
-
-export interface ServiceDeps {
-  readonly gateway: Gateway;
-  readonly access: AccessDeps;
-  readonly ledgers: Ledgers;
-  readonly changes: Pick<ClusterChanges, 'make' | 'changeLayout'>;
-  readonly topology: () => GetTopologyResponse;
-  readonly askTopology: FetchTopology;
-  /**
-   * Runs this server's part of a test of the arbiter's bucket or, given `address`, has that server
-   * run its part.
-   */
-  readonly probeArbiter: (url: string, probeId: string, address?: string) => Promise<BucketProbe>;
-  readonly calls: BankDeps['calls'];
-  readonly feeds: EventFeeds;
-  readonly slotOwners: Uint16Array;
-  /** The audit log, or null if the server has none. */
-  readonly audit: Audit | null;
-  readonly archiving: {
-    check(operation: ArchiveOperation, read: ReadAll): Promise<boolean>;
-    store(operation: ArchiveOperation, signal: AbortSignal): Promise<void>;
-    reportFeed(caller: string, feed: string, beforeMs: number, signal: AbortSignal): Promise<void>;
-    reportBackup(timeMs: number): Promise<void>;
-  };
-  /** Receives unexpected errors, which clients see only as INTERNAL. */
-  readonly onDefect: OnDefect;
-  /**
-   * Receives the latency of each answered write request, and the number of messages that it
-   * covered.
-   */
-  readonly onWritten?: ((tookMs: number, messages: number) => void) | undefined;
 }
 
 export interface ServicesHandle {
@@ -163,24 +123,16 @@ export function registerServices(server: Server, deps: ServiceDeps): ServicesHan
     WatchEvents: watches.open,
     EraseNotes: eraseNotesHandler(deps),
   });
-  const bank = {
-    access: deps.access,
-    allowances: rateLimits,
-    jobs,
-    handlerOf,
-    calls: deps.calls,
-    onDefect,
-  };
-  serve(Bank, bankHandlers(bank));
-  const RelayEvents = relayEventsHandler(bank);
+  const withHandlers = { ...deps, rateLimits, jobs, handlerOf };
+  serve(Bank, bankHandlers(withHandlers));
   serve(Cluster, {
     ...clusterHandlers(deps),
     ...layoutHandlers(deps),
-    ...archiveHandlers({ ...deps, handlerOf }),
-    RelayEvents,
+    ...archiveHandlers(withHandlers),
+    RelayEvents: relayEventsHandler(withHandlers),
   });
   serve(AuditService, auditHandlers(deps));
-  serve(Access, accessHandlers({ ...deps, handlerOf }));
+  serve(Access, accessHandlers(withHandlers));
   const { accessLog, readiness } = deps.access;
   serve(AccessLog, accessLogHandlers(accessLog, readiness.serverId, onDefect));
   new ReflectionService({

@@ -11,8 +11,8 @@ import { bytesOf } from '../../core/codec/values.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { TrialBalanceDone } from '../../core/gateway/api.ts';
 import { refusal } from '../access/refusals.ts';
+import type { ServiceDeps } from './deps.ts';
 import { methodHandler } from './method-handler.ts';
-import type { ServiceDeps } from './register.ts';
 import { trialBalancePage, trialBalanceQuery } from './trial-balance-page.ts';
 
 /**
