@@ -18,6 +18,7 @@ import {
 import { changeProblem } from '../../core/registry/cluster-change.ts';
 import { isLoopback } from '../../system/config/checks.ts';
 import { certNameOf, type ServerRow } from '../../system/config/servers.ts';
+import { callGateway } from '../call-gateway.ts';
 import type { Authority } from './authority.ts';
 import type { Caller } from './caller.ts';
 import { type AccessReadiness, assertReady } from './readiness.ts';
@@ -191,13 +192,9 @@ export class Administration {
     signal?: AbortSignal,
   ): Promise<AccessOutcome> {
     const request = { id: randomUUID(), by, atMs: Date.now(), change };
-    const outcome = await new Promise<AccessOutcome>((resolve, reject) => {
-      signal?.throwIfAborted();
-      const handle = this.#deps.changes.changeAccess(request, (error, result) =>
-        error === null ? resolve(result!) : reject(error),
-      );
-      signal?.addEventListener('abort', () => handle.cancel());
-    });
+    const outcome = await callGateway<AccessOutcome>(signal, (done) =>
+      this.#deps.changes.changeAccess(request, (error, result) => done(error, result!)),
+    );
     // Catch up so that the caller's next call sees the change. If that fails, the change is still
     // made.
     await this.#deps.authority.catchUp().catch(() => {});

@@ -6,6 +6,7 @@ import { CROSSINGS_LISTED_MAX, SERVERS_MAX } from '../../core/limits.ts';
 import type { AccessState } from '../../core/registry/access-state.ts';
 import type { ClusterChange } from '../../core/registry/cluster-change.ts';
 import type { LedgerDefinition } from '../../core/topology.ts';
+import { callGateway } from '../call-gateway.ts';
 import type { ServiceDeps } from './deps.ts';
 import { asyncHandlers, methodHandler } from './method-handler.ts';
 import { openCrossingsPage } from './open-crossings.ts';
@@ -93,11 +94,7 @@ export function changeCluster(
   change: ClusterChange,
   signal: AbortSignal,
 ): Promise<void> {
-  return new Promise((resolve, reject) => {
-    signal.throwIfAborted();
-    const handle = changes.make(change, (error) => (error === null ? resolve() : reject(error)));
-    signal.addEventListener('abort', () => handle.cancel());
-  });
+  return callGateway(signal, (done) => changes.make(change, done));
 }
 
 export function ledgerInfoOf(

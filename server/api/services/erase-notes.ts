@@ -5,9 +5,10 @@ import { type ErasureResult, ErasureStatus } from '../../core/gateway/api.ts';
 import { ERASED_IDS_MAX } from '../../core/limits.ts';
 import type { NoteErasureOperation } from '../../core/registry/access-change.ts';
 import type { Caller } from '../access/caller.ts';
+import { callGateway } from '../call-gateway.ts';
 import type { ServiceDeps } from './deps.ts';
 import { asyncHandlers } from './method-handler.ts';
-import { callGateway, findNoteCopies, idWordsOf, type NoteCopies } from './note-copies.ts';
+import { findNoteCopies, idWordsOf, type NoteCopies } from './note-copies.ts';
 
 /** Number of transfer ids that fit into one line of the access log. */
 const IDS_PER_LINE = 48;

@@ -13,6 +13,7 @@ import {
 import { isLayoutOperation } from '../../core/registry/access-change.ts';
 import { withReconnect } from '../../system/net/reconnect.ts';
 import type { Caller } from '../access/caller.ts';
+import { callGateway } from '../call-gateway.ts';
 import type { ServiceDeps } from './deps.ts';
 import { assertFreeSpace } from './free-space.ts';
 import { asyncHandlers } from './method-handler.ts';
@@ -133,13 +134,9 @@ function submit(
   request: LayoutRequest,
   signal: AbortSignal,
 ): Promise<LayoutPlan> {
-  return new Promise((resolve, reject) => {
-    signal.throwIfAborted();
-    const handle = changes.changeLayout(request, (error, plan) =>
-      plan === null ? reject(error!) : resolve(plan),
-    );
-    signal.addEventListener('abort', () => handle.cancel());
-  });
+  return callGateway(signal, (done) =>
+    changes.changeLayout(request, (error, plan) => done(error, plan!)),
+  );
 }
 
 function planMessage({ moves, keepers }: LayoutPlan) {

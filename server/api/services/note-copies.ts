@@ -5,12 +5,13 @@ import { resolves } from '../../../ledger/row-kind.ts';
 import { toBigInt } from '../../../ledger/u128.ts';
 import { isBanksTransfer, mayBeginOrder, orderIdOf } from '../../../proto/bank/transfers.ts';
 import { rowsOf } from '../../core/codec/read-responses.ts';
-import type { Gateway, RequestHandle } from '../../core/gateway/api.ts';
+import type { Gateway } from '../../core/gateway/api.ts';
 import { transferFieldsAt as fieldsOf } from '../../core/gateway/bank-rights.ts';
 import { READ_ROWS_MAX } from '../../core/limits.ts';
 import { ArchivedError } from '../../core/reads/archived.ts';
 import type { TransferQuery } from '../../core/reads/query.ts';
 import { rowTimestampOf } from '../../core/reads/row.ts';
+import { callGateway } from '../call-gateway.ts';
 
 /**
  * All transfers that store a copy of one transfer's note (its remittance data), which an erasure
@@ -116,21 +117,4 @@ async function membersOf(
 
 export function idWordsOf(ids: readonly bigint[]): Uint32Array {
   return Uint32Array.from(ids.flatMap(u128Words));
-}
-
-/** Turns a gateway request into a promise, and cancels the request when `signal` is aborted. */
-export function callGateway<Result>(
-  signal: AbortSignal,
-  send: (done: (error: Error | null, result: Result) => void) => RequestHandle,
-): Promise<Result> {
-  return new Promise((resolve, reject) => {
-    signal.throwIfAborted();
-    const cancel = () => handle.cancel();
-    const handle = send((error, result) => {
-      signal.removeEventListener('abort', cancel);
-      if (error === null) resolve(result);
-      else reject(error);
-    });
-    signal.addEventListener('abort', cancel);
-  });
 }

@@ -3,12 +3,12 @@ import { create } from '@bufbuild/protobuf';
 import { RuleVersion } from '../../../ledger/layout.ts';
 import { type ArchiveStatus, ArchiveStatusSchema } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { refusal as denial } from '../../api/access/refusals.ts';
+import { callGateway } from '../../api/call-gateway.ts';
 import type { ReadAll } from '../../api/services/read-all.ts';
 import type { Audit } from '../../audit/audit.ts';
 import type { Archiver } from '../../books/storage/archiver.ts';
 import type { SqliteBooks } from '../../books/storage/sqlite-books.ts';
 import { EvenkeelError } from '../../core/error.ts';
-import type { RequestHandle } from '../../core/gateway/api.ts';
 import { HORIZON_DAYS_MIN } from '../../core/limits.ts';
 import type { ArchiveOperation } from '../../core/registry/access-change.ts';
 import {
@@ -35,8 +35,6 @@ const DAY_MS = 86_400_000;
 const NAMED_FEEDS_MAX = 8;
 /** Timeout for recording a backup's progress in the cluster registry. */
 const REPORT_BACKUP_MS = 10_000;
-
-type Done = (error: EvenkeelError | null) => void;
 
 /**
  * The server's part in archiving. It validates and stores a new archive horizon (the point up to
@@ -118,7 +116,7 @@ export class Archiving {
    * request.
    */
   store({ horizon }: ArchiveOperation, signal: AbortSignal): Promise<void> {
-    return awaitChange((done) => this.#core.changes.changeHorizon(horizon, done), signal);
+    return callGateway(signal, (done) => this.#core.changes.changeHorizon(horizon, done));
   }
 
   reportFeed(caller: string, feed: string, beforeMs: number, signal: AbortSignal): Promise<void> {
@@ -159,7 +157,7 @@ export class Archiving {
    */
   #report(mark: FeedProgress, signal: AbortSignal): Promise<void> {
     const stepMs = Math.round(Math.min(this.#minimumDays / HORIZON_DAYS_MIN, 1) * DAY_MS);
-    return awaitChange((done) => this.#core.changes.reportFeed({ mark, stepMs }, done), signal);
+    return callGateway(signal, (done) => this.#core.changes.reportFeed({ mark, stepMs }, done));
   }
 }
 
@@ -224,14 +222,6 @@ function assertFeedsPassed(
   if (behind.length > lags.length) lags.push(`${behind.length - lags.length} more are behind`);
   const text = `${lags.join(', and ')}, and would never get those up to ${timeText(horizon.time)}; let it catch up, or give --ignore-feed with its name if it is gone for good`;
   throw refused('feed_behind', text);
-}
-
-function awaitChange(send: (done: Done) => RequestHandle, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve, reject) => {
-    signal.throwIfAborted();
-    const handle = send((error) => (error === null ? resolve() : reject(error)));
-    signal.addEventListener('abort', () => handle.cancel());
-  });
 }
 
 function refused(code: string, text: string): EvenkeelError {
