@@ -60,19 +60,9 @@ export class ConsoleApi {
     const poll = hash('sha256', `${name} ${from} ${conn.thumbprint} ${authorization}`);
     const isRepeat = performance.now() - (this.#loggedMs.get(poll) ?? -Infinity) < POLL_LOGGED_MS;
     const rule = isRepeat ? { ...call.rule, isRepeat } : call.rule;
-    const aborter = new AbortController();
-    const leave = () => aborter.abort();
-    socket.once('close', leave);
-    const whole = {
-      conn,
-      rule,
-      authorization,
-      request: async () => Buffer.concat(chunks),
-      bytes: Number(length),
-      signal: aborter.signal,
-    };
+    const read = async () => Buffer.concat(chunks);
+    const whole = { conn, rule, authorization, request: read, bytes: Number(length), socket };
     const outcome = await this.#auth.serve(whole, call.handler);
-    socket.off('close', leave);
     if (!Buffer.isBuffer(outcome)) return failure(outcome);
     if (call.isPolled && !isRepeat) this.#markLogged(poll);
     const headers = { 'content-type': call.isPolled ? JSON_TYPE : PROTOBUF };

@@ -244,7 +244,7 @@ class JsonApi {
   /**
    * Authorizes the call and runs its handler. `read` is called only after the caller is authorized.
    */
-  async #serve(
+  #serve(
     message: IncomingMessage,
     conn: ConnectionInfo,
     rule: CallRule,
@@ -253,16 +253,11 @@ class JsonApi {
   ): Promise<Buffer | CallStatus> {
     const { socket, headers } = message;
     const { authorization, traceparent, 'content-length': length } = headers;
-    const aborter = new AbortController();
-    const leave = () => aborter.abort();
     const request = (caller: Caller) => read(caller).catch((error) => this.#statusOf(error));
-    socket.once('close', leave);
     const bytes = Number(length ?? 0);
-    const call = { conn, rule, authorization, traceparent, request, bytes, signal: aborter.signal };
+    const call = { conn, rule, authorization, traceparent, request, bytes, socket };
     const unannounced = length === undefined && { discard: () => discardBody(message) };
-    const outcome = await this.#deps.auth.serve({ ...call, ...unannounced }, handler);
-    socket.off('close', leave);
-    return outcome;
+    return this.#deps.auth.serve({ ...call, ...unannounced }, handler);
   }
 
   #statusOf(error: unknown): CallStatus {

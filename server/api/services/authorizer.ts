@@ -76,8 +76,8 @@ export interface HttpCall {
    * charged for it.
    */
   readonly discard?: () => Promise<number>;
-  /** Aborted when the caller disconnects. */
-  readonly signal: AbortSignal;
+  /** The connection of the call, which is cancelled if this closes. */
+  readonly socket: Socket;
 }
 
 /**
@@ -160,7 +160,8 @@ export class Authorizer {
     const guard = this.#open(call.conn, call.rule, refuse);
     guard.caller.requestBytes = call.bytes;
     callers.set(metadata, guard.caller);
-    call.signal.addEventListener('abort', () => end(DISCONNECTED));
+    const leave = () => end(DISCONNECTED);
+    call.socket.once('close', leave);
     const handle = (request: Buffer) =>
       handler(
         Object.assign(handled, { request }) as unknown as ServerUnaryCall<Buffer, Buffer>,
@@ -175,7 +176,7 @@ export class Authorizer {
       call.authorization,
       () => void call.request(guard.caller).then(begin).catch(refuse),
     );
-    return promise;
+    return promise.finally(() => call.socket.off('close', leave));
   }
 
   #open(conn: ConnectionInfo, rule: CallRule, refuse: (error: unknown) => void): CallGuard {

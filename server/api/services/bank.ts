@@ -1,7 +1,7 @@
-import { EventEmitter, setMaxListeners } from 'node:events';
+import { setMaxListeners } from 'node:events';
 import { type DescMethod, fromBinary } from '@bufbuild/protobuf';
 import { BinaryReader } from '@bufbuild/protobuf/wire';
-import { type handleUnaryCall, type Metadata, type ServerUnaryCall, status } from '@grpc/grpc-js';
+import { type handleUnaryCall, type ServerUnaryCall, status } from '@grpc/grpc-js';
 import {
   Bank,
   BankStatus,
@@ -25,6 +25,7 @@ import type { JobThread } from '../jobs/thread.ts';
 import { requesterOf } from './admission-queues.ts';
 import { callerOf, headersFor } from './authorizer.ts';
 import { assertMayOpen, BankAgent, isWrite, OPENING, RelayedAgent } from './bank-agent.ts';
+import { firstResponse } from './first-response.ts';
 import {
   BANK_CALLS_MAX,
   BANK_REQUEST_BYTES_MAX,
@@ -262,38 +263,12 @@ export function relayEventsHandler({ access, handlerOf, onDefect }: BankDeps): H
   const answer = async (call: Call, signal: AbortSignal): Promise<Buffer | CallStatus> => {
     const { request, ledgers } = decodeRequest(input, call.request);
     const metadata = headersFor(new RelayedAgent(access, callerOf(call), ledgers));
-    const parts = {
-      request: Buffer.from(request),
-      metadata,
-      getDeadline: () => call.getDeadline(),
-    };
+    const getDeadline = () => call.getDeadline();
+    const parts = { request: Buffer.from(request), metadata, getDeadline };
     const response = await firstResponse(handlerOf(Ledger.method.watchEvents), parts, signal);
     return Buffer.isBuffer(response) ? encodeMessage(output, { response }) : response;
   };
   return handlerWith(answer, onDefect);
-}
-
-/**
- * Calls one of this server's handlers in-process, and returns its response or error. A stream is
- * cancelled after its first message.
- */
-function firstResponse(
-  handler: Handler,
-  parts: { request: Buffer; metadata: Metadata; getDeadline: Call['getDeadline'] },
-  signal: AbortSignal,
-): Promise<Buffer | CallStatus> {
-  const { promise, resolve } = Promise.withResolvers<Buffer | CallStatus>();
-  const cancel = () => call.emit('cancelled');
-  const end = (outcome: Buffer | CallStatus) => {
-    signal.removeEventListener('abort', cancel);
-    resolve(outcome);
-    cancel();
-  };
-  const call: EventEmitter = Object.assign(new EventEmitter(), parts, { write: end });
-  call.on('error', end);
-  signal.addEventListener('abort', cancel);
-  handler(call as Call, (error, response) => end((error as CallStatus | null) ?? response!));
-  return promise;
 }
 
 /**

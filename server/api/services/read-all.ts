@@ -1,4 +1,3 @@
-import { EventEmitter } from 'node:events';
 import {
   type DescMessage,
   type DescMethodUnary,
@@ -14,6 +13,7 @@ import type { Caller } from '../access/caller.ts';
 import { headersFor } from './authorizer.ts';
 import type { BankDeps } from './bank.ts';
 import { RelayedAgent } from './bank-agent.ts';
+import { firstResponse } from './first-response.ts';
 
 /**
  * Makes an in-process call to this server as a reader of all ledgers. Rejects with `unavailable` if
@@ -46,20 +46,13 @@ export function readAs(
 ): ReadAll {
   const metadata = headersFor(reader);
   const getDeadline = () => Number.POSITIVE_INFINITY;
-  return (method, message) =>
-    new Promise((resolve, reject) => {
-      signal.throwIfAborted();
-      const request = encodeMessage(method.input, message);
-      const call = Object.assign(new EventEmitter(), { request, metadata, getDeadline });
-      const cancel = () => call.emit('cancelled');
-      signal.addEventListener('abort', cancel);
-      handlerOf(method)(call as never, (error, response) => {
-        signal.removeEventListener('abort', cancel);
-        cancel();
-        if (error === null) resolve(fromBinary(method.output, response!));
-        else reject(new EvenkeelError('unavailable', `the books can't be read: ${error.details}`));
-      });
-    });
+  return async (method, message) => {
+    signal.throwIfAborted();
+    const parts = { request: encodeMessage(method.input, message), metadata, getDeadline };
+    const outcome = await firstResponse(handlerOf(method), parts, signal);
+    if (Buffer.isBuffer(outcome)) return fromBinary(method.output, outcome);
+    throw new EvenkeelError('unavailable', `the books can't be read: ${outcome.details}`);
+  };
 }
 
 export async function readInstitutions(
