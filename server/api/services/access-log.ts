@@ -1,27 +1,25 @@
 import { AccessLog as AccessLogService } from '../../../proto/evenkeel/v1/access_log_pb.ts';
+import { NS_PER_MS } from '../../../proto/time.ts';
 import { ALL_RIGHTS } from '../../core/access/rights.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { refusal } from '../access/refusals.ts';
 import type { AccessLog } from '../access-log/access-log.ts';
 import { type ChainHead, RECORD_CHAINS, type RecordChain } from '../access-log/format.ts';
-import { asyncHandlers, methodHandler } from './method-handler.ts';
+import { asyncHandlers } from './method-handler.ts';
 import type { OnDefect } from './unary.ts';
 
 export function accessLogHandlers(log: AccessLog, serverId: number, report: OnDefect) {
   const { method } = AccessLogService;
+  const handle = asyncHandlers(report);
   return {
-    ReadAccessLog: methodHandler(method.readAccessLog, report, (request, reply, { name }) => {
-      const fromMs = Number(request.timestampMin / 1_000_000n);
-      const read = log.page(chainOf(request.chain), request.pageToken, fromMs, name);
-      read.then((page) => reply(null, () => page), reply);
-      return null;
+    ReadAccessLog: handle(method.readAccessLog, async (request, { name }) => {
+      const fromMs = Number(request.timestampMin / NS_PER_MS);
+      return log.page(chainOf(request.chain), request.pageToken, fromMs, name);
     }),
-    ListNotedHeads: methodHandler(method.listNotedHeads, report, (request, reply, { name }) => {
-      const read = log.page(`noted-${chainOf(request.chain)}`, request.pageToken, 0, name);
-      read.then((page) => reply(null, () => page), reply);
-      return null;
-    }),
-    TrimAccessLog: asyncHandlers(report)(method.trimAccessLog, async (request, caller) => {
+    ListNotedHeads: handle(method.listNotedHeads, async ({ chain, pageToken }, { name }) =>
+      log.page(`noted-${chainOf(chain)}`, pageToken, 0, name),
+    ),
+    TrimAccessLog: handle(method.trimAccessLog, async (request, caller) => {
       const { name } = caller;
       // Otherwise any auditor could erase a call by making many more, and then claiming to have
       // archived them.
@@ -31,11 +29,9 @@ export function accessLogHandlers(log: AccessLog, serverId: number, report: OnDe
       const text = `${name || 'this caller'} may not archive the access log: add it to archive.logArchivers of server ${serverId}`;
       throw refusal('permission_denied', text);
     }),
-    GetAccessLogHead: methodHandler(method.getAccessLogHead, report, (_request, reply) => {
-      log.heads().then(({ calls, refusals }) => {
-        reply(null, () => ({ serverId, calls: messageOf(calls), refusals: messageOf(refusals) }));
-      }, reply);
-      return null;
+    GetAccessLogHead: handle(method.getAccessLogHead, async () => {
+      const { calls, refusals } = await log.heads();
+      return { serverId, calls: messageOf(calls), refusals: messageOf(refusals) };
     }),
   };
 }

@@ -1,4 +1,4 @@
-import type { MessageInitShape } from '@bufbuild/protobuf';
+import type { DescMessage, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
 import {
   Access,
   type AccessRole,
@@ -33,6 +33,13 @@ export function accessHandlers(deps: ServiceDeps & ReadAllDeps) {
   const { authority, administration, readiness } = deps.access;
   const { method } = Access;
   const handle = asyncHandlers(deps.onDefect, NAME_BYTES_MAX);
+  const changeRights = <Input extends DescMessage>(
+    changed: { readonly input: Input; readonly output: DescMessage },
+    changeOf: (request: MessageShape<Input>) => RightsChange,
+  ) =>
+    handle(changed, async (request, caller, signal) => ({
+      changed: await administration.changeRights(caller, changeOf(request), signal),
+    }));
   return {
     WhoAmI: handle(method.whoAmI, async (_, { name, groups }) => {
       if (!authority.isKnown) await authority.catchUp();
@@ -57,37 +64,25 @@ export function accessHandlers(deps: ServiceDeps & ReadAllDeps) {
         })),
       };
     }),
-    GrantRole: handle(method.grantRole, async (request, caller, signal) => {
+    GrantRole: changeRights(method.grantRole, (request) => {
       const { name, ledgers, transfersPerSecond, connections } = request;
+      const role = roleOf(request);
       const codes = request.codes.map(({ first, last }) => ({ first, last }));
-      const grants = {
-        name,
-        role: roleOf(request),
-        ledgers,
-        codes,
-        transfersPerSecond,
-        connections,
-      };
-      return {
-        changed: await administration.changeRights(caller, { change: 'grant', ...grants }, signal),
-      };
+      return { change: 'grant', name, role, ledgers, codes, transfersPerSecond, connections };
     }),
-    RevokeRole: handle(method.revokeRole, async (request, caller, signal) => {
-      const held = { name: request.name, role: roleOf(request), ledgers: request.ledgers };
-      return {
-        changed: await administration.changeRights(caller, { change: 'revoke', ...held }, signal),
-      };
+    RevokeRole: changeRights(method.revokeRole, (request) => {
+      const { name, ledgers } = request;
+      return { change: 'revoke', name, role: roleOf(request), ledgers };
     }),
-    ReserveLedger: handle(method.reserveLedger, async ({ ledger, undo }, caller, signal) => {
-      const change = { change: 'reserve', ledgers: [ledger], undo } as const;
-      return { changed: await administration.changeRights(caller, change, signal) };
-    }),
-    EnableRights: handle(method.enableRights, async ({ keepLocal, fourEyes }, caller, signal) => ({
-      changed: await administration.changeRights(
-        caller,
-        { change: 'enable', keepLocal, fourEyes },
-        signal,
-      ),
+    ReserveLedger: changeRights(method.reserveLedger, ({ ledger, undo }) => ({
+      change: 'reserve',
+      ledgers: [ledger],
+      undo,
+    })),
+    EnableRights: changeRights(method.enableRights, ({ keepLocal, fourEyes }) => ({
+      change: 'enable',
+      keepLocal,
+      fourEyes,
     })),
     Approve: handle(method.approve, async ({ number }, caller, signal) => {
       const asked = await administration.approve(caller, number, signal, (operation, ended) =>

@@ -33,10 +33,8 @@ export function methodHandler<Input extends DescMessage, Output extends DescMess
   textBytesMax?: number,
 ): handleUnaryCall<Buffer, Buffer> {
   return unaryHandler(null, report, (bytes, reply, caller) => {
-    const answer: Reply<Output> = (error, response) => {
-      if (error !== null) reply(error);
-      else reply(null, () => encodeMessage(output, response?.()));
-    };
+    const answer: Reply<Output> = (error, response) =>
+      reply(error, () => encodeMessage(output, response?.()));
     return start(decodeRequest(input, bytes, textBytesMax), answer, caller) ?? ANSWERED;
   });
 }

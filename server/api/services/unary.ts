@@ -48,8 +48,8 @@ import { RESPONSE_BYTES_MAX } from './limits.ts';
 import { type CallStatus, toCallStatus } from './status.ts';
 
 /**
- * Completes a call with an error, or with the response that `encode` builds. If `encode` throws,
- * only this call fails.
+ * Completes a call with `error` or, if that is null, with the response that `encode` builds. If
+ * `encode` throws, only this call fails.
  */
 type Reply = (error: EvenkeelError | null, encode?: () => Buffer) => void;
 /** Decodes a request and starts it. Throws EvenkeelError if it is malformed or refused. */
@@ -134,16 +134,16 @@ export function unaryHandlers(
     GetAccountBalance: unaryHandler(queues.reads, report, (request, reply, caller) => {
       const { accountId, timestamp } = decodeAccountBalance(request);
       return caller.gateway().accountBalance(accountId, timestamp, (error, words) => {
-        if (error !== null) reply(error);
-        else if (words.length > 0) reply(null, () => encodeAccountBalance(words));
+        if (error !== null || words.length > 0) reply(error, () => encodeAccountBalance(words));
         else reply(new EvenkeelError('account_not_found', `no such account${asOf(timestamp)}`));
       });
     }),
     QueryAccounts: unaryHandler(queues.reads, report, (request, reply, caller) =>
-      caller.gateway().queryAccounts(decodeQueryAccounts(request), (error, words, token) => {
-        if (error !== null) reply(error);
-        else reply(null, () => encodeQueriedAccounts(words, token));
-      }),
+      caller
+        .gateway()
+        .queryAccounts(decodeQueryAccounts(request), (error, words, token) =>
+          reply(error, () => encodeQueriedAccounts(words, token)),
+        ),
     ),
     QueryTransfers: unaryHandler(queues.reads, report, (request, reply, caller) => {
       const query = decodeQueryTransfers(request);
@@ -189,8 +189,7 @@ class RowsRead implements RequestHandle {
     rows: () => readonly Uint32Array[],
     encode: (notes: RowNotes) => Buffer,
   ): void {
-    const done: NotesDone = (failure, notes) =>
-      failure === null ? this.#reply(null, () => encode(notes)) : this.#reply(failure);
+    const done: NotesDone = (failure, notes) => this.#reply(failure, () => encode(notes));
     const all = error === null && this.#wantsNotes ? rows() : [];
     if (all.some(mayShowNote)) this.add(this.#gateway.readNotes(all, done));
     else done(error, []);
@@ -214,10 +213,7 @@ export function toReportedStatus(error: unknown, report: OnDefect): CallStatus {
 }
 
 function answerWith(reply: Reply, encode: (words: Uint32Array) => Buffer): GatewayDone {
-  return (error, words) => {
-    if (error !== null) reply(error);
-    else reply(null, () => encode(words));
-  };
+  return (error, words) => reply(error, () => encode(words));
 }
 
 /**
@@ -260,9 +256,9 @@ export function unaryHandler(
       finished = true;
       // The call object lives until V8's next major GC, and would keep the whole request alive.
       handle = null;
-      if (encode === undefined) refuse(error);
-      else answer(encode);
-      ticket?.leave(encode !== undefined);
+      if (error === null) answer(encode!);
+      else refuse(error);
+      ticket?.leave(error === null);
     };
     const begin = (begun: AdmissionTicket | null) => {
       ticket = begun;
