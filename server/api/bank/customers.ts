@@ -28,6 +28,7 @@ import { dayIn } from './days.ts';
 import {
   type BankContext,
   type BankHandlers,
+  dayText,
   numberIn,
   optionalNumberIn,
   pageRowsIn,
@@ -116,7 +117,7 @@ export const CUSTOMER_CALLS = {
       party: partyIn('customer', request.customer),
       number: request.deposit,
       product: request.product,
-      amount: amountIn('amount', request.amount),
+      amount: optionalNumberIn('amount', request.amount) ?? 0n,
       maturity: dayIn('until', request.until),
       fixedRate: request.rate === '' ? undefined : parseRate('rate', request.rate),
       isVariable: request.variable,
@@ -134,13 +135,13 @@ export const CUSTOMER_CALLS = {
   },
 
   async closeDeposit(request, context) {
-    const penalty = penaltyIn(request);
+    const penalty = optionalNumberIn('penalty', request.penalty);
     const ending = await closeDeposit(await depositIn(request, context), { penalty });
     return { status: statusOfWrite(ending), ending: endingMessage(ending) };
   },
 
   async previewCloseDeposit(request, context) {
-    const penalty = penaltyIn(request);
+    const penalty = optionalNumberIn('penalty', request.penalty);
     const closing = await previewClose(await depositIn(request, context), { penalty });
     return { closing: closingMessage(closing) };
   },
@@ -191,14 +192,6 @@ export const CUSTOMER_CALLS = {
   },
 } satisfies Partial<BankHandlers>;
 
-function amountIn(field: string, text: string): bigint {
-  return text === '' ? 0n : numberIn(field, text);
-}
-
-function penaltyIn({ penalty }: { readonly penalty: string }): bigint | undefined {
-  return penalty === '' ? undefined : numberIn('penalty', penalty);
-}
-
 async function accountNamed(
   name: string,
   { institutions, ledgers: [ledger] }: BankContext,
@@ -221,7 +214,6 @@ async function depositIn(
 
 async function depositMessages(deposit: Deposit) {
   const { number, product, firstDay, start = firstDay, fixedRate, renew = '' } = deposit.contract;
-  const dayText = (day: number | null) => (day === null ? '' : formatDay(day));
   const standing = await depositStandingOf(deposit);
   return {
     deposit: {

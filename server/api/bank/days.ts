@@ -124,7 +124,7 @@ export const DAY_CALLS = {
     // A ledger can be given its currency code after the institution was cached.
     const [ledgers, { terms }, chart] = await Promise.all([
       institution.client.ledgers(),
-      institution.present({ isFresh: true }),
+      institution.present(),
       chartOf(institution),
     ]);
     const ledger = ledgers.find(({ number }) => number === institution.ledger.number)!;

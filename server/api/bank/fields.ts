@@ -1,7 +1,7 @@
 import type { DescMessage, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
 import { BinaryReader } from '@bufbuild/protobuf/wire';
 import { assertParty } from '../../../bank/customers/current.ts';
-import type { Institution } from '../../../bank/index.ts';
+import { formatDay, type Institution } from '../../../bank/index.ts';
 import { decodeNote, type Note, noteProblem } from '../../../client/note.ts';
 import { type Bank, BankStatus } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { invalid } from '../../core/codec/reader.ts';
@@ -90,4 +90,9 @@ export function noteIn(schema: DescMessage, request: Uint8Array): Note | undefin
   if (problem === null) return note;
   const field = problem.field.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
   throw invalid(`note${field && `.${field}`}: ${problem.text}`);
+}
+
+/** Formats a day for a response, in which a missing day is the empty string. */
+export function dayText(day: number | null | undefined): string {
+  return day === null || day === undefined ? '' : formatDay(day);
 }

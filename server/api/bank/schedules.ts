@@ -15,7 +15,7 @@ import {
 } from '../../../bank/index.ts';
 import { type ScheduleTerms, ScheduleTermsSchema } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { invalid } from '../../core/codec/reader.ts';
-import { numberIn } from './fields.ts';
+import { dayText, numberIn } from './fields.ts';
 
 export function scheduleIn(terms: ScheduleTerms | undefined): NewSchedule & { principal: bigint } {
   if (terms === undefined) throw invalid('schedule: missing; give principal, count and every');
@@ -76,7 +76,7 @@ export function scheduleMessage(schedule: LoanSchedule) {
     rounding: agreement.rounding,
     repayment: [...agreement.repayment],
     early: agreement.early,
-    drawnDay: drawn === null ? '' : formatDay(drawn.day),
+    drawnDay: dayText(drawn?.day),
     instalments: schedule.instalments.map((row) => ({
       ...instalmentMessage(row),
       paid: `${row.paid}`,
@@ -94,7 +94,7 @@ export function scheduleMessage(schedule: LoanSchedule) {
     due: `${schedule.due}`,
     daysPastDue: schedule.daysPastDue,
     payOff: `${schedule.payOff}`,
-    writtenOffDay: writtenOffOn === null ? '' : formatDay(writtenOffOn),
+    writtenOffDay: dayText(writtenOffOn),
     changes: schedule.changes.map(changeMessage),
     fees: schedule.fees.map(({ name, day, amount, paid, waived, refunded }) => ({
       name,
@@ -106,7 +106,7 @@ export function scheduleMessage(schedule: LoanSchedule) {
     })),
     lateCharges: `${schedule.lateCharges}`,
     suspended: `${schedule.suspended}`,
-    cancelledDay: dayText(schedule.cancelledOn ?? undefined),
+    cancelledDay: dayText(schedule.cancelledOn),
   };
 }
 
@@ -146,10 +146,6 @@ function newTermsMessage({
     pauseUntilDay: dayText(pauseUntil),
     lowerInstalment: lowersInstalment,
   };
-}
-
-function dayText(day: number | undefined): string {
-  return day === undefined ? '' : formatDay(day);
 }
 
 export function instalmentMessage({ due, principal, interest }: Plan['schedule'][number]) {
