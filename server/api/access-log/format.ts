@@ -1,6 +1,8 @@
 // The line format of the access log, which docs/reference/storage-formats.md specifies.
+
 import { hash } from 'node:crypto';
 import { z } from 'zod';
+import { parseOrNull } from '../../system/files/atomic-file.ts';
 
 export const ACCESS_LOG_FOLDER = 'access-log';
 export const NEWLINE = 0x0a;
@@ -72,11 +74,7 @@ export function encodeLines(
 
 /** Parses one JSON line, or returns null if it is corrupt or doesn't fit the schema. */
 export function parseLine<Line>(schema: z.ZodType<Line>, bytes: Buffer): Line | null {
-  try {
-    return schema.parse(JSON.parse(bytes.toString()));
-  } catch {
-    return null;
-  }
+  return parseOrNull(schema, bytes.toString());
 }
 
 export function hashOf(line: Buffer | string): string {

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { Agent, get } from 'node:https';
 import { proxyEnv } from '../../system/net/proxy.ts';
+import { readUpTo } from '../../system/net/read-up-to.ts';
 import { loadSmallFile, normalizeText } from '../../system/text/text-file.ts';
 import { TrustedCas } from '../../system/tls/authorities.ts';
 import { readCertificates } from '../../system/tls/pem.ts';
@@ -58,13 +59,8 @@ export function keyUrl(url: string, caFile?: string): KeySource {
   return { name: `tokenKeysUrl ${url}`, isRemote: true, read };
 }
 
-async function textOf(stream: AsyncIterable<Buffer>): Promise<string> {
-  const chunks: Buffer[] = [];
-  let length = 0;
-  for await (const chunk of stream) {
-    length += chunk.length;
-    if (length > KEYS_BYTES_MAX) throw new Error(`it has more than ${KEYS_BYTES_MAX} bytes`);
-    chunks.push(chunk);
-  }
-  return normalizeText(Buffer.concat(chunks)).toString();
+async function textOf(response: IncomingMessage): Promise<string> {
+  const bytes = await readUpTo(response, KEYS_BYTES_MAX);
+  if (bytes === null) throw new Error(`it has more than ${KEYS_BYTES_MAX} bytes`);
+  return normalizeText(bytes).toString();
 }

@@ -4,6 +4,7 @@ import { invalid } from '../../core/codec/reader.ts';
 import { FEED_NAME_CHARS_MAX, FEEDS_MAX, LEDGERS_MAX } from '../../core/limits.ts';
 import { type ArchiveOperation, describeRequest } from '../../core/registry/access-change.ts';
 import type { ClusterHorizon } from '../../core/registry/horizon.ts';
+import { parseOrNull } from '../../system/files/atomic-file.ts';
 import type { Caller } from '../access/caller.ts';
 import type { ServiceDeps } from './deps.ts';
 import { asyncHandlers } from './method-handler.ts';
@@ -68,9 +69,7 @@ export function checkHorizon(
 }
 
 function parse(json: string): ClusterHorizon {
-  try {
-    return horizonSchema.parse(JSON.parse(json));
-  } catch {
-    throw invalid('horizon: must be the JSON that a base states');
-  }
+  const horizon = parseOrNull(horizonSchema, json);
+  if (horizon === null) throw invalid('horizon: must be the JSON that a base states');
+  return horizon;
 }

@@ -1,4 +1,4 @@
-import { open, rename } from 'node:fs/promises';
+import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import type { ServerId } from '../../../consensus/types.ts';
@@ -49,13 +49,7 @@ export class KnownLogs {
     const text = JSON.stringify(withChecksum(Object.fromEntries(this.#ends), Number));
     if (text === this.#written) return;
     const draft = join(this.#folder, `${FILE}.tmp`);
-    const file = await open(draft, 'w');
-    try {
-      await file.writeFile(text);
-      await file.sync();
-    } finally {
-      await file.close();
-    }
+    await writeFile(draft, text, { flush: true });
     await rename(draft, join(this.#folder, FILE));
     this.#written = text;
   }

@@ -10,18 +10,15 @@ import { Audit } from '../../../proto/evenkeel/v1/audit_pb.ts';
 import { Cluster, type GetTopologyResponse } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { securePeer, WrongCallee } from '../../system/net/dial.ts';
 import { hostAndPort } from '../../system/net/host-and-port.ts';
+import { readUpTo } from '../../system/net/read-up-to.ts';
 import { pathOf, type TypedMethod } from '../../system/net/server-calls.ts';
 import type { ServerTls } from '../../system/tls/server-tls.ts';
+import { PREFIX_BYTES } from '../peers/grpc-wire.ts';
 import type { NamedServer } from './members.ts';
 
 /** Timeout for connecting to a server that is being inspected, and for each call to it. */
 export const INSPECT_MS_MAX = 3_000;
 const RESPONSE_BYTES_MAX = 4 << 20;
-/**
- * Size of gRPC's message prefix: a compression flag and a length. An empty request is just a prefix
- * of zeros.
- */
-const PREFIX_BYTES = 5;
 /** Resolution of the HTTP `date` header. */
 const DATE_STEP_MS = 1_000;
 
@@ -145,11 +142,8 @@ async function call<Output extends DescMessage>(
   for (const event of ['response', 'trailers']) {
     stream.on(event, (more: IncomingHttpHeaders) => Object.assign(headers, more));
   }
-  let bytes = Buffer.alloc(0);
-  for await (const chunk of stream.end(Buffer.alloc(PREFIX_BYTES)) as AsyncIterable<Buffer>) {
-    bytes = Buffer.concat([bytes, chunk]);
-    if (bytes.length > RESPONSE_BYTES_MAX) throw new Error('the answer is too long');
-  }
+  const bytes = await readUpTo(stream.end(Buffer.alloc(PREFIX_BYTES)), RESPONSE_BYTES_MAX);
+  if (bytes === null) throw new Error('the answer is too long');
   if (headers['grpc-status'] !== '0') {
     throw new Error(
       decodeURIComponent(String(headers['grpc-message'] ?? 'the answer is not from Evenkeel')),

@@ -10,6 +10,7 @@ import {
   S3Client,
   S3ServiceException,
 } from '@aws-sdk/client-s3';
+import { readUpTo } from '../net/read-up-to.ts';
 import type { S3Settings } from './s3-settings.ts';
 import { type SharedStore, storeFailed, tooLarge } from './store.ts';
 
@@ -156,18 +157,6 @@ export class S3Store implements SharedStore {
   #objectAt(path: string) {
     return { Bucket: this.#bucket, Key: `${this.#prefix}${path}` };
   }
-}
-
-/** Reads a whole body. Returns null, and aborts the download, if it exceeds `bytesMax`. */
-async function readUpTo(body: Readable, bytesMax: number): Promise<Buffer | null> {
-  const chunks: Buffer[] = [];
-  let length = 0;
-  for await (const chunk of body as AsyncIterable<Buffer>) {
-    length += chunk.length;
-    if (length > bytesMax) return null;
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks);
 }
 
 /** Returns the HTTP status of an S3 error response, or 0 for any other error. */
