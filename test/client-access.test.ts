@@ -3,10 +3,10 @@ import { createSecureServer, createServer, type ServerHttp2Stream } from 'node:h
 import type { AddressInfo, Server } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type ClientError, type ClientOptions, EvenkeelClient, id } from '../client/index.ts';
+import { DAY_MS } from '../proto/time.ts';
 import { GuardedCluster } from '../server/api/access/testing/cluster.ts';
 import { TestProvider } from '../server/api/access/testing/provider.ts';
 import { issueCa, issueClient, type Validity, validFor } from '../server/system/tls/issue.ts';
-import { DAY_MS } from '../server/system/tls/limits.ts';
 import { PAST } from '../server/system/tls/testing/test-pki.ts';
 
 const cluster = await GuardedCluster.start(1);

@@ -3,12 +3,12 @@ import { beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } fro
 import { TransferWord } from '../../ledger/layout.ts';
 import { freePorts } from '../../live/cluster/free-ports.ts';
 import { Ledger } from '../../proto/evenkeel/v1/ledger_pb.ts';
+import { DAY_MS } from '../../proto/time.ts';
 import { GuardedCluster, u128 } from '../../server/api/access/testing/cluster.ts';
 import { TestProvider } from '../../server/api/access/testing/provider.ts';
 import { UnitGateway } from '../../server/core/gateway/gateway.ts';
 import { CROSSING_WORDS, CrossingWord } from '../../server/core/unit/open-crossings.ts';
 import { issueClient, validFor } from '../../server/system/tls/issue.ts';
-import { DAY_MS } from '../../server/system/tls/limits.ts';
 import { pemOf } from '../../server/system/tls/pem.ts';
 import {
   barriersOf,

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { DAY_MS } from '../../server/system/tls/limits.ts';
+import { DAY_MS } from '../../proto/time.ts';
 import { expiryProblems, tlsWarnings } from './certificates.ts';
 
 it('warns of a certificate from 30 days before its expiry, and of files that are refused', () => {

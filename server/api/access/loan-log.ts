@@ -1,10 +1,12 @@
 // Describes a lender's decisions for the access log. Draws, repayments and fees are payments, so
 // they are not logged. No line contains an amount or a transfer note: its id leads to them in the
 // books.
+
 import { type DescMethod, fromBinary, toJson } from '@bufbuild/protobuf';
 import { BinaryReader } from '@bufbuild/protobuf/wire';
 import { RENEWALS } from '../../../bank/interest/deposit-term.ts';
 import { formatRate, parseRate } from '../../../bank/interest/rate.ts';
+import { codeOf } from '../../../ledger/fields.ts';
 import { TransferFlag, TransferWord } from '../../../ledger/layout.ts';
 import { NUMBERED_CODES, TransferCode } from '../../../proto/bank/codes.ts';
 import { endOf, hasBankTag, SPREAD_PARTY } from '../../../proto/bank/ids.ts';
@@ -168,10 +170,10 @@ export function detailOfLoanTransfer(
   at: number,
   rights: Rights,
 ): string | null {
-  const { debitAccountId: debit, creditAccountId: credit, codeAndFlags } = TransferWord;
+  const { debitAccountId: debit, creditAccountId: credit } = TransferWord;
   const isBanks = (word: number) => hasBankTag(word) || word === LIMIT_WORD;
   if (!hasBankTag(records[at + debit]!) || !isBanks(records[at + credit]!)) return null;
-  const code = records[at + codeAndFlags]! & 0xffff;
+  const code = codeOf(records, at);
   const what =
     DECISIONS.get(code) ??
     DECISIONS.get(code - NUMBERED_CODES) ??

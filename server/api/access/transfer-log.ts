@@ -1,7 +1,9 @@
 import { isBlocking } from '../../../ledger/block.ts';
+import { flagsOf, timeoutOf } from '../../../ledger/fields.ts';
 import { RECORD_WORDS, ResultWord, TransferFlag, TransferWord } from '../../../ledger/layout.ts';
 import { TransferStatus } from '../../../ledger/status.ts';
 import { toBigInt } from '../../../ledger/u128.ts';
+import { NO_WORDS } from '../../../ledger/words.ts';
 import { blockedSidesOf, sidesText } from '../../../proto/block.ts';
 import type { EvenkeelError } from '../../core/error.ts';
 import type { GatewayDone, RequestHandle } from '../../core/gateway/api.ts';
@@ -9,7 +11,6 @@ import type { Caller } from './caller.ts';
 import { detailOfLoanTransfer } from './loan-log.ts';
 import { PairedLines } from './paired-lines.ts';
 
-const NO_WORDS = new Uint32Array(0);
 const STATUS_NAMES = new Map<number, string>(
   Object.entries(TransferStatus).map(([name, status]) => [status, name]),
 );
@@ -76,13 +77,13 @@ function detailOfBlock(records: Uint32Array, at: number): string {
     const id = toBigInt(records, at + word);
     return id < 2n ** 64n ? `${id}` : `0x${id.toString(16)}`;
   };
-  const { id, pendingId, debitAccountId, codeAndFlags, timeout } = TransferWord;
-  const flags = records[at + codeAndFlags]! >>> 16;
+  const { id, pendingId, debitAccountId } = TransferWord;
+  const flags = flagsOf(records, at);
   const what = `${sidesText(blockedSidesOf(flags)!)} of account ${idAt(debitAccountId)}`;
   if ((flags & TransferFlag.voidPendingTransfer) !== 0) {
     return `lift block ${idAt(pendingId)} by transfer ${idAt(id)}: ${what}`;
   }
-  const seconds = records[at + timeout]!;
+  const seconds = timeoutOf(records, at);
   const minor = toBigInt(records, at + TransferWord.amount);
   return `set block ${idAt(id)}: ${what}${minor === 0n ? '' : ` (${minor} minor units)`}${seconds === 0 ? '' : ` for ${seconds} s`}`;
 }

@@ -1,4 +1,5 @@
 import { BLOCKED } from '../../../ledger/block.ts';
+import { addFlags, codeOf, flagsOf, hasFlag, isLinked, RESOLVING } from '../../../ledger/fields.ts';
 // Makes the retry of a linked chain report success for every transfer. A chain stops at its first
 // member that exists, so the ledger answers `exists` and then `linked_event_failed`. This file
 // looks up the other members to confirm that they exist too.
@@ -35,9 +36,7 @@ export type ChainLookups = Pick<Gateway, 'lookupAccounts' | 'lookupTransfers'>;
  * too.
  */
 const { id: ID, codeAndFlags: CODE_AND_FLAGS, timestamp: TIMESTAMP } = TransferWord;
-const LINKED = TransferFlag.linked << 16;
-const RESOLVING = (TransferFlag.postPendingTransfer | TransferFlag.voidPendingTransfer) << 16;
-const CHANGING = (AccountFlag.closed | BLOCKED) << 16;
+const CHANGING = AccountFlag.closed | BLOCKED;
 
 const KINDS = {
   lookupAccounts: { exists: AccountStatus.exists, words: RECORD_WORDS, isSame: isSameAccount },
@@ -118,7 +117,7 @@ function laterMembers(
   let first = 0;
   for (let i = 0; i < count; i += 1) {
     if (i > first && results[first * stride + ResultWord.status] === exists) members.push(i);
-    if ((records[i * RECORD_WORDS + CODE_AND_FLAGS]! & LINKED) === 0) first = i + 1;
+    if (!isLinked(records, i * RECORD_WORDS)) first = i + 1;
   }
   // The last member of an unterminated chain has its own status, which must be kept.
   const { linked_event_failed } = TransferStatus;
@@ -139,12 +138,9 @@ function byId(rows: Uint32Array, words: number): Map<bigint, Uint32Array> {
 function isSameTransfer(request: Uint32Array, stored: Uint32Array): boolean {
   const { exists } = TransferStatus;
   // Ignore a stored `linked` flag: `salvage` may have merged this chain with the next.
-  const sent = request.with(
-    CODE_AND_FLAGS,
-    request[CODE_AND_FLAGS]! | (stored[CODE_AND_FLAGS]! & LINKED),
-  );
-  if ((sent[CODE_AND_FLAGS]! & RESOLVING) === 0)
-    return existingTransferStatus(sent, 0, stored, 0) === exists;
+  const sent = request.slice();
+  if (isLinked(stored)) addFlags(sent, 0, TransferFlag.linked);
+  if (!hasFlag(sent, 0, RESOLVING)) return existingTransferStatus(sent, 0, stored, 0) === exists;
   return (
     existingHeadStatus(sent, 0, stored, 0) === exists &&
     existingResolutionStatus(sent, 0, stored, 0, stored, 0) === exists
@@ -155,6 +151,7 @@ function isSameAccount(sent: Uint32Array, stored: Uint32Array): boolean {
   const fields = sent.subarray(AccountWord.userData128, CODE_AND_FLAGS);
   return (
     fields.every((word, i) => word === stored[AccountWord.userData128 + i]) &&
-    ((sent[CODE_AND_FLAGS]! ^ stored[CODE_AND_FLAGS]!) & ~(CHANGING | LINKED)) === 0
+    codeOf(sent) === codeOf(stored) &&
+    ((flagsOf(sent) ^ flagsOf(stored)) & ~(CHANGING | AccountFlag.linked)) === 0
   );
 }

@@ -2,6 +2,7 @@ import { Metadata, type ServerDuplexStream } from '@grpc/grpc-js';
 import { formatId } from '../../../client/index.ts';
 import { RECORD_WORDS, TransferWord } from '../../../ledger/layout.ts';
 import { toBigInt } from '../../../ledger/u128.ts';
+import { NO_WORDS } from '../../../ledger/words.ts';
 import {
   BUNDLES_HEADER,
   BUNDLES_WITH_NOTES,
@@ -56,7 +57,6 @@ import { type OnDefect, toReportedStatus } from './unary.ts';
 
 type Call = ServerDuplexStream<Buffer, Buffer>;
 
-const NO_WORDS = new Uint32Array(0);
 /**
  * Number of writes after which the set of waiting messages is rebuilt, to shorten GC pauses. On a
  * busy stream that is several times a second.

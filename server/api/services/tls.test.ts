@@ -6,6 +6,7 @@ import { Client, credentials, type ServiceError, status } from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { until } from '../../../live/until.ts';
 import { useTurnClock } from '../../../proto/testing/clock.ts';
+import { DAY_MS } from '../../../proto/time.ts';
 import { Trailer } from '../../../proto/trailers.ts';
 import { hostAndPort } from '../../system/net/host-and-port.ts';
 import { type CertPair, KeyUse } from '../../system/tls/certificate.ts';
@@ -17,7 +18,6 @@ import {
   issueServer,
   validFor,
 } from '../../system/tls/issue.ts';
-import { DAY_MS } from '../../system/tls/limits.ts';
 import { pemOf } from '../../system/tls/pem.ts';
 import type { ServerTls, ServerTlsOptions } from '../../system/tls/server-tls.ts';
 import { FUTURE, PAST, TestPki } from '../../system/tls/testing/test-pki.ts';

@@ -13,13 +13,13 @@ import {
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { freePorts } from '../../../live/cluster/free-ports.ts';
 import { useTurnClock } from '../../../proto/testing/clock.ts';
+import { DAY_MS } from '../../../proto/time.ts';
 import type { PeerMessage } from '../../core/peers/messages.ts';
 import { CLUSTER_VERSION_MIN, RELEASE } from '../../core/release.ts';
 import { bind } from '../../system/net/bind.ts';
 import { cityLinks, type LinkRule } from '../../system/net/emulation.ts';
 import { type CertPair, KeyUse } from '../../system/tls/certificate.ts';
 import { issueCa, issueCert, issueClient, issueServer, validFor } from '../../system/tls/issue.ts';
-import { DAY_MS } from '../../system/tls/limits.ts';
 import { pemOf } from '../../system/tls/pem.ts';
 import { FUTURE, PAST, TestPki } from '../../system/tls/testing/test-pki.ts';
 import { encodeFrame } from './encode-frame.ts';

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { create } from '@bufbuild/protobuf';
 import { RuleVersion } from '../../../ledger/layout.ts';
 import { type ArchiveStatus, ArchiveStatusSchema } from '../../../proto/evenkeel/v1/cluster_pb.ts';
+import { DAY_MS } from '../../../proto/time.ts';
 import { refusal as denial } from '../../api/access/refusals.ts';
 import { callGateway } from '../../api/call-gateway.ts';
 import type { ReadAll } from '../../api/services/read-all.ts';
@@ -30,7 +31,6 @@ import type { LedgerUnit } from '../../core/unit/unit.ts';
 import { wallMs } from '../../system/wall-clock.ts';
 import { assertBooksAllow } from './horizon-checks.ts';
 
-const DAY_MS = 86_400_000;
 /** Maximum lagging change feeds to name in an error message. */
 const NAMED_FEEDS_MAX = 8;
 /** Timeout for recording a backup's progress in the cluster registry. */

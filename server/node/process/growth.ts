@@ -1,7 +1,6 @@
 import { z } from 'zod';
+import { DAY_MS, HOUR_MS } from '../../../proto/time.ts';
 
-const HOUR_MS = 3_600_000;
-const DAY_MS = 24 * HOUR_MS;
 /**
  * The windows over which growth is measured: the last day and the last week. The faster rate
  * counts.

@@ -1,8 +1,8 @@
+import { DAY_MS } from '../../../proto/time.ts';
 import type { LogLine } from '../../core/log-line.ts';
 import type { Predecessor } from '../../core/registry/predecessor.ts';
 import { findNotice } from './notice.ts';
 
-const DAY_MS = 86_400_000;
 /**
  * The period after a disaster promotion in which an unreachable old server is called at every poll.
  * Afterwards it is called once a minute.

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
+import { DAY_MS } from '../../../proto/time.ts';
 import { criticalTime, endingSoon, warningTime } from './expiry.ts';
-import { DAY_MS } from './limits.ts';
 
 const HOUR_MS = DAY_MS / 24;
 const lasting = (hours: number) => ({ fromMs: 0, untilMs: hours * HOUR_MS });

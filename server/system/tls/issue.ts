@@ -7,9 +7,10 @@ import {
   X509Certificate,
 } from 'node:crypto';
 import { isIP, isIPv4 } from 'node:net';
+import { DAY_MS } from '../../../proto/time.ts';
 import { badCertificate, type CertPair, KeyUse } from './certificate.ts';
 import { childrenOf, contentOf, DerTag, element, objectId, sequence, time } from './der.ts';
-import { COMMON_NAME_CHARS_MAX, DAY_MS } from './limits.ts';
+import { COMMON_NAME_CHARS_MAX } from './limits.ts';
 
 export const CA_DAYS = 3_653;
 export const LEAF_DAYS = 365;

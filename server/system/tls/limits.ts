@@ -1,4 +1,4 @@
-export const DAY_MS = 86_400_000;
+import { DAY_MS } from '../../../proto/time.ts';
 
 /** Interval at which a server rereads its certificate files. */
 export const RELOAD_MS = 5_000;

@@ -1,3 +1,4 @@
+import { DAY_MS } from '../../../proto/time.ts';
 import type { LogLine } from '../../core/log-line.ts';
 import { badCertificate, type CertPair, expiryOf, timeProblem, timeText } from './certificate.ts';
 import {
@@ -9,7 +10,7 @@ import {
 } from './credentials.ts';
 import { endingSoon } from './expiry.ts';
 import type { Validity } from './issue.ts';
-import { DAY_MS, RELOAD_MS } from './limits.ts';
+import { RELOAD_MS } from './limits.ts';
 import { readPair } from './pem.ts';
 
 export interface ServerTlsOptions extends TlsSettings {

@@ -1,11 +1,11 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { DAY_MS } from '../../../../proto/time.ts';
 import type { LogLine } from '../../../core/log-line.ts';
 import type { CertPair } from '../certificate.ts';
 import type { TlsSettings } from '../credentials.ts';
 import { issueCa, issueServer, type Validity } from '../issue.ts';
-import { DAY_MS } from '../limits.ts';
 import { pemOf } from '../pem.ts';
 import { ServerTls, type ServerTlsOptions } from '../server-tls.ts';
 
