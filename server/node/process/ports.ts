@@ -1,4 +1,5 @@
 // The optional ports of a server. Each `open…` function returns null if its port is not configured.
+
 import { Cluster } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import { serveConsole } from '../../api/console/console.ts';
 import { type JsonPort, serveJson } from '../../api/http/port.ts';
@@ -12,8 +13,9 @@ import type { ServerConfig } from '../../system/config/config.ts';
 import { checkFree } from '../../system/net/bind.ts';
 import { startControl } from './control.ts';
 import type { ProcessParts } from './parts.ts';
-import { baseTopologyOf, metricSourcesOf, topologyOf, workOf } from './status.ts';
+import { metricSourcesOf, topologyOf, workOf } from './status.ts';
 import { advanceClock } from './test-clock.ts';
+import { baseTopologyOf } from './topology-view.ts';
 import { VERSION } from './version.ts';
 
 export interface OpenPort {

@@ -3,10 +3,9 @@
 import type { GetTopologyResponse } from '../../../proto/evenkeel/v1/cluster_pb.ts';
 import type { MetricSources } from '../../api/metrics/metrics.ts';
 import { EPOCHS_LOG } from '../../audit/log/store.ts';
-import { auditProblems } from '../../audit/problems.ts';
 import type { ServerWork } from './control.ts';
 import type { ProcessParts } from './parts.ts';
-import { topologyView } from './topology-view.ts';
+import { baseTopologyOf } from './topology-view.ts';
 import { databaseBytes, usageOf } from './usage.ts';
 
 export function topologyOf(parts: ProcessParts): GetTopologyResponse {
@@ -17,34 +16,6 @@ export function topologyOf(parts: ProcessParts): GetTopologyResponse {
   const forecast = forecaster.forecast(Number(view.roomBytes));
   const usage = usageOf(dataFolder, core, view.units);
   return { ...view, usage, forecast, archive: archiving.status };
-}
-
-/**
- * Returns the response of GetTopology without the usage, forecast and archive status. The first two
- * take several system calls per unit.
- */
-export function baseTopologyOf(
-  parts: ProcessParts,
-  booksBytes: (unit: number) => number,
-): GetTopologyResponse {
-  const { config, release, core, links, audit, tls, access, arbiterCheck, disk } = parts;
-  // Peers that refuse this server, or that it refuses. Both sides know the reason.
-  const refusedPeers = links
-    .stats()
-    .filter(({ refusal }) => refusal !== '')
-    .map(({ id, refusal }) => ({ serverId: id, reason: refusal }));
-  const roomBytes = Math.max(0, disk.freeBytes() - config.limits.diskReserveBytes);
-  return topologyView(
-    config,
-    release,
-    core,
-    refusedPeers,
-    auditProblems(audit?.view ?? []),
-    tls?.state,
-    access,
-    arbiterCheck.problem,
-    { roomBytes, booksBytes },
-  );
 }
 
 export function metricSourcesOf(

@@ -11,47 +11,39 @@ import {
   Role,
   Survives,
 } from '../../../proto/evenkeel/v1/cluster_pb.ts';
-import type { AccessControl } from '../../api/access/access.ts';
 import { consoleAddressOf } from '../../api/console/addresses.ts';
 import { ledgerInfoOf } from '../../api/services/cluster.ts';
 import { arbiterStatusOf } from '../../arbiter/host.ts';
-import type { AuditProblem } from '../../audit/problems.ts';
+import { auditProblems } from '../../audit/problems.ts';
 import { ALL_RIGHTS } from '../../core/access/rights.ts';
 import type { SnapshotProgress } from '../../core/catch-up/incoming-snapshot.ts';
-import type { Release } from '../../core/release.ts';
 import type { Group } from '../../core/replication/group.ts';
 import type { Server } from '../../core/server/server.ts';
 import { type Placement, placementOf, REPLICAS_BY_DEFAULT } from '../../core/topology.ts';
 import type { LedgerUnit } from '../../core/unit/unit.ts';
-import type { ServerConfig } from '../../system/config/config.ts';
 import { certNameOf, serversOf } from '../../system/config/servers.ts';
-import type { TlsState } from '../../system/tls/server-tls.ts';
 import { ignoredJumpMs, wallMs } from '../../system/wall-clock.ts';
 import { promotionView } from '../promotion/view.ts';
+import type { ProcessParts } from './parts.ts';
 import { slotRanges } from './slot-ranges.ts';
 import { VERSION } from './version.ts';
 
 /**
  * Builds the response of GetTopology from this server's replica of the cluster registry and the
- * state of its other replicas.
+ * state of its other replicas. It leaves out the archive status, and the usage and forecast, which
+ * take several system calls per unit.
  */
-export function topologyView(
-  config: ServerConfig,
-  { protocol, ruleVersion }: Release,
-  core: Server,
-  refusedPeers: readonly { readonly serverId: number; readonly reason: string }[],
-  auditTroubles: readonly AuditProblem[],
-  tls: TlsState | undefined,
-  access: AccessControl,
-  arbiterProblem: string | null,
-  disk: { readonly roomBytes: number; booksBytes(unit: number): number },
+export function baseTopologyOf(
+  { config, release, core, links, audit, tls: serverTls, access, arbiterCheck, disk }: ProcessParts,
+  booksBytes: (unit: number) => number,
 ): GetTopologyResponse {
+  const tls = serverTls?.state;
   const topology = core.registry.topology;
   const servers = serversOf(config, topology);
   const { problem, clockErrorMs, peers } = core.health;
   const { candidacyCityMs: city, candidacyRemoteMs: remote, ...timeouts } = config.consensus;
   const { slotOwners } = core.registry;
-  const arbiter = arbiterStatusOf(core, arbiterProblem);
+  const arbiter = arbiterStatusOf(core, arbiterCheck.problem);
   const unanswered = core.unansweredByUnit();
   const slots = slotOwners === null ? null : slotRanges(slotOwners);
   const consoleAddress = consoleAddressOf(config);
@@ -59,7 +51,7 @@ export function topologyView(
   const rights = access.authority.state;
   return create(GetTopologyResponseSchema, {
     clusterId: config.clusterId,
-    protocolVersion: protocol.max,
+    protocolVersion: release.protocol.max,
     serverId: config.server,
     zone: config.zone,
     zones: (topology?.zones ?? []).map(({ name, city, leaderWeight, drained = false }) => ({
@@ -85,7 +77,7 @@ export function topologyView(
         slots: [...ranges],
         unansweredRequests: unanswered[id]!,
         ...(placement && { placement: placementView(placement) }),
-        booksBytes: BigInt(unit === undefined ? 0 : disk.booksBytes(id)),
+        booksBytes: BigInt(unit === undefined ? 0 : booksBytes(id)),
         ...(unit === undefined ? { role: Role.NONE } : replicaView(unit, config.server, core)),
       };
     }),
@@ -93,7 +85,7 @@ export function topologyView(
     ...(arbiter && { arbiter }),
     copies: topology?.copies ?? REPLICAS_BY_DEFAULT,
     keepers: [...(topology?.layout?.keepers ?? [])],
-    roomBytes: BigInt(Math.floor(disk.roomBytes)),
+    roomBytes: BigInt(Math.floor(Math.max(0, disk.freeBytes() - config.limits.diskReserveBytes))),
     registryLeaderServerId: core.registry.group.leader,
     ailment: problem ?? '',
     clockErrorMs: BigInt(Math.round(clockErrorMs)),
@@ -110,10 +102,14 @@ export function topologyView(
         rttMs === null ? [] : [{ serverId: server, ms: rttMs }],
       ),
     },
-    // Leave out removed servers, whose address may belong to another server by now.
-    refusedPeers: refusedPeers.filter(({ serverId }) => servers.some(({ id }) => id === serverId)),
+    // Peers that refuse this server, or that it refuses. Both sides know the reason. Removed
+    // servers are left out, because their address may belong to another server by now.
+    refusedPeers: links
+      .stats()
+      .filter(({ id, refusal }) => refusal !== '' && servers.some((row) => row.id === id))
+      .map(({ id, refusal }) => ({ serverId: id, reason: refusal })),
     recoveries: core.recovering.map(recoveryView),
-    ruleVersion,
+    ruleVersion: release.ruleVersion,
     clusterVersion: core.version.current,
     tls: tls && { ...tls, expiresAtMs: BigInt(tls.expiresAtMs), chain: [...tls.chain] },
     access: {
@@ -124,7 +120,7 @@ export function topologyView(
     ...(promotion && { promotion }),
     program: { version: VERSION },
     ...(consoleAddress !== null && { console: { address: consoleAddress } }),
-    auditTroubles: auditTroubles.map(({ unsignedMs, ...trouble }) => ({
+    auditTroubles: auditProblems(audit?.view ?? []).map(({ unsignedMs, ...trouble }) => ({
       ...trouble,
       unsignedMs: BigInt(unsignedMs),
     })),

@@ -90,35 +90,15 @@ function unitProblems({ units, spareUnits }: ConfigFields): string[] {
   return [`spareUnits: ${spareUnits} must be below units (${units}), which counts them too`];
 }
 
-function uniqueProblems(config: ConfigFields): string[] {
-  const { zones, servers, ledgers } = config;
-  return [
-    ...repeated(
-      'zones',
-      'name',
-      zones.map(({ name }) => name),
-    ),
-    ...repeated(
-      'servers',
-      'id',
-      servers.map(({ id }) => id),
-    ),
-    ...repeated(
-      'servers',
-      'address',
-      servers.flatMap((row) => [row.address, row.peerAddress]),
-    ),
-    ...repeated(
-      'ledgers',
-      'ledger',
-      ledgers.map(({ ledger }) => ledger),
-    ),
-    ...repeated(
-      'ledgers',
-      'currency',
-      ledgers.map(({ currency }) => comparableName(currency)),
-    ),
+function uniqueProblems({ zones, servers, ledgers }: ConfigFields): string[] {
+  const keys: [list: string, field: string, values: (string | number)[]][] = [
+    ['zones', 'name', zones.map(({ name }) => name)],
+    ['servers', 'id', servers.map(({ id }) => id)],
+    ['servers', 'address', servers.flatMap((row) => [row.address, row.peerAddress])],
+    ['ledgers', 'ledger', ledgers.map(({ ledger }) => ledger)],
+    ['ledgers', 'currency', ledgers.map(({ currency }) => comparableName(currency))],
   ];
+  return keys.flatMap((key) => repeated(...key));
 }
 
 function ledgerProblems({ ledgers }: ConfigFields): string[] {
