@@ -35,7 +35,7 @@ export class FrameError extends Error {
 }
 
 /** The numeric fields of a protobuf message, indexed by field number. Index 0 is unused. */
-type Fields = number[];
+type Fields = [number, number, number, number, number, number, number, number, ...number[]];
 
 /**
  * Decodes the frames of one peer stream into messages. Payloads are aligned copies that can be
@@ -99,28 +99,14 @@ export class FrameDecoder {
     if (body === Body.relay) return this.#relay(reader, end, unit);
     const f = this.#fields(reader, end, VARINT_COUNTS[body]!, BYTES_FIELDS[body] ?? 0);
     if (body === Body.request) {
-      return { type: 'request', unit, kind: f[1]!, epoch: f[2]!, ref: f[3]!, body: this.#bytes };
+      return { type: 'request', unit, kind: f[1], epoch: f[2], ref: f[3], body: this.#bytes };
     }
     if (body === Body.copy) {
-      const [, kind, session, sequence, table, crc] = f as [
-        0,
-        number,
-        number,
-        number,
-        number,
-        number,
-      ];
+      const [, kind, session, sequence, table, crc] = f;
       return { type: 'copy', unit, kind, session, sequence, table, crc, body: this.#bytes };
     }
     if (body === Body.reply) {
-      const [, epoch, ref, count, outcome, leader] = f as [
-        0,
-        number,
-        number,
-        number,
-        number,
-        number,
-      ];
+      const [, epoch, ref, count, outcome, leader] = f;
       return { type: 'reply', unit, epoch, ref, count, outcome, leader, body: this.#bytes };
     }
     return { type: 'raft', unit, message: this.#raft(body, term, f) };
@@ -153,33 +139,33 @@ export class FrameDecoder {
     const to = this.#to;
     switch (body) {
       case Body.preVote:
-        return { type: 'preVote', from, to, term, lastIndex: f[1]!, lastTerm: f[2]! };
+        return { type: 'preVote', from, to, term, lastIndex: f[1], lastTerm: f[2] };
       case Body.preVoteReply:
         return { type: 'preVoteReply', from, to, term, granted: f[1] !== 0 };
       case Body.vote: {
         const forced = f[3] !== 0;
-        return { type: 'vote', from, to, term, lastIndex: f[1]!, lastTerm: f[2]!, forced };
+        return { type: 'vote', from, to, term, lastIndex: f[1], lastTerm: f[2], forced };
       }
       case Body.voteReply:
         return { type: 'voteReply', from, to, term, granted: f[1] !== 0 };
       case Body.appendReply: {
         const rejected = f[2] !== 0;
-        const [, index, , hintIndex, hintTerm] = f as [0, number, number, number, number];
+        const [, index, , hintIndex, hintTerm] = f;
         return { type: 'appendReply', from, to, term, index, rejected, hintIndex, hintTerm };
       }
       case Body.timeoutNow:
         return { type: 'timeoutNow', from, to, term };
       case Body.read:
-        return { type: 'read', from, to, term, context: f[1]! };
+        return { type: 'read', from, to, term, context: f[1] };
       case Body.readReply:
-        return { type: 'readReply', from, to, term, context: f[1]!, index: f[2]! };
+        return { type: 'readReply', from, to, term, context: f[1], index: f[2] };
       case Body.recover:
-        return { type: 'recover', from, to, term, context: f[1]!, index: f[2]! };
+        return { type: 'recover', from, to, term, context: f[1], index: f[2] };
       case Body.recoverReply:
-        return { type: 'recoverReply', from, to, term, context: f[1]!, index: f[2]! };
+        return { type: 'recoverReply', from, to, term, context: f[1], index: f[2] };
       case Body.snapshot: {
         const membership = membershipOf(this.#bytes);
-        return { type: 'snapshot', from, to, term, index: f[1]!, logTerm: f[2]!, membership };
+        return { type: 'snapshot', from, to, term, index: f[1], logTerm: f[2], membership };
       }
       default:
         throw new FrameError(`no message has number ${body}`);
@@ -189,16 +175,7 @@ export class FrameDecoder {
   #envelope(reader: Reader, end: number): EnvelopeMessage {
     const lists: [number[], number[]] = [[], []];
     const f = this.#fields(reader, end, VARINT_COUNTS[Body.envelope]!, 0, undefined, lists);
-    const [, epoch, sentUs, echoUs, wallMs, logEnd, isUnhealthy, stoodMs] = f as [
-      0,
-      number,
-      number,
-      number,
-      number,
-      number,
-      number,
-      number,
-    ];
+    const [, epoch, sentUs, echoUs, wallMs, logEnd, isUnhealthy, stoodMs] = f;
     const [beats, acks] = lists;
     if (beats.length % BEAT_NUMBERS !== 0 || acks.length % ACK_NUMBERS !== 0) {
       throw new FrameError('an envelope ends within a group');
@@ -223,7 +200,7 @@ export class FrameDecoder {
   #append(reader: Reader, end: number, term: number): Append {
     const entries: Entry[] = [];
     const f = this.#fields(reader, end, VARINT_COUNTS[Body.append]!, 0, entries);
-    const [, prevIndex, prevTerm, commit] = f as [0, number, number, number];
+    const [, prevIndex, prevTerm, commit] = f;
     const from = this.#from;
     const to = this.#to;
     return { type: 'append', from, to, term, prevIndex, prevTerm, commit, entries };
@@ -258,7 +235,7 @@ export class FrameDecoder {
         reader.pos = bytesEnd;
       } else if (tag === ((APPEND_ENTRIES << 3) | BYTES) && entries !== undefined) {
         const f = this.#fields(reader, endOf(reader, end), ENTRY_VARINTS, ENTRY_PAYLOAD);
-        entries.push({ term: f[1]!, index: f[2]!, kind: f[3]!, payload: this.#bytes });
+        entries.push({ term: f[1], index: f[2], kind: f[3], payload: this.#bytes });
       } else if (lists !== undefined && (tag & 7) === BYTES && field >= ENVELOPE_BEATS) {
         const list = lists[field - ENVELOPE_BEATS];
         if (list === undefined) throw unknownField('Envelope', tag);

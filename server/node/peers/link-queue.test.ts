@@ -48,7 +48,7 @@ describe('a delayed link', () => {
     q.push('b', 1, 0, lossy);
     expect(q.take(249.9, lossy, ALL)).toEqual([]);
     expect(q.take(250, lossy, ALL)).toEqual(['a', 'b']);
-    expect([q.pushed, q.repeated]).toEqual([2, 1]);
+    expect([q.counts.pushed, q.counts.repeated]).toEqual([2, 1]);
   });
 
   test('with bounded bandwidth carries one item after the other', () => {
@@ -75,7 +75,7 @@ describe('a cut link', () => {
     expect(q.take(5, cut, ALL)).toEqual([]);
     q.push('c', 1, 6, PERFECT_LINK);
     expect(q.take(20, PERFECT_LINK, ALL)).toEqual(['c']);
-    expect(q.vanished).toBe(2);
+    expect(q.counts.vanished).toBe(2);
     expect(q.bytes).toBe(0);
   });
 });
@@ -90,7 +90,7 @@ describe('a black hole', () => {
     expect(q.take(1_000, hole, ALL)).toEqual([]);
     expect(q.nextDueMs(hole)).toBeNull();
     expect(q.take(1_000, PERFECT_LINK, ALL)).toEqual(['a', 'b']);
-    expect(q.vanished).toBe(0);
+    expect(q.counts.vanished).toBe(0);
   });
 
   test('is bounded as any queue', () => {
@@ -98,7 +98,7 @@ describe('a black hole', () => {
     for (let i = 0; i < 1_000; i += 1) q.push(`${i}`, 3, i, hole);
     expect(q.bytes).toBeLessThanOrEqual(10);
     expect(q.take(ALL, PERFECT_LINK, ALL)).toEqual(['997', '998', '999']);
-    expect(q.dropped).toBe(997);
+    expect(q.counts.dropped).toBe(997);
   });
 });
 
@@ -107,10 +107,10 @@ describe('the bounds', () => {
     const q = queue(100);
     q.push('a', 60, 0, PERFECT_LINK);
     q.push('b', 60, 0, PERFECT_LINK);
-    expect([q.dropped, q.bytes]).toEqual([1, 60]);
+    expect([q.counts.dropped, q.bytes]).toEqual([1, 60]);
     q.push('c', 500, 0, PERFECT_LINK);
     expect(q.take(0, PERFECT_LINK, ALL)).toEqual(['c']);
-    expect([q.dropped, q.bytes, q.size]).toEqual([2, 0, 0]);
+    expect([q.counts.dropped, q.bytes, q.size]).toEqual([2, 0, 0]);
   });
 
   test('of a frame limit what is taken, but a larger item goes alone', () => {
@@ -136,7 +136,7 @@ describe('the bounds', () => {
     q.push('b', 1, 10, PERFECT_LINK);
     q.dropBefore(10);
     expect(q.take(10, PERFECT_LINK, ALL)).toEqual(['b']);
-    expect(q.dropped).toBe(1);
+    expect(q.counts.dropped).toBe(1);
   });
 });
 
@@ -183,7 +183,7 @@ test('whatever the links do, items come in order, none early, none twice, and no
           }
         }
         expect(out).toEqual([...new Set(out)].sort((x, y) => x - y));
-        expect(out.length + q.size + q.dropped + q.vanished).toBe(steps.length);
+        expect(out.length + q.size + q.counts.dropped + q.counts.vanished).toBe(steps.length);
       },
     ),
     { numRuns: 300 },

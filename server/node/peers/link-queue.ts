@@ -17,6 +17,19 @@ const PACKET_BYTES = 1_400;
 const RETRANSMIT_MS_MIN = 200;
 const RETRANSMITS_MAX = 6;
 
+export interface QueueCounts {
+  /**
+   * Number of items queued so far, excluding those that an emulated partition discarded at once.
+   */
+  pushed: number;
+  /** Number of items dropped because the queue was full or they were too old. */
+  dropped: number;
+  /** Number of items lost to an emulated partition (a cut link). */
+  vanished: number;
+  /** Number of items delayed by an emulated packet loss and retransmission. */
+  repeated: number;
+}
+
 export interface LinkQueueOptions {
   /**
    * Capacity, beyond which the oldest items are dropped. A single larger item stays until the next
@@ -33,6 +46,7 @@ export interface LinkQueueOptions {
  * never decrease.
  */
 export class LinkQueue<T> {
+  readonly counts: QueueCounts = { pushed: 0, dropped: 0, vanished: 0, repeated: 0 };
   readonly #options: LinkQueueOptions;
   #items: QueuedItem<T>[] = [];
   /**
@@ -46,10 +60,6 @@ export class LinkQueue<T> {
    * pushed so far.
    */
   #freeMs = 0;
-  #pushed = 0;
-  #dropped = 0;
-  #vanished = 0;
-  #repeated = 0;
 
   constructor(options: LinkQueueOptions) {
     this.#options = options;
@@ -63,31 +73,9 @@ export class LinkQueue<T> {
     return this.#bytes;
   }
 
-  /**
-   * Number of items queued so far, excluding those that an emulated partition discarded at once.
-   */
-  get pushed(): number {
-    return this.#pushed;
-  }
-
-  /** Number of items delayed by an emulated packet loss and retransmission. */
-  get repeated(): number {
-    return this.#repeated;
-  }
-
-  /** Number of items dropped because the queue was full or they were too old. */
-  get dropped(): number {
-    return this.#dropped;
-  }
-
-  /** Number of items lost to an emulated partition (a cut link). */
-  get vanished(): number {
-    return this.#vanished;
-  }
-
   push(item: T, bytes: number, nowMs: number, link: EmulatedLink): void {
     if (link.cut) {
-      this.#vanished += 1;
+      this.counts.vanished += 1;
       return;
     }
     let sentMs = nowMs;
@@ -97,12 +85,12 @@ export class LinkQueue<T> {
     }
     const jitterMs = link.jitterMs > 0 ? link.jitterMs * this.#options.random() : 0;
     const dueMs = sentMs + link.delayMs + jitterMs + this.#retransmitMs(bytes, link);
-    this.#pushed += 1;
+    this.counts.pushed += 1;
     this.#items.push({ item, bytes, pushedMs: nowMs, dueMs });
     this.#bytes += bytes;
     while (this.#bytes > this.#options.bytesMax && this.size > 1) {
       this.#shift();
-      this.#dropped += 1;
+      this.counts.dropped += 1;
     }
   }
 
@@ -115,7 +103,7 @@ export class LinkQueue<T> {
     const { random } = this.#options;
     const packets = Math.ceil(bytes / PACKET_BYTES);
     if (random() >= 1 - (1 - lossShare) ** packets) return 0;
-    this.#repeated += 1;
+    this.counts.repeated += 1;
     let waitMs = 4 * delayMs;
     for (let repeats = 0; repeats < RETRANSMITS_MAX && random() < lossShare; repeats += 1) {
       waitMs += RETRANSMIT_MS_MIN * 2 ** repeats;
@@ -139,7 +127,7 @@ export class LinkQueue<T> {
   take(nowMs: number, link: EmulatedLink, bytesMax: number): T[] {
     const taken: T[] = [];
     if (link.cut) {
-      this.#vanished += this.size;
+      this.counts.vanished += this.size;
       this.clear();
       return taken;
     }
@@ -160,7 +148,7 @@ export class LinkQueue<T> {
   dropBefore(timeMs: number): void {
     while (this.size > 0 && this.#items[this.#head]!.pushedMs < timeMs) {
       this.#shift();
-      this.#dropped += 1;
+      this.counts.dropped += 1;
     }
   }
 

@@ -2,12 +2,11 @@ import { performance } from 'node:perf_hooks';
 import type { ServerId } from '../../../consensus/types.ts';
 import type { LogLine } from '../../core/log-line.ts';
 import { type Lane, laneOf, type PeerMessage } from '../../core/peers/messages.ts';
-import type { VersionRange } from '../../core/release.ts';
 import type { Callee } from '../../system/net/dial.ts';
 import { isSilent, type LinkRule, type LinkServer, linkOf } from '../../system/net/emulation.ts';
 import type { ServerTls } from '../../system/tls/server-tls.ts';
 import { DueTimer } from './due-timer.ts';
-import { encodeHello, type Hello, type HelloRefusal } from './handshake.ts';
+import { encodeHello, type Hello, type HelloRules } from './handshake.ts';
 import { IncomingStreams } from './incoming-streams.ts';
 import { BULK_QUEUE_BYTES_MAX, CONTROL_QUEUE_BYTES_MAX } from './limits.ts';
 import { OutgoingStream, type StreamStats } from './outgoing-stream.ts';
@@ -16,27 +15,14 @@ import { PeerVersions } from './peer-versions.ts';
 
 export type PeerEndpoint = LinkServer & Callee;
 
-export interface PeerLinksOptions {
-  readonly self: ServerId;
+export interface PeerLinksOptions extends Omit<HelloRules, 'peerOf'> {
   readonly zone: string;
   /** A random number that identifies this run of the server's process. */
   readonly epoch: number;
-  readonly clusterId: string;
-  readonly protocol: VersionRange;
   /** The highest cluster version that this server supports. */
   readonly ruleVersion: number;
   /** The id of this server's data folder, by which peers detect a wiped disk. */
   readonly disk: string;
-  /**
-   * The ids of the servers that founded the cluster, in ascending order. Empty if this server
-   * joined later.
-   */
-  readonly founders: readonly ServerId[];
-  /**
-   * Returns a refusal if the peer comes with another disk or a shorter log than before, or its disk
-   * can't be recorded. Null means accepted.
-   */
-  diskRefusal(hello: Hello): HelloRefusal | null;
   /** Returns the position up to which this server's write-ahead log is durable. */
   logEnd(): number;
   /** All servers of the cluster except this one. */
@@ -81,9 +67,7 @@ export interface PeerLinksOptions {
   readonly log: LogLine;
 }
 
-interface Peer extends LinkServer {
-  readonly address: string;
-  readonly certName: string;
+interface Peer extends PeerEndpoint {
   readonly lanes: Readonly<Record<Lane, OutgoingStream>>;
   /**
    * `up` while the control stream is open, and `down` once a TCP connection was refused. `unknown`
@@ -125,8 +109,6 @@ export class PeerLinks {
     this.#incoming = new IncomingStreams({
       ...options,
       peerOf: (id) => this.#peers.get(id),
-      diskRefusal: (hello) => options.diskRefusal(hello),
-      receive: (from, message) => options.receive(from, message),
       versions: this.#versions,
       onHello: (from) => this.#heard(from),
       onTooOld: (from) => {
@@ -260,53 +242,33 @@ export class PeerLinks {
     }
   }
 
-  #peer({ id, zone, address, certName }: PeerEndpoint): Peer {
+  #peer(endpoint: PeerEndpoint): Peer {
+    const { id } = endpoint;
+    const options = this.#options;
     const lane = (lane: Lane) => {
-      const { self: serverId, zone: ownZone, ...own } = this.#options;
-      const { clusterId, protocol, ruleVersion, epoch, disk, founders } = own;
-      const bulkBytesMax = this.#options.bulkQueueBytesMax ?? BULK_QUEUE_BYTES_MAX;
+      const bulkBytesMax = options.bulkQueueBytesMax ?? BULK_QUEUE_BYTES_MAX;
       return new OutgoingStream({
         lane,
-        peer: { id, address, certName },
-        tls: own.tls,
+        peer: endpoint,
+        tls: options.tls,
         hello: () =>
-          encodeHello({
-            clusterId,
-            serverId,
-            zone: ownZone,
-            protocol,
-            ruleVersion,
-            epoch,
-            lane,
-            disk,
-            logEnd: this.#options.logEnd(),
-            founders,
-          }),
+          encodeHello({ ...options, serverId: options.self, lane, logEnd: options.logEnd() }),
         refusalOf: (welcome) => this.#versions.refusalOf(welcome),
         queueBytesMax: lane === 'control' ? CONTROL_QUEUE_BYTES_MAX : bulkBytesMax,
         nowMs,
         idleMs: () => performance.nodeTiming.idleTime,
         random: Math.random,
-        log: this.#options.log,
+        log: options.log,
         onOpen: () => this.#opened(id, lane),
         onLost: () => this.#lost(id, lane),
         onRefused: () => this.#refused(id),
-        onDisowned: (reason) => this.#options.onDisowned?.(id, reason),
-        isSupersededBy: (refusal) => own.fence?.checkNotice(refusal) ?? false,
+        onDisowned: (reason) => options.onDisowned?.(id, reason),
+        isSupersededBy: (refusal) => options.fence?.checkNotice(refusal) ?? false,
         onProgress: () => this.#scheduleFlush(),
       });
     };
     const lanes = { control: lane('control'), bulk: lane('bulk') };
-    return {
-      id,
-      zone,
-      address,
-      certName,
-      state: 'unknown',
-      isCut: false,
-      isReplaced: false,
-      lanes,
-    };
+    return { ...endpoint, state: 'unknown', isCut: false, isReplaced: false, lanes };
   }
 
   #opened(id: ServerId, lane: Lane): void {

@@ -18,7 +18,7 @@ import {
   SILENT_POLL_MS,
   UNWRITTEN_BYTES_MAX,
 } from './limits.ts';
-import { LinkQueue } from './link-queue.ts';
+import { LinkQueue, type QueueCounts } from './link-queue.ts';
 import { OutgoingCall } from './outgoing-call.ts';
 import { probeTcp } from './probe.ts';
 import { StreamCompression } from './stream-compression.ts';
@@ -140,16 +140,12 @@ export class OutgoingStream {
   }
 
   stats(): StreamStats {
-    const { size: queued, bytes: queuedBytes, pushed, dropped, vanished, repeated } = this.#queue;
     return {
       lane: this.#options.lane,
       state: this.#state.name,
-      queued,
-      queuedBytes,
-      pushed,
-      dropped,
-      vanished,
-      repeated,
+      queued: this.#queue.size,
+      queuedBytes: this.#queue.bytes,
+      ...this.#queue.counts,
       frames: this.#frames,
       frameBytes: this.#frameBytes,
     };
@@ -384,15 +380,11 @@ function welcomeOf(reply: Uint8Array): Welcome | null {
   }
 }
 
-export interface StreamStats {
+export interface StreamStats extends Readonly<QueueCounts> {
   readonly lane: Lane;
   readonly state: State['name'];
   readonly queued: number;
   readonly queuedBytes: number;
-  readonly pushed: number;
-  readonly dropped: number;
-  readonly vanished: number;
-  readonly repeated: number;
   /** Number of frames sent. */
   readonly frames: number;
   readonly frameBytes: number;
