@@ -2,7 +2,6 @@ import { h } from 'preact';
 import { BorrowerCode } from '../../../proto/bank/codes.ts';
 import {
   Bank,
-  BankStatus,
   type GetCustomerResponse,
   type LoanInfo,
 } from '../../../proto/evenkeel/v1/bank_pb.ts';
@@ -11,16 +10,21 @@ import { borrowerLink, borrowerOf, loanLink } from '../books/borrower-ids.ts';
 import { AccountNames } from '../books/names.ts';
 import { pagedTable } from '../books/paged-table.ts';
 import { postedOf } from '../books/records.ts';
-import { callBank, isRefused, readsAllCodes } from '../cluster/bank.ts';
+import { callBank, findCustomer, readsAllCodes } from '../cluster/bank.ts';
 import { html, type Markup } from '../parts/html.ts';
 import type { Session } from '../parts/session.ts';
-import { type Column, longTable } from '../parts/table.ts';
+import { type Column, tableSection } from '../parts/table.ts';
 import { badge, facts, goTo, idLink, section, tiles, timeLabel } from '../parts/widgets.ts';
 import { idText } from '../text/u128.ts';
 import { loanKindOf } from './agreement.ts';
 import { depositsSection } from './deposits.ts';
 import { withBorrower } from './find-borrower.ts';
-import { type InstitutionContext, sumOf, withInstitution } from './institution-context.ts';
+import {
+  type InstitutionContext,
+  optionalAmounts,
+  sumOf,
+  withInstitution,
+} from './institution-context.ts';
 
 export interface BorrowerProps {
   readonly session: Session;
@@ -95,17 +99,9 @@ async function readCustomer(
   party: bigint,
   signal: AbortSignal,
 ): Promise<GetCustomerResponse> {
-  try {
-    return await callBank(
-      session.consoles,
-      Bank.method.getCustomer,
-      { ledger, customer: `${party}` },
-      signal,
-    );
-  } catch (error) {
-    if (!isRefused(error, BankStatus.ACCOUNT_UNKNOWN)) throw error;
-    throw new RangeError(`Party ${idText(party)} has no account with this institution.`);
-  }
+  const customer = await findCustomer(session.consoles, ledger, party, signal);
+  if (customer !== null) return customer;
+  throw new RangeError(`Party ${idText(party)} has no account with this institution.`);
 }
 
 /**
@@ -137,12 +133,6 @@ function borrowerSections(
   const { ledger } = institution.info;
   const { deposits } = customer;
   const accountId = BigInt(customer.accountId);
-  const optional = (name: string, key: 'due' | 'claim'): Column<LoanInfo> => ({
-    name,
-    isNumber: true,
-    isOptional: true,
-    cell: (loan) => BigInt(loan[key]) > 0n && money(loan[key]),
-  });
   const columns: Column<LoanInfo>[] = [
     { name: 'Loan', cell: ({ number }) => loanLink(ledger, borrower, number) },
     { name: 'Kind', cell: loanKindOf },
@@ -152,8 +142,8 @@ function borrowerSections(
     { name: 'Granted', isNumber: true, cell: ({ limit }) => money(limit) },
     { name: 'Principal', isNumber: true, cell: ({ principal }) => money(principal) },
     { name: 'Owed', isNumber: true, cell: ({ owed }) => money(owed) },
-    optional('Due and unpaid', 'due'),
-    optional('Claim', 'claim'),
+    optionalAmounts('Due and unpaid', money, ({ due }) => due),
+    optionalAmounts('Claim', money, ({ claim }) => claim),
   ];
   const [due, claims] = [sumOf(loans, 'due'), sumOf(loans, 'claim')];
   const tone = loans.some(({ daysPastDue }) => daysPastDue > 0) ? ('bad' as const) : undefined;
@@ -187,8 +177,7 @@ function borrowerSections(
       ]),
     ),
     depositsSection(institution, borrower, deposits),
-    loans.length > 0 &&
-      section('Loans', longTable({ name: 'Loans', columns, rows: loans }, session.format)),
+    tableSection({ name: 'Loans', columns, rows: loans }, session.format),
   ];
 }
 

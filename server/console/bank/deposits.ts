@@ -8,7 +8,7 @@ import { borrowerLink } from '../books/borrower-ids.ts';
 import { callBank } from '../cluster/bank.ts';
 import { html, type Markup } from '../parts/html.ts';
 import type { Session } from '../parts/session.ts';
-import { type Column, longTable } from '../parts/table.ts';
+import { type Column, tableSection } from '../parts/table.ts';
 import { badge, facts, idLink, section, tiles } from '../parts/widgets.ts';
 import { idText, parseNumber } from '../text/u128.ts';
 import { withBorrower } from './find-borrower.ts';
@@ -39,10 +39,7 @@ export function depositsSection(
     { name: 'Balance', isNumber: true, cell: ({ balance }) => money(balance) },
     { name: 'Interest not posted', isNumber: true, cell: ({ accrued }) => money(accrued) },
   ];
-  return (
-    rows.length > 0 &&
-    section('Deposits', longTable({ name: 'Deposits', columns, rows }, session.format))
-  );
+  return tableSection({ name: 'Deposits', columns, rows }, session.format);
 }
 
 export function DepositView({ session, ledger, customer: text, number }: Props): Markup {
@@ -73,6 +70,7 @@ function depositSections(
   response: GetDepositResponse,
 ): Markup {
   const deposit = response.deposit!;
+  const { postings } = response;
   const { ending, closing, nextPostingDay, renewedDay, graceUntil } = deposit;
   const columns: Column<InterestPosting>[] = [
     { name: 'Days', cell: ({ fromDay, toDay }) => `${fromDay} to ${toDay}` },
@@ -110,14 +108,7 @@ function depositSections(
         ['Penalty', ending && ending.penalty !== '0' ? money(ending.penalty) : null],
       ]),
     ),
-    response.postings.length > 0 &&
-      section(
-        'Interest',
-        longTable(
-          { name: 'Interest', columns, rows: response.postings.toReversed() },
-          session.format,
-        ),
-      ),
+    tableSection({ name: 'Interest', columns, rows: postings.toReversed() }, session.format),
   ];
 }
 

@@ -1,8 +1,7 @@
 import { h } from 'preact';
 import { customerOfId } from '../../../proto/bank/ids.ts';
-import { Bank, BankStatus } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { AmbiguityWarning, accountsNamed, couldBeName, idOrNull } from '../books/names.ts';
-import { callBank, isRefused } from '../cluster/bank.ts';
+import { findCustomer } from '../cluster/bank.ts';
 import type { Markup } from '../parts/html.ts';
 import { showLoaded, useLoaded } from '../parts/loaded.ts';
 import type { InstitutionContext } from './institution-context.ts';
@@ -54,17 +53,7 @@ async function findBorrower(
   const party = idOrNull(text, 64);
   if (party !== null) {
     if (!couldBeName(text)) return party;
-    try {
-      await callBank(
-        session.consoles,
-        Bank.method.getCustomer,
-        { ledger, customer: `${party}` },
-        signal,
-      );
-      return party;
-    } catch (error) {
-      if (!isRefused(error, BankStatus.ACCOUNT_UNKNOWN)) throw error;
-    }
+    if ((await findCustomer(session.consoles, ledger, party, signal)) !== null) return party;
   }
   const [named = 0n] = await accountsNamed(session, text, signal, ledger);
   const borrower = customerOfId(named, ledger);

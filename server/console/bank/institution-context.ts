@@ -10,6 +10,7 @@ import { callBank } from '../cluster/bank.ts';
 import { html, type Markup } from '../parts/html.ts';
 import { showLoaded, useLoaded } from '../parts/loaded.ts';
 import { roleNotice, type Session } from '../parts/session.ts';
+import type { Column } from '../parts/table.ts';
 import { heading, userText } from '../parts/widgets.ts';
 import { parseNumber } from '../text/u128.ts';
 
@@ -110,4 +111,14 @@ export function bankPages<Row>(
       return { rows, nextPageToken: new TextEncoder().encode(nextPageToken) };
     },
   });
+}
+
+/** Returns a column that shows only positive amounts, and is left out if no row has one. */
+export function optionalAmounts<Row>(
+  name: string,
+  money: InstitutionContext['money'],
+  amountOf: (row: Row) => string | bigint,
+): Column<Row> {
+  const cell = (row: Row) => BigInt(amountOf(row)) > 0n && money(amountOf(row));
+  return { name, isNumber: true, isOptional: true, cell };
 }

@@ -11,7 +11,7 @@ import {
 import { callBank } from '../cluster/bank.ts';
 import { html, type Markup } from '../parts/html.ts';
 import type { Session } from '../parts/session.ts';
-import { type Column, longTable } from '../parts/table.ts';
+import { type Column, longTable, tableSection } from '../parts/table.ts';
 import { badge, facts, heading, section, tiles, timeLabel, userText } from '../parts/widgets.ts';
 import { earlyText } from './agreement.ts';
 import { borrowersSection } from './borrowers.ts';
@@ -141,10 +141,7 @@ function products({ session, terms, money }: InstitutionContext): Markup {
       cell: ({ hasGraceDays, graceDays }) => hasGraceDays && `${graceDays}`,
     },
   ];
-  const name = 'Products';
-  return (
-    terms.length > 0 && section(name, longTable({ name, columns, rows: terms }, session.format))
-  );
+  return tableSection({ name: 'Products', columns, rows: terms }, session.format);
 }
 
 function chartOfAccounts({ session, chart }: InstitutionContext): Markup {

@@ -5,9 +5,9 @@ import type {
   LoanSchedule,
 } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { html, type Markup } from '../parts/html.ts';
-import { type Column, longTable } from '../parts/table.ts';
+import { type Column, longTable, tableSection } from '../parts/table.ts';
 import { badge, idLink, section } from '../parts/widgets.ts';
-import { type InstitutionContext, sumOf } from './institution-context.ts';
+import { type InstitutionContext, optionalAmounts, sumOf } from './institution-context.ts';
 
 /** Rows per page: 2 years of monthly instalments. */
 const PAGE_ROWS = 24;
@@ -40,18 +40,8 @@ export function scheduleSection(
     { name: 'Principal', isNumber: true, cell: ({ principal }) => money(principal) },
     { name: 'Interest', isNumber: true, cell: ({ interest }) => money(interest) },
     { name: 'Amount', isNumber: true, cell: (row) => money(row.principal + row.interest) },
-    {
-      name: 'Paid',
-      isNumber: true,
-      isOptional: true,
-      cell: ({ paid }) => paid > 0n && money(paid),
-    },
-    {
-      name: 'Due and unpaid',
-      isNumber: true,
-      isOptional: true,
-      cell: ({ overdue }) => overdue > 0n && money(overdue),
-    },
+    optionalAmounts('Paid', money, ({ paid }) => paid),
+    optionalAmounts('Due and unpaid', money, ({ overdue }) => overdue),
   ];
   const total = {
     number: 0,
@@ -110,24 +100,15 @@ export function paymentsSection(
 ): Markup {
   const paidOf = ({ principal, interest, fees }: LoanPayment) =>
     BigInt(principal) + BigInt(interest) + BigInt(fees);
-  const optional = (
-    name: string,
-    amountOf: (payment: LoanPayment) => bigint,
-  ): Column<LoanPayment> => ({
-    name,
-    isNumber: true,
-    isOptional: true,
-    cell: (payment: LoanPayment) => amountOf(payment) > 0n && money(amountOf(payment)),
-  });
   const columns: Column<LoanPayment>[] = [
     { name: 'Day', cell: ({ day }) => day },
     { name: 'Kind', cell: ({ kind }) => KINDS[kind] ?? kind },
     { name: 'Transfer', cell: ({ id }) => idLink('transfer', BigInt(id)) },
     { name: 'Principal', isNumber: true, cell: ({ principal }) => money(principal) },
     { name: 'Interest', isNumber: true, cell: ({ interest }) => money(interest) },
-    optional('Fees', ({ fees }) => BigInt(fees)),
+    optionalAmounts('Fees', money, ({ fees }) => BigInt(fees)),
     { name: 'Paid', isNumber: true, cell: (payment) => money(paidOf(payment)) },
-    optional('Not needed', (payment) => BigInt(payment.amount) - paidOf(payment)),
+    optionalAmounts('Not needed', money, (payment) => BigInt(payment.amount) - paidOf(payment)),
   ];
   const rows = schedule.payments.toReversed();
   const paging = { pageRows: PAGE_ROWS, labelOf: ({ day }: LoanPayment) => day };
@@ -164,9 +145,5 @@ export function changesSection(
       cell: ({ amount }) => amount !== '' && money(amount),
     },
   ];
-  const rows = changes.toReversed();
-  return (
-    rows.length > 0 &&
-    section('Changes', longTable({ name: 'Changes', columns, rows }, session.format))
-  );
+  return tableSection({ name: 'Changes', columns, rows: changes.toReversed() }, session.format);
 }

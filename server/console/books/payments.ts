@@ -1,9 +1,9 @@
 import { h } from 'preact';
 import { BorrowerCode } from '../../../proto/bank/codes.ts';
 import { borrowerAccountId } from '../../../proto/bank/ids.ts';
-import { Bank, BankStatus } from '../../../proto/evenkeel/v1/bank_pb.ts';
+import { BankStatus } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import { type Account, Ledger } from '../../../proto/evenkeel/v1/ledger_pb.ts';
-import { callBank, isRefused, readsAllCodes } from '../cluster/bank.ts';
+import { findCustomer, isRefused, readsAllCodes } from '../cluster/bank.ts';
 import { html, type Markup } from '../parts/html.ts';
 import { showLoaded, useLoaded } from '../parts/loaded.ts';
 import type { Session } from '../parts/session.ts';
@@ -145,20 +145,11 @@ async function accountsOf(
       : found.flatMap((one) => (borrowerOf(one) === number ? one.ledger : []));
   for (const ledger of isParty ? institutions.filter((one) => readsAllCodes(viewer, one)) : []) {
     try {
-      const { accountId, deposits } = await callBank(
-        consoles,
-        Bank.method.getCustomer,
-        { ledger, customer: `${number}` },
-        signal,
-      );
-      ids.push(BigInt(accountId), ...deposits.map((one) => BigInt(one.accountId)));
+      const customer = await findCustomer(consoles, ledger, number!, signal);
+      if (customer === null) continue;
+      ids.push(...[customer, ...customer.deposits].map(({ accountId }) => BigInt(accountId)));
     } catch (error) {
-      if (
-        ![BankStatus.ACCOUNT_UNKNOWN, BankStatus.INSTITUTION_UNKNOWN].some((status) =>
-          isRefused(error, status),
-        )
-      )
-        throw error;
+      if (!isRefused(error, BankStatus.INSTITUTION_UNKNOWN)) throw error;
     }
   }
   return isParty ? lookUp(ids) : found;

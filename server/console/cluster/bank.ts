@@ -1,5 +1,5 @@
 import type { DescMessage, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
-import { BankStatus } from '../../../proto/evenkeel/v1/bank_pb.ts';
+import { Bank, BankStatus, type GetCustomerResponse } from '../../../proto/evenkeel/v1/bank_pb.ts';
 import type { Viewer } from '../wire/metrics.ts';
 import { type ApiMethod, CallError, type ConsoleClient } from './console-client.ts';
 
@@ -33,6 +33,22 @@ export async function callBank<Input extends DescMessage, Output extends DescMes
   const { status, message } = response as unknown as { status: BankStatus; message: string };
   if (status !== BankStatus.OK) throw new BankRefusal(status, message);
   return response;
+}
+
+/** Reads the customer with this party number, or returns null if the institution has none. */
+export async function findCustomer(
+  consoles: ConsoleClient,
+  ledger: number,
+  party: bigint,
+  signal: AbortSignal,
+): Promise<GetCustomerResponse | null> {
+  const request = { ledger, customer: `${party}` };
+  try {
+    return await callBank(consoles, Bank.method.getCustomer, request, signal);
+  } catch (error) {
+    if (isRefused(error, BankStatus.ACCOUNT_UNKNOWN)) return null;
+    throw error;
+  }
 }
 
 export function isRefused(error: unknown, status: BankStatus): boolean {

@@ -2,6 +2,7 @@ import { h } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Format } from '../text/format.ts';
 import { html, type Markup } from './html.ts';
+import { section } from './widgets.ts';
 
 export interface Column<Row> {
   readonly name: string;
@@ -109,4 +110,9 @@ function LongTable<Row>(props: Paging<Row> & { all: Table<Row>; format: Format }
     ),
     table({ ...all, rows: all.rows.slice(from, to) }),
   ];
+}
+
+/** Renders a section that holds only a paged table of the same name, or nothing without rows. */
+export function tableSection<Row>(all: Table<Row>, format: Format): Markup {
+  return all.rows.length > 0 && section(all.name, longTable(all, format));
 }
