@@ -1,8 +1,9 @@
-import { BLOCKED } from '../../../ledger/block.ts';
-import { addFlags, codeOf, flagsOf, hasFlag, isLinked, RESOLVING } from '../../../ledger/fields.ts';
 // Makes the retry of a linked chain report success for every transfer. A chain stops at its first
 // member that exists, so the ledger answers `exists` and then `linked_event_failed`. This file
 // looks up the other members to confirm that they exist too.
+
+import { BLOCKED } from '../../../ledger/block.ts';
+import { addFlags, codeOf, flagsOf, hasFlag, isLinked, RESOLVING } from '../../../ledger/fields.ts';
 import {
   AccountFlag,
   AccountWord,

@@ -13,12 +13,16 @@ import { hostAndPort } from '../../system/net/host-and-port.ts';
 import { readUpTo } from '../../system/net/read-up-to.ts';
 import { pathOf, type TypedMethod } from '../../system/net/server-calls.ts';
 import type { ServerTls } from '../../system/tls/server-tls.ts';
-import { PREFIX_BYTES } from '../peers/grpc-wire.ts';
 import type { NamedServer } from './members.ts';
 
 /** Timeout for connecting to a server that is being inspected, and for each call to it. */
 export const INSPECT_MS_MAX = 3_000;
 const RESPONSE_BYTES_MAX = 4 << 20;
+/**
+ * Size of gRPC's message prefix: a compression flag and a length. An empty request is just a prefix
+ * of zeros.
+ */
+const PREFIX_BYTES = 5;
 /** Resolution of the HTTP `date` header. */
 const DATE_STEP_MS = 1_000;
 
