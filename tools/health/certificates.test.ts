@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
-import { DAY_MS } from '../../proto/time.ts';
 import { expiryProblems, tlsWarnings } from './certificates.ts';
+
+const DAY_MS = 86_400_000;
 
 it('warns of a certificate from 30 days before its expiry, and of files that are refused', () => {
   const good = { plaintext: 'off', serialNumber: '01', expiresAtMs: 31 * DAY_MS, filesProblem: '' };
