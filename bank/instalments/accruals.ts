@@ -1,7 +1,7 @@
-// The institution's daily interest totals accrue each loan at its contract's rate. If an instalment
-// loan has another rate, or is on non-accrual, its event records that rate in a transfer of 0, and
-// the loan gets a balance on its memo account `ownTerms`. End-of-day processing finds the loan by
-// that balance, reads those transfers for the totals, and checks the loan every day.
+// Interest is accrued daily for a whole product, at each loan's contract rate. If an instalment
+// loan has another rate, or is on non-accrual, a transfer of 0 records that rate, and the loan gets
+// a balance on its memo account `ownTerms`. End-of-day processing finds the loan by that balance,
+// accrues it at the recorded rate, and checks it every day.
 import type { AccountTransfer, NewTransfer } from '../../client/index.ts';
 import { hasOwnId, OwnCode, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
@@ -10,8 +10,8 @@ import type { Loan } from '../loans/loan.ts';
 import { recordOf } from '../loans/order.ts';
 
 /**
- * The yearly rate, in millionths, at which the daily interest totals accrue a loan from the
- * business day of `timestamp` on. Null means the contract's rate.
+ * An override of the yearly rate, in millionths, at which end-of-day processing accrues a loan's
+ * interest, from the business day of `timestamp` on. Null returns to the contract's rate.
  */
 export interface AccrualRate {
   readonly timestamp: bigint;
@@ -19,8 +19,8 @@ export interface AccrualRate {
 }
 
 /**
- * Returns the transfer of 0 that makes the daily interest totals accrue the loan at `rate`, or with
- * null at its contract's.
+ * Returns a transfer of 0 that records the yearly `rate`, in millionths, at which end-of-day
+ * processing must accrue the loan's interest from now on. Null returns to the contract's rate.
  */
 export function accrualTransfer(loan: Loan, rate: number | null): NewTransfer {
   return {
@@ -30,8 +30,8 @@ export function accrualTransfer(loan: Loan, rate: number | null): NewTransfer {
 }
 
 /**
- * Decodes a loan's recorded accrual rates from `rows`, the transfers of its account for undrawn
- * credit.
+ * Decodes the overrides of the rate at which a loan's interest is accrued. They are stored as
+ * transfers of 0 among `rows`, the statement of its account for undrawn credit.
  */
 export function accrualsIn(rows: readonly AccountTransfer[]): AccrualRate[] {
   return rows
@@ -44,8 +44,8 @@ export function accrualsIn(rows: readonly AccountTransfer[]): AccrualRate[] {
 }
 
 /**
- * Returns the loan's contract with the rate overrides at which the daily interest totals have
- * accrued it.
+ * Returns the loan's contract, plus the overrides of its interest accrual rate (`accruals`), each
+ * dated with the business day on which it was booked.
  */
 export async function pricingOf(
   loan: Loan,
@@ -65,8 +65,8 @@ export async function pricingOf(
 }
 
 /**
- * Reads for each loan the rates at which the daily interest totals have accrued it. The loans must
- * be in one unit, and fit one request.
+ * Reads each loan's interest terms: its contract, plus any overrides of the rate at which its
+ * interest was accrued. The loans must be in one unit, and fit one request.
  */
 export async function readPricings(loans: readonly Loan[], today: Day): Promise<Pricing[]> {
   const { client, version } = loans[0]!.institution;

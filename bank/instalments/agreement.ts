@@ -8,9 +8,10 @@ import { type Agreement, type DatedRate, METHODS } from '../schedule/agreement.t
 import type { LoanEvent } from './events.ts';
 
 /**
- * Bit layout of the agreement's fields that the daily interest totals do not need. They are stored
- * in `userData64` of the loan's account for undrawn credit, whose `userData128` is the balloon.
- * `first` to `third` are the repayment order.
+ * Bit layout in which an instalment loan's repayment terms are packed into `userData64` of its
+ * account for undrawn credit. `first` to `third` are the order in which payments go to fees,
+ * interest and principal. The balloon is in `userData128`, and the due days are on the principal
+ * account.
  */
 const FIELDS = {
   method: 2,
@@ -24,8 +25,8 @@ const FIELDS = {
 } as const;
 
 /**
- * Returns the due days and day count of an agreement, in the form in which the loan's contract
- * stores them.
+ * Extracts the part of an instalment loan's agreement that interest accrual needs: its due days and
+ * day count, and whether its rate is fixed.
  */
 export function timingIn(
   agreement: Agreement,
@@ -69,9 +70,10 @@ export function agreementOf({ contract }: Loan, { userData64, userData128 }: Use
 }
 
 /**
- * Returns an instalment loan's rates, ascending by day, from its product's terms and `events`,
- * which must not include reversed ones. The product's oldest terms also cover all earlier days.
- * Where new terms overlap, those booked last apply.
+ * Returns an instalment loan's interest rates over time, ascending by day: its product's rates,
+ * overridden by the rate changes in `events`, which must not include reversed ones. The product's
+ * oldest terms also cover all earlier days. Where rate changes overlap, the one booked last
+ * applies.
  */
 export function ratesOf(
   { contract }: Loan,

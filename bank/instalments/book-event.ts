@@ -28,36 +28,49 @@ import { type NeededVersions, switchRules } from './rule-switch.ts';
 import { type LoanSchedule, scheduleFrom } from './schedule.ts';
 import { type Settlement, settle } from './settle.ts';
 
-/** A command on an instalment loan, such as a repayment or a waiver, described for `bookEvent`. */
+/**
+ * A command on an instalment loan, such as a repayment or a waiver: its id, the conditions for
+ * accepting it, and callbacks that compute what to book.
+ */
 export interface EventOrder extends NeededVersions {
-  /** The order's name in error messages, such as "the repayment". */
+  /** The command's name in error messages, such as "the repayment". */
   readonly what: string;
-  /** The idempotency record: the chain's first transfer, which has the caller's id. */
+  /**
+   * The first of the command's linked transfers. It has the caller's id, which makes the command
+   * idempotent.
+   */
   readonly head: NewTransfer;
   readonly note: OrderNote | undefined;
   /**
-   * How long after midnight the order is accepted while the ended day is not closed. Undefined: no
-   * limit.
+   * For how many milliseconds after midnight the command is still accepted if the ended business
+   * day is not closed yet. Undefined: no limit.
    */
   readonly graceMs?: number;
-  /** True if the order is also accepted on a loan that is written off. */
+  /** True if the command is also accepted on a loan that is written off. */
   readonly mayFollowWriteOff?: boolean;
   /**
-   * True if money that arrived by a due day, and is not collected yet, counts as paid on that day.
+   * True to first look for money that reached the current account by a due day and is not collected
+   * yet, so that a repayment can count it as paid on time.
    */
   readonly takesOnTime?: boolean;
   /** Returns the loan event to book, or a refusal. `amortization` is the loan as of today. */
   readonly decide: (state: LoanState, amortization: Amortization) => NewLoanEvent | BankError;
-  /** Returns the order's own transfers that precede those which `settle` computes. */
+  /**
+   * Returns extra transfers of the command, such as a payout, to book before the postings that are
+   * computed from its event.
+   */
   readonly before?: (state: LoanState) => NewTransfer[];
-  /** Returns the order's own transfers that follow those which `settle` computes. */
+  /**
+   * Returns extra transfers of the command, to book after the postings that are computed from its
+   * event.
+   */
   readonly after?: (state: LoanState, event: NewLoanEvent) => NewTransfer[];
 }
 
 /**
- * Books an order on an instalment loan as one atomic chain, with optimistic concurrency: it reads,
- * computes and sends, and starts again if what it read is out of date. Idempotent by the order's
- * id.
+ * Books a command (order) on an instalment loan as one atomic chain of transfers, with optimistic
+ * concurrency: it reads, computes and sends, and starts again if what it read is out of date.
+ * Idempotent by the command's id.
  */
 export function bookEvent(loan: Loan, order: EventOrder): Promise<BookedOrder & Receipt> {
   const { what, head, note } = order;
@@ -75,20 +88,22 @@ export function bookEvent(loan: Loan, order: EventOrder): Promise<BookedOrder & 
     if (results === READ_AGAIN) return READ_AGAIN;
     const { status, timestamp } = results[0]!;
     if (isTaken(status)) return earlierBooking(loan, order);
-    // A chain exceeds a limit only if a balance has changed since it was read.
+    // The transfers were checked against the balances, so exceeding a limit means that one has
+    // changed since.
     if (!isWithinLimits(what, head.id, results)) return READ_AGAIN;
     return { isNew: true, timestamp, transfers, day };
   });
 }
 
 /**
- * Returns the schedule that the loan would have after the order, or throws its refusal. Books
- * nothing.
+ * Returns the schedule that the loan would have after a command (order), or throws its refusal.
+ * Books nothing.
  */
 export function previewEvent(loan: Loan, order: EventOrder): Promise<LoanSchedule> {
   return untilBooked(order.what, async () => {
     const read = await asIfV3(loan.institution, await readFor(loan, order));
-    // Booking the order would switch to rules version 2 today, if that mattered.
+    // Preview under version 2 of the loan rules, because booking would switch to it today if that
+    // changed the result.
     const state = { ...read, rulesV2From: Math.min(read.rulesV2From, read.today) };
     const chain = chainOf(state, order);
     if (chain instanceof BankError) return refuse(state, chain);
@@ -98,7 +113,10 @@ export function previewEvent(loan: Loan, order: EventOrder): Promise<LoanSchedul
   });
 }
 
-/** Returns the loan event that applies all of the institution's backdated rates to a loan. */
+/**
+ * Returns the event that makes a loan apply all product rates that were entered retroactively so
+ * far. Its `amount` is their number.
+ */
 export function repricingOf({ today, backdated }: LoanState): NewLoanEvent {
   return { kind: 'repricing', day: today, amount: BigInt(backdated.length) };
 }
@@ -109,15 +127,15 @@ async function readFor(loan: Loan, { takesOnTime }: EventOrder): Promise<LoanSta
 }
 
 /**
- * Throws the refusal, unless the loan has changed since `state` was read and the refusal may be
- * wrong.
+ * Throws `refusal` if the loan is unchanged since `state` was read. Otherwise the refusal may be
+ * wrong, and it returns `READ_AGAIN` for a retry.
  */
 async function refuse(state: LoanState, refusal: BankError): Promise<typeof READ_AGAIN> {
   if (await isCurrent(state)) throw refusal;
   return READ_AGAIN;
 }
 
-/** Returns the result of an order that an earlier call has booked under the same id. */
+/** Returns the result of a command that an earlier call has booked under the same id. */
 async function earlierBooking(loan: Loan, { head, note }: EventOrder) {
   const booked = await bookedBefore(loan, head, note);
   const event = (await readHistory(loan)).events.find(({ id }) => id === head.id);
@@ -126,8 +144,8 @@ async function earlierBooking(loan: Loan, { head, note }: EventOrder) {
 }
 
 /**
- * Computes the order's event and its transfers, beginning with the idempotency record, or its
- * refusal.
+ * Computes the event and the linked transfers of a command on a loan, or its refusal. The first
+ * transfer has the caller's id, for idempotency.
  */
 function chainOf(state: LoanState, order: EventOrder): Settlement | BankError {
   const { what, head, graceMs, mayFollowWriteOff, decide, before, after } = order;
@@ -145,13 +163,15 @@ function chainOf(state: LoanState, order: EventOrder): Settlement | BankError {
   const { event } = settled;
   const isShare = ({ code }: NewTransfer) => code === TransferCode.feeShare;
   const current = loan.account('current');
-  // On the borrower's statement, a transfer shows its order's id and the value date.
+  // Label transfers on the current account with the command's id and value date, for the borrower's
+  // statement.
   const labelled = (one: NewTransfer) =>
     [one.debitAccountId, one.creditAccountId].includes(current)
       ? { ...one, userData128: head.id, userData32: event.day }
       : one;
   const linked = [
-    // Readers find these by their position right after the version record.
+    // The per-fee amounts come first, because readers expect them right after the transfer that
+    // stores the event.
     ...settled.transfers.filter(isShare),
     ...(before?.(state) ?? []),
     ...settled.transfers.filter((one) => !isShare(one)),
@@ -161,8 +181,9 @@ function chainOf(state: LoanState, order: EventOrder): Settlement | BankError {
 }
 
 /**
- * Returns the settlement if no account block (freeze) stops it and the current account can pay it,
- * or a refusal.
+ * Checks that a loan event's transfers (`settled`) can be booked: no account is frozen against
+ * them, and the current account has the funds. Returns them, ready to send, or a refusal. `what`
+ * names the command in errors.
  */
 export function funded(what: string, state: LoanState, settled: Settlement) {
   const funds = -unreservedOf(accountIn(state, 'current')!);

@@ -7,11 +7,11 @@ import { eventsInForce, type LoanEvent } from './events.ts';
 import type { LoanHistory } from './history.ts';
 
 /**
- * An action of the lender on an instalment loan, such as new terms or a waiver, as the loan's
- * schedule lists it.
+ * An action of the lender on an instalment loan, such as a change of terms or a waiver, for display
+ * with the loan's schedule.
  */
 export interface LoanChange {
-  /** Id of the loan order that made the change. */
+  /** Id of the command that made the change, by which it can be undone. */
   readonly id: bigint;
   readonly kind:
     | 'new terms'
@@ -29,7 +29,10 @@ export interface LoanChange {
   /** Amount waived, refunded, written off or imported, in minor units. Null for other kinds. */
   readonly amount: bigint | null;
   readonly terms: Change | null;
-  /** The lender's reason: the text of the order's transfer note, or null if it has none. */
+  /**
+   * The lender's reason for the change, from the text of the command's remittance information. Null
+   * if it has none.
+   */
   readonly reason: string | null;
   readonly isUndone: boolean;
 }
@@ -44,8 +47,8 @@ const KINDS: Partial<Record<LoanEvent['kind'], readonly [LoanChange['kind'], str
 };
 
 /**
- * Lists the lender's actions in a loan's history. Each `reason` is null until `withReasons` reads
- * it.
+ * Lists the lender's actions in a loan's history, such as waivers and changes of terms. Each
+ * `reason` is left null, because it needs a further read.
  */
 export function changesIn({ loan, events }: LoanHistory, { backdated }: BankState): LoanChange[] {
   const inForce = new Set(eventsInForce(events));

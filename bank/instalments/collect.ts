@@ -36,8 +36,8 @@ import { memoTransfer } from './postings.ts';
 import { type Settlement, settle } from './settle.ts';
 
 /**
- * Outcome of collecting one loan: true if an event was booked, false if there was nothing to book,
- * or the refusal.
+ * Outcome of one loan's direct debit: true if something was booked, false if there was nothing to
+ * book, or the refusal.
  */
 export type CollectResult = boolean | BankError;
 
@@ -66,7 +66,7 @@ export async function collect(loans: readonly Loan[], day: Day): Promise<Collect
 
 /**
  * Collects instalments that fell due on the closed `day` from money that arrived during that day,
- * so that they count as paid on time. Must run before the next day's `collect`.
+ * so that they count as paid on time. Must run before the next day's regular collection.
  */
 export async function collectOnTime(loans: readonly Loan[], day: Day): Promise<CollectResult[]> {
   const states = await readLoans(loans);
@@ -83,8 +83,8 @@ export async function collectOnTime(loans: readonly Loan[], day: Day): Promise<C
 }
 
 /**
- * Whether the institution lacks loan rules version 3, and they could affect this loan even without
- * a new order.
+ * Whether the bank must switch to version 3 of its loan rules before collecting: it has not yet,
+ * and late charges, a rate cut or this loan's future change of terms could be affected.
  */
 function needsRulesV3(state: LoanState): boolean {
   const { history, today } = state;
@@ -96,8 +96,8 @@ function needsRulesV3(state: LoanState): boolean {
 }
 
 /**
- * Books the planned collections of all loans in one request, and retries those that fail one by
- * one.
+ * Computes each loan's collection with `plan`, and books them all in one request. Those that fail
+ * are retried individually.
  */
 async function book(states: readonly LoanState[], plan: PlanFn): Promise<CollectResult[]> {
   const loans = states.map(({ history }) => history.loan);
@@ -134,8 +134,9 @@ async function book(states: readonly LoanState[], plan: PlanFn): Promise<Collect
 }
 
 /**
- * Returns the loans worth a collection: those whose current account has money, even if frozen, or
- * is closed. `collect` reports frozen and closed accounts.
+ * Returns the loans for which a direct debit should be tried: those whose current account has
+ * money, even if frozen, or is closed. Frozen and closed accounts are included so that the attempt
+ * reports them.
  */
 export async function withFunds(loans: readonly Loan[]): Promise<Loan[]> {
   const ids = loans.map((loan) => loan.account('current'));
@@ -189,9 +190,9 @@ function collectAlone(loan: Loan, plan: PlanFn): Promise<CollectResult> {
 }
 
 /**
- * Records what is payable on the memo account `overdue` after a refused collection, and returns
- * `refusal`. End-of-day processing retries only loans with a balance there. The event that it books
- * does not advance the loan's day.
+ * After a refused direct debit, marks the loan for a retry and returns `refusal`. It books the
+ * payable amount on the memo account `overdue`, because end-of-day processing retries only loans
+ * with a balance there. No interest or instalment is booked.
  */
 async function postponed(state: LoanState, refusal: BankError): Promise<BankError> {
   const { history, today, accounts } = state;
@@ -233,8 +234,8 @@ async function readLoans(loans: readonly Loan[]): Promise<LoanState[]> {
       uncharged[i]!.interestDue,
       ...memos.flatMap((one) => one ?? []),
     ];
-    // A full history is read last. If it has grown meanwhile, the older version number makes the
-    // chain fail.
+    // Keep the version number that was read first. If the loan has changed during the later reads,
+    // the booking then fails on it.
     const version = newest[i]!.version;
     return {
       ...present,
@@ -248,7 +249,8 @@ async function readLoans(loans: readonly Loan[]): Promise<LoanState[]> {
 
 function collectionOf(state: LoanState, day: Day, most = EVENT_AMOUNT_MAX): Planned {
   const { history, today } = state;
-  // A checkpoint implies that nothing was payable after it.
+  // The history is only a snapshot, which is stored when nothing is left to pay, so that day needs
+  // no collection.
   if (history.principal !== undefined && lastDayOf(history) >= day) return null;
   const available = availableOf(accountIn(state, 'current')!);
   const settled = settle(state, ({ payable }, isBehind) => {

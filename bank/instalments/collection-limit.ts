@@ -12,8 +12,9 @@ import { readHistory } from './history.ts';
 import { accountIn, amortizationOn, type LoanState } from './loan-state.ts';
 
 /**
- * Returns the most that a collection for `day` may take, so that late charges leave enough for the
- * borrower's other loans. Undefined means no limit.
+ * Returns the most that a loan's direct debit for `day` may take from the shared current account,
+ * so that paying its late charges leaves enough for the instalments of the borrower's other loans.
+ * Undefined means no limit.
  */
 export async function collectionLimit(state: LoanState, day: Day): Promise<bigint | undefined> {
   const [{ today }, { loan }] = [state, state.history];

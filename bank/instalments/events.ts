@@ -1,7 +1,8 @@
 /**
- * The events of an instalment loan, and their stored format. Each event is packed into a version
- * record: a transfer of 0 on the loan's account for undrawn credit. So that account's statement is
- * the loan's whole history.
+ * The events of an instalment loan, and their stored format. Each event is packed into its "version
+ * record": a transfer of 0 on the loan's account for undrawn credit, whose id derives from the
+ * loan's next version number (optimistic lock). So that account's statement is the loan's whole
+ * history.
  */
 import type { AccountTransfer, NewTransfer } from '../../client/index.ts';
 import { pack, unpack } from '../basics/bits.ts';
@@ -16,8 +17,8 @@ import type { FeeShare } from '../schedule/fees.ts';
 import type { LoanCheckpoint } from '../schedule/start-options.ts';
 
 /**
- * The kinds of loan events. A version record stores the index in 4 bits, and all 16 values are in
- * use.
+ * The kinds of events in an instalment loan's history. The index is stored in 4 bits, so never
+ * reorder them, and all 16 values are in use.
  */
 const KINDS = [
   'checkpoint',
@@ -39,40 +40,40 @@ const KINDS = [
 ] as const;
 
 /**
- * Something that happens to an instalment loan, such as a repayment or new terms, before it is
- * booked.
+ * An event of an event-sourced instalment loan, such as a repayment or a change of terms, before it
+ * is booked.
  */
 export interface NewLoanEvent {
   readonly kind: Exclude<(typeof KINDS)[number], 'checkpoint'>;
   /** Value date: the day from which the event applies. */
   readonly day: Day;
   /**
-   * The event's amount in minor units, with exceptions. A reversal has the version number of the
-   * event that it reverses. A repricing has the number of the institution's backdated rates that
-   * now apply. A write-off takes all debts, whatever its amount.
+   * The event's amount in minor units, with 3 exceptions. A reversal has the sequence number
+   * (version) of the event that it reverses. A repricing has the count of retroactively entered
+   * product rates that now apply. A write-off takes all debts, whatever its amount.
    */
   readonly amount: bigint;
   /**
-   * The new terms of a `change`, or of a repayment that lowers the instalments. Stored in the
-   * order's first transfer.
+   * The loan's new terms, for an event of the kind `change` or a repayment that lowers the
+   * instalments.
    */
   readonly change?: Change;
   /**
-   * An import's amounts besides the principal, which is `amount`. Stored in transfers right after
-   * the version record.
+   * For a loan imported from another system: its instalment, arrears and fees. Its principal is in
+   * `amount`.
    */
   readonly imported?: ImportDetails;
   /**
-   * For a refund, and a fee waiver under rules version 3: the amount for each fee. For a repayment:
-   * the part that had arrived by the due day in `key`, and counts from then. Stored in transfers
-   * right after the version record.
+   * A breakdown of `amount`. For a fee refund or waiver: the amount for each fee (missing in
+   * waivers booked by release 0.4.0). For a repayment: the part that had reached the current
+   * account by an earlier due day (`key`), and counts as paid then.
    */
   readonly shares?: readonly FeeShare[];
 }
 
 /**
- * The details of an imported loan. Each is stored in a transfer with its index as key, so never
- * reorder them.
+ * The values, besides the principal, with which a loan is imported from another system. Each is
+ * stored in a transfer under its index, so never reorder them.
  */
 const IMPORT_DETAILS = [
   'instalment',
@@ -86,53 +87,56 @@ export type ImportDetails = Readonly<Record<(typeof IMPORT_DETAILS)[number], big
 /** A booked event of an instalment loan. */
 export interface LoanEvent extends NewLoanEvent {
   /**
-   * Id of the loan order that booked the event. A collection has no order, and has the id of its
-   * version record.
+   * Id that the caller gave the command that booked the event. An automatic collection has the id
+   * of the transfer that stores the event.
    */
   readonly id: bigint;
   readonly version: number;
   /**
-   * The business day that was open when the event was booked. Its transfers brought the accounts up
-   * to that day's start.
+   * The business day that was open when the event was booked. The booking also posted the loan's
+   * interest up to that day's start.
    */
   readonly bookedOn: Day;
   /**
-   * True if the event was booked under loan rules version 3. Not stored with a checkpoint, which is
-   * the same in all versions.
+   * True if the event was booked under version 3 of the bank's loan rules, by which a replay must
+   * then compute it. Undefined for a collection that stores a snapshot (`checkpoint`), which is the
+   * same in all versions.
    */
   readonly isV3?: boolean;
   /**
-   * State saved by a collection that left nothing unpaid or prepaid. The next collection can then
-   * skip all earlier events.
+   * A snapshot of the loan, saved by a collection that left nothing unpaid or prepaid. The next
+   * collection can resume from it instead of replaying all earlier events.
    */
   readonly checkpoint?: LoanCheckpoint & { readonly principalCheck: number };
 }
 
 /**
- * Layout of the low bits of a version record's `userData128`. The event's amount is above them, and
- * `userData64` has the booking day.
+ * Bit widths of a loan event's kind and value date, in the low bits of `userData128` of the
+ * transfer that stores the event. The amount is in the bits above, and the booking day in
+ * `userData64`.
  */
 const FIELDS = { kind: 4, day: 22 } as const;
 const AMOUNT_SHIFT = 26n;
 /**
- * Set in a version record's `userData64`, above the booking day, if the event was booked under loan
- * rules version 3.
+ * Flag in a stored loan event's `userData64`, above the booking day: the event was booked under
+ * version 3 of the bank's loan rules.
  */
 const V3_FLAG = 1n << 32n;
 /**
- * Largest amount that a loan event can store. No order exceeds it, but a debt can grow beyond it.
+ * Largest amount, in minor units, that fits into a stored loan event. No caller's amount exceeds
+ * it, but a debt can grow beyond it.
  */
 export const EVENT_AMOUNT_MAX = 2n ** (128n - AMOUNT_SHIFT) - 1n;
 /**
- * Layout of `userData128` in a version record with a checkpoint. Its `userData64` has the carried
- * fractions of interest.
+ * Bit layout of `userData128` for a stored collection that includes a snapshot of the loan
+ * (checkpoint). The snapshot's rounding remainder of interest is in `userData64`.
  */
 const CHECKPOINT_FIELDS = { ...FIELDS, amount: 40, size: 40, principalCheck: 22 } as const;
 const CHECK_PRIME = 4_194_301n;
 
 /**
- * Layout of new terms in `userData128` of their order's first transfer. `rate` is the rate + 1, or
- * the margin + RATE_MAX + 1. 0 means unchanged.
+ * Bit layout in which a change of a loan's terms is packed into a transfer's `userData128`. `rate`
+ * holds the rate + 1, or with `isMargin` the margin + RATE_MAX + 1. A field of 0 means unchanged.
  */
 const CHANGE_FIELDS = {
   day: 22,
@@ -146,12 +150,15 @@ const CHANGE_FIELDS = {
   arrears: 2,
   lowersInstalment: 1,
 } as const;
-/** Flags in `userData64` of the first transfer of an instalment loan's repayment. */
+/**
+ * Options of an instalment loan's repayment, stored as flags in its first transfer's `userData64`:
+ * the money is paid in from cash, and a prepayment lowers the future instalments.
+ */
 export const RepaymentFlag = { paysIn: 1n, lowersInstalment: 2n } as const;
 
 /**
- * Packs new terms into a transfer's `userData128`. `day` is 0 if the order names none, so that a
- * retry on a later day is identical.
+ * Packs a change of a loan's terms into a transfer's `userData128`. Pass 0 as `day` if the caller
+ * named no first day, so that a retry on a later day is identical.
  */
 export function userDataOfChange(change: Omit<Change, 'day'>, day: Day): bigint {
   const { rate, margin, count = 0, nextDue = 0, holiday = 0, pauseUntil = 0 } = change;
@@ -187,8 +194,8 @@ function changeIn({ code, userData64, userData128 }: AccountTransfer, day: Day):
 }
 
 /**
- * Returns transfers of 0 that each store one key and amount of a loan event. They must directly
- * follow its version record. Amounts of 0 are skipped.
+ * Returns transfers of 0 that store a loan event's extra values, one key and amount each. They must
+ * directly follow the transfer that stores the event. Amounts of 0 are skipped.
  */
 export function detailTransfers(
   loan: Loan,
@@ -227,16 +234,16 @@ function importedAfter(rows: readonly AccountTransfer[], record: number): Import
 }
 
 /**
- * Returns a 22-bit checksum of the principal. A checkpoint stores it, for lack of space, to verify
- * the account's balance later.
+ * Returns a 22-bit checksum of the principal. A loan's stored snapshot has no space for the
+ * principal itself, so a reader takes it from the account's balance and verifies it with this.
  */
 export function principalCheckOf(principal: bigint): number {
   return Number(principal % CHECK_PRIME);
 }
 
 /**
- * Packs a loan event into its version record's user data. A checkpoint that does not fit is
- * omitted, which only slows the next read.
+ * Packs a loan event into the user data of the transfer that stores it. A snapshot (checkpoint)
+ * that does not fit is omitted, which only slows the next read.
  */
 export function userDataOfEvent(
   event: Omit<LoanEvent, 'id' | 'version'>,
@@ -252,13 +259,14 @@ export function userDataOfEvent(
 }
 
 /**
- * Decodes a loan's events from `rows`, the transfers of its account for undrawn credit, oldest
- * first.
+ * Decodes an instalment loan's events, which are stored as transfers of 0 among `rows`: the
+ * statement of its account for undrawn credit, oldest first.
  */
 export function eventsIn(loan: Loan, rows: readonly AccountTransfer[]): LoanEvent[] {
   const events: LoanEvent[] = [];
   for (const [i, row] of rows.entries()) {
-    // Another program may use the same code, so check the derived id too.
+    // Another program may use the same transfer code, so also check that the id has the bank's
+    // form.
     if (row.code !== TransferCode.turn || !isDerivedFrom(row.id, loan.openedOn)) continue;
     const head = rows[i - 1];
     const event = eventOf(row, head?.timestamp === row.timestamp - 1n ? head : undefined);

@@ -25,7 +25,10 @@ import {
   principalCheckOf,
 } from './events.ts';
 
-/** An instalment loan's agreement and booked events, from which `replay` computes its state. */
+/**
+ * An event-sourced instalment loan: its agreement and booked events. Its state is computed by
+ * replaying them.
+ */
 export interface LoanHistory {
   readonly loan: Loan;
   readonly agreement: Agreement;
@@ -34,20 +37,20 @@ export interface LoanHistory {
   /** The loan's events in the order of booking, including reversed ones. */
   readonly events: readonly LoanEvent[];
   /**
-   * Set only if `events` is just a checkpoint, in place of the full history: the principal owed
-   * after it.
+   * The principal owed, if `events` holds only the newest event, with a snapshot of the loan to
+   * resume from. Undefined if `events` is the full history.
    */
   readonly principal?: bigint;
   /**
-   * Recorded changes of the rate at which the daily interest totals accrue the loan. A loan with
-   * any gets no checkpoints.
+   * Overrides of the rate at which end-of-day processing accrues the loan's interest, as for
+   * non-accrual. A loan with any is always replayed in full, never from a snapshot.
    */
   readonly accruals: readonly AccrualRate[];
 }
 
 /**
- * A repayment or collection that is not reversed, with the amounts that the current replay
- * allocates to each debt.
+ * A repayment or collection that is not reversed, with its allocation to fees, interest and
+ * principal. A later backdated event can change that allocation.
  */
 export interface LoanPayment extends LoanEvent, Debts {}
 
@@ -69,9 +72,9 @@ export async function readNewestEvents(loans: readonly Loan[]): Promise<LoanHist
 }
 
 /**
- * Extends histories that have only their newest event, so that they suffice to report and collect
- * what is due. It reads the full history unless that event is the initial draw, or a checkpoint
- * that matches the loan's entry in `principals`.
+ * Given histories with only each loan's newest event, returns ones that suffice to report and
+ * collect what is due. It reads the full history, unless that event is the initial payout, or has a
+ * snapshot (checkpoint) that matches the loan's principal balance in `principals`.
  */
 export async function completeHistories(
   newest: readonly LoanHistory[],
@@ -157,7 +160,7 @@ function splitByDay(event: LoanEvent): LoanEvent[] {
 
 /**
  * Applies one event to a loan that has been advanced to the event's day. Returns a payment's
- * allocation, otherwise null.
+ * allocation to the debts, or null for other events.
  */
 export function applyEvent(amortization: Amortization, event: LoanEvent): Debts | null {
   const { kind, amount, change, shares, isV3 } = event;

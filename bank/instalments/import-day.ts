@@ -6,12 +6,15 @@ import { TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import type { Institution } from '../institution/institution.ts';
 
-/** Page of the control records that lists begun imports. No business day has this number. */
+/**
+ * Key (page) under which begun imports are grouped in the bank's log of settings and closed days.
+ * Other pages are numbered by business day, and none is this high.
+ */
 const IMPORTS_PAGE = 0xffff_fffb;
 
 /**
- * Returns the as-of day recorded for the import file with this `key`, or undefined if that import
- * has not begun.
+ * Returns the day as of which the loans of the import file identified by `key` are valid, as
+ * recorded when its import began. Undefined if it has not begun.
  */
 export async function dayOfImport(
   { controlRecords }: Institution,
@@ -25,8 +28,9 @@ export async function dayOfImport(
 }
 
 /**
- * Records the as-of day of the import file with this `key`. Call it before booking the first loan.
- * The first day recorded wins.
+ * Records the day as of which the loans of the import file identified by `key` are valid, so that a
+ * repeated import uses the same day. Call it before booking the first loan. The first day recorded
+ * wins.
  */
 export async function enterImport(institution: Institution, key: string, day: Day): Promise<void> {
   const userData128 = hashOf(key);

@@ -58,14 +58,17 @@ export interface ImportPlan {
   readonly asOf: Day;
   readonly count: number;
   /**
-   * The next due day. It differs from the other system's if that had moved it off `dayOfMonth`, as
-   * for a holiday.
+   * The next due day. It differs from the other system's if that system had moved it off the
+   * regular day of the month, as for a holiday.
    */
   readonly nextDue: Day;
-  /** Size of the next instalment, in minor units. `last` is the size of the last one. */
+  /** Amount of the next instalment, in minor units. */
   readonly next: bigint;
+  /** Amount of the last instalment, in minor units. */
   readonly last: bigint;
-  /** Interest accrued by `asOf` that was not yet due, in minor units. */
+  /**
+   * Interest that had accrued but was not yet due on the as-of day of the import, in minor units.
+   */
   readonly running: bigint;
 }
 
@@ -84,8 +87,8 @@ export class LoanImport {
   readonly #code: number;
   readonly #key: string | undefined;
   /**
-   * The as-of day with which this or an earlier run began the file. Undefined if not begun, or
-   * there is no key.
+   * The as-of day of the file's amounts, as recorded when this or an earlier run began to import
+   * it. Undefined until then, or if the caller gave no key to identify the file.
    */
   #begunOn: Day | undefined;
 
@@ -211,8 +214,8 @@ export class LoanImport {
   }
 
   /**
-   * Builds the import event, the accounts to create, and the state of a loan with nothing booked.
-   * Throws if the loan can't be imported.
+   * Prepares one loan's import without booking: returns the import event, the accounts to create,
+   * and a blank loan state to apply the event to. Throws if the loan can't be imported.
    */
   #prepare(
     input: RunningLoan,
@@ -295,9 +298,10 @@ const EMPTY = { debitsPosted: 0n, creditsPosted: 0n };
 const LOANS_AT_ONCE = 128;
 
 /**
- * Books the import's chain. Returns false if the loan already has its first event. Only the version
- * record proves that, because another program may have taken the id of the first transfer. That id
- * is derived where possible, so that a salvage after a disaster recognises a repeated import.
+ * Books the linked transfers that import a loan. Returns false if it is already imported, which
+ * shows in `record` existing: the transfer that stores the loan's first event. The first transfer's
+ * id is deterministic where possible, so that disaster recovery recognises a repeated import. If
+ * another program has taken that id, another is tried.
  */
 async function sendImport(
   loan: Loan,
@@ -320,8 +324,8 @@ async function sendImport(
 }
 
 /**
- * Computes an import's transfers. Interest before the as-of day is credited to the `migration`
- * account, and later interest to income.
+ * Computes the postings for importing a loan from another system. Interest accrued before the
+ * import's as-of day is credited to the `migration` account, and later interest to income.
  */
 function settleImport(state: LoanState, event: NewLoanEvent, migration: bigint): Settlement {
   const settledOn = (today: Day) => {
@@ -345,8 +349,9 @@ function settleImport(state: LoanState, event: NewLoanEvent, migration: bigint):
 }
 
 /**
- * Books the backdated rates and collections that a newly imported loan has missed since its as-of
- * day. Refusals are ignored here, because the next end-of-day processing reports them.
+ * Catches up a loan that was imported as of a past day: applies the retroactive rates and runs the
+ * direct debits that it has missed since. Refusals are ignored here, because the next end-of-day
+ * processing reports them.
  */
 async function catchUp({ state, event }: Prepared, isNew: boolean): Promise<void> {
   const { history, today, backdated } = state;

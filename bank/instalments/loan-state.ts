@@ -14,13 +14,17 @@ import type { LoanEvent, NewLoanEvent } from './events.ts';
 import { type LoanHistory, readHistory, replay } from './history.ts';
 
 /**
- * The read set from which an instalment loan's next event is computed. The history is read first,
- * so the booking fails on its version number if the loan changed during or after the reads.
+ * Everything that is read to compute an instalment loan's next booking. The history, with the
+ * loan's version number, is read first, so the booking fails if the loan changed during or after
+ * the reads (optimistic concurrency).
  */
 export interface LoanState extends BankState {
   readonly history: LoanHistory;
   readonly uncharged: Uncharged;
-  /** The rates at which the institution's daily interest totals have accrued this loan. */
+  /**
+   * The loan's interest terms, with any overrides of the rate at which end-of-day processing has
+   * accrued it.
+   */
   readonly pricing: Pricing;
   /**
    * The borrower's current account, the loan's account for fees, and those memo accounts that
@@ -28,8 +32,8 @@ export interface LoanState extends BankState {
    */
   readonly accounts: readonly Account[];
   /**
-   * Money that reached the current account by the end of a due day (`key`), and is not collected
-   * yet. Read only for an order with `takesOnTime`.
+   * Money that reached the current account by the end of a due day (`key`) and is not collected
+   * yet, so that it can count as paid on time. Read only for repayments that are not backdated.
    */
   readonly onTime?: FeeShare | undefined;
 }

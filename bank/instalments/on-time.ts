@@ -16,9 +16,9 @@ import { accountIn, amortizationOn, type LoanState } from './loan-state.ts';
 export const ACCOUNTS_AT_ONCE = 16;
 
 /**
- * For each loan with an instalment that fell due on the closed `day` and stayed unpaid, returns how
- * much of the payable amount was on the current account by that day's end. Loans with none are
- * omitted.
+ * Finds money that counts as paid on time. For each loan with an instalment that fell due on the
+ * closed `day` and stayed unpaid, returns how much of what was payable was on the current account
+ * by that day's end. Loans with nothing are omitted.
  */
 export async function onTimeMoneyOf(
   states: readonly LoanState[],
@@ -43,8 +43,9 @@ export async function onTimeMoneyOf(
 }
 
 /**
- * Returns money that reached the current account by the end of an unpaid instalment's due day
- * (`key`), and that end-of-day processing has not collected yet. Undefined if there is none.
+ * Returns money that reached the current account by the end of an unpaid instalment's due day, and
+ * that end-of-day processing has not collected yet. The result's `key` is that due day. Undefined
+ * if there is none.
  */
 export async function uncollectedOf(state: LoanState): Promise<FeeShare | undefined> {
   const [{ today }, { loan }] = [state, state.history];
@@ -69,8 +70,8 @@ function hasCollectedSince({ events }: LoanHistory, day: Day): boolean {
 }
 
 /**
- * Returns the current account's balance at `cut`, the cut-off time of the closed `day`, less loan
- * payments booked since with that value date.
+ * Returns the balance of the borrower's current account at `cut`, the cut-off timestamp of the
+ * closed `day`, less loan payments that were booked later with that day as their value date.
  */
 async function balanceAt(loan: Loan, day: Day, cut: bigint): Promise<bigint> {
   const { client } = loan.institution;
@@ -91,8 +92,8 @@ async function balanceAt(loan: Loan, day: Day, cut: bigint): Promise<bigint> {
       page = await client.accountTransfers(id, { ...query, pageToken: page.nextPageToken });
     }
   } catch (error) {
-    // If the cut-off is archived, use the archive horizon: the delay is not the borrower's fault,
-    // but later money is surely late.
+    // The transfers at the cut-off are archived, so use the oldest balance that is still known. The
+    // delay is not the borrower's fault, but money after that is surely late.
     if (error instanceof ArchivedError && error.horizon > cut)
       return balanceAt(loan, day, error.horizon);
     throw error;

@@ -86,8 +86,8 @@ export function bookFeeEvent(loan: Loan, order: Order): Promise<BookedOrder> {
 }
 
 /**
- * Describes a repayment of an instalment loan for `bookEvent`. `day` backdates it. On a written-off
- * loan it becomes a recovery.
+ * Builds the command (order) for a repayment of an instalment loan, to book or preview. `day`
+ * backdates it. On a written-off loan it becomes a recovery.
  */
 export function repaymentOrder(loan: Loan, repayment: Repayment, day?: Day): EventOrder {
   const { id, amount, note, paysIn = false, lowersInstalment = false } = repayment;
@@ -171,8 +171,8 @@ export async function reverseEvent(
 }
 
 /**
- * Reads whether a recovery was paid in, and how much it recovered. Its loan event stores only the
- * amount offered.
+ * Reads how much the repayment `id` on a written-off loan recovered, and whether its money was paid
+ * in from cash. The loan's event stores only the amount offered.
  */
 async function readRecovery(
   loan: Loan,

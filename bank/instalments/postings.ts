@@ -15,19 +15,29 @@ import type { Earnings } from '../schedule/lateness.ts';
 import { accountIn, type LoanState } from './loan-state.ts';
 
 /**
- * Limit on the accrued, uncharged interest that a charge's user data can record, in minor units.
+ * Largest accrued but not yet due interest, in minor units, that an interest charge can leave on
+ * the accrual account. The charge stores that rest in its user data, so a larger one is not left.
  */
 const UNCHARGED_MAX = 2n ** 50n;
 const EARNINGS = ['fees', 'interest'] as const;
 
-/** A loan's running totals since its start, in minor units. An event posts the change of each. */
+/**
+ * An instalment loan's cumulative amounts since its start, in minor units. Booking an event posts
+ * the difference between the totals before and after it.
+ */
 interface LoanTotals extends Record<'paid' | 'shifted' | 'waived' | 'lost', Debts> {
-  /** Interest charged: all that has fallen due, or was paid, waived or written off before that. */
+  /**
+   * Total interest charged to the borrower: all that has fallen due, or was paid, waived or written
+   * off before falling due.
+   */
   readonly interest: bigint;
   readonly lateCharges: bigint;
   readonly refunded: bigint;
   readonly capitalised: bigint;
-  /** Amounts moved from income to suspense (non-accrual), including `lostSuspended`. */
+  /**
+   * Fees and interest moved from income to suspense (non-accrual), including those written off
+   * since.
+   */
   readonly suspended: Earnings;
   /** Amounts in suspense (non-accrual) that were written off. */
   readonly lostSuspended: Earnings;
@@ -52,8 +62,8 @@ export function totalsOf(amortization: Amortization): LoanTotals {
 
 /**
  * Returns the transfers that take a loan's accounts from the totals `was` to those of `now`.
- * Payments get `valueDay` as their value date. Interest that the daily totals have not accrued goes
- * to `income`.
+ * Payments get `valueDay` as their value date. Charged interest that end-of-day processing has not
+ * accrued is credited to the account `income`.
  */
 export function postingsSince(
   was: LoanTotals,
@@ -72,7 +82,8 @@ export function postingsSince(
   ];
   const feeIncome = loan.institution.own('feeIncome');
   return [
-    // This lowers one debt and raises another, so it must be the first of those that lower one.
+    // Capitalisation lowers the due interest and raises the principal. So it must precede all other
+    // transfers that lower a debt.
     ...nonZero([loan.transfer(capitalised, principal, interest, is.capitalised - was.capitalised)]),
     ...interestPostings(state, is.interest - was.interest, now.running, income),
     ...nonZero([
@@ -87,8 +98,8 @@ export function postingsSince(
 }
 
 /**
- * Returns the transfers for what was reallocated to, paid of and written off of one debt. Some may
- * be of 0.
+ * Returns the transfers for one debt (fees, interest or principal) between the totals `was` and
+ * `is`: money reallocated from late charges, payments and write-offs. Some may be of 0.
  */
 function debtPostings(loan: Loan, debt: Debt, was: LoanTotals, is: LoanTotals, valueDay: Day) {
   const { loss, payment, returned } = TransferCode;
@@ -96,7 +107,7 @@ function debtPostings(loan: Loan, debt: Debt, was: LoanTotals, is: LoanTotals, v
   const shifted = is.shifted[debt] - was.shifted[debt];
   const paid = is.paid[debt] - was.paid[debt] - shifted;
   return [
-    // A reallocation passes through fee income, because the current account may be blocked or
+    // A reallocation passes through fee income, because the current account may be frozen or
     // overdrawn.
     loan.transfer(TransferCode.shifted, loan.institution.own('feeIncome'), account, shifted),
     loan.transfer(paid < 0n ? returned : payment, loan.account('current'), account, paid),
@@ -122,10 +133,10 @@ function suspensePostings(loan: Loan, was: LoanTotals, is: LoanTotals): NewTrans
 }
 
 /**
- * Returns the transfers that charge `amount` of interest. The daily totals have accrued interest on
- * the principal as booked, which differs from the borrower's by rounding and by backdated events.
- * So the charge clears all that was accrued, except the interest still `running`, and posts the
- * difference to `income`.
+ * Returns the transfers that charge `amount` of interest to the borrower. End-of-day processing has
+ * accrued interest on the booked principal, which differs from the schedule's interest by rounding
+ * and by backdated events. So the transfers clear all that was accrued, except the interest that is
+ * not yet due (`running`), and post the difference to the account `income`.
  */
 function interestPostings(state: LoanState, amount: bigint, running: bigint, income: bigint) {
   const { history, uncharged, pricing, terms, today } = state;
@@ -148,6 +159,8 @@ function interestPostings(state: LoanState, amount: bigint, running: bigint, inc
 
 /**
  * Returns the transfer, possibly of 0, that brings one of the loan's memo accounts to `balance`.
+ * End-of-day processing finds loans that are in arrears (`overdue`), or have individual terms
+ * (`ownTerms`), by these balances.
  */
 export function memoTransfer(state: LoanState, name: 'overdue' | 'ownTerms', balance: bigint) {
   const { loan } = state.history;
@@ -157,7 +170,8 @@ export function memoTransfer(state: LoanState, name: 'overdue' | 'ownTerms', bal
 }
 
 /**
- * Moves the transfers that lower a debt to the end, so that no debt goes below 0 within the chain.
+ * Moves the transfers that lower a debt to the end, so that no debt goes below 0 while they are
+ * applied in order.
  */
 export function debitsFirst(loan: Loan, transfers: readonly NewTransfer[]): NewTransfer[] {
   const debts = DEBTS.map((debt) => loan.account(ACCOUNT_OF_DEBT[debt]));

@@ -13,25 +13,26 @@ import type { NewLoanEvent } from './events.ts';
 import { amortizationWith, eventsWith, type LoanState } from './loan-state.ts';
 
 /**
- * The versions of the institution's stored format (books) without which a loan order can't be
- * booked.
+ * The minimum version of the bank's stored format that a command on a loan needs. The bank is
+ * upgraded to it before the command is booked.
  */
 export interface NeededVersions {
   /**
-   * True if programs of release 0.3.0 would overlook the order, so that version 2 must lock them
-   * out.
+   * True if the bank's stored format must first be upgraded to version 2, which locks out programs
+   * of release 0.3.0, because they would overlook this command.
    */
   readonly needsVersion2?: boolean;
   /**
-   * True if programs of release 0.4.0 would overlook the order, so that version 3 must lock them
-   * out.
+   * True if the bank's stored format must first be upgraded to version 3, which locks out programs
+   * of release 0.4.0, because they would overlook this command.
    */
   readonly needsVersion3?: boolean;
 }
 
 /**
- * Switches the institution to newer loan rules if the order needs them, or they change the outcome
- * of `event`. Returns true after a switch: `state` is then out of date, and must be read again.
+ * Switches the bank to a newer version of its loan rules if the command (`order`) needs it, or it
+ * changes the outcome of `event`. Returns true after a switch: `state` is then out of date, and
+ * must be read again.
  */
 export async function switchRules(state: LoanState, order: NeededVersions, event: NewLoanEvent) {
   const { institution } = state.history.loan;
@@ -43,14 +44,18 @@ export async function switchRules(state: LoanState, order: NeededVersions, event
 }
 
 /**
- * Whether the institution lacks rules version 2, and they would change the schedule after `event`.
+ * Whether the bank is still before version 2 of its loan rules, and switching to it would change
+ * the loan's schedule after `event`.
  */
 function v2Matters(state: LoanState, event: NewLoanEvent): boolean {
   if (Number.isFinite(state.rulesV2From)) return false;
   return changesSchedule(state, event, { rulesV2From: state.today });
 }
 
-/** Whether the institution lacks rules version 3, and they would affect the loan after `event`. */
+/**
+ * Whether the bank is still before version 3 of its loan rules (late charges, fee waivers,
+ * rescheduling), and switching to it would affect the loan after `event`.
+ */
 function v3Matters(state: LoanState, event: NewLoanEvent): boolean {
   if (hasRulesV3(state)) return false;
   if (event.kind === 'waiver of fees' || event.shares || termsNeedV3(state)) return true;

@@ -50,13 +50,16 @@ export interface RunningLoan extends Pick<NewInstalmentLoan, Shared> {
   readonly arrearsSince?: Day;
   readonly fees?: bigint;
   /**
-   * The day at whose start the amounts are valid. Defaults to the as-of day of an earlier import
-   * with the same key, or else to the open business day.
+   * The day at whose start the amounts are valid. Defaults to the day used by an earlier,
+   * interrupted import of the same file, or else to the open business day.
    */
   readonly asOf?: Day;
 }
 
-/** Ratio by which the last instalment may exceed the others, to avoid a further, tiny one. */
+/**
+ * When the number of instalments is derived from their amount: the ratio by which the last may
+ * exceed the others, to avoid a further, tiny one.
+ */
 const LAST_EXCESS_RATIO = 0.05;
 /**
  * Maximum number of days by which a weekend and holidays can have moved a due day in the other
@@ -149,8 +152,8 @@ export function agreementFor(
 }
 
 /**
- * Returns the number of equal instalments of the given size that repay `principal`, at the mean
- * rate of 12 periods.
+ * Derives the number of remaining instalments of an imported loan from its instalment amount, by
+ * the annuity formula. It uses the mean interest rate of 12 periods.
  */
 function countFor(
   agreement: Agreement,

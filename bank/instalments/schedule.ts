@@ -85,8 +85,8 @@ export interface LoanSchedule {
 }
 
 /**
- * Limit on how many days after the last due day, or today, a schedule can be requested. Each
- * further period adds a row.
+ * Limit on the day for which a schedule can be requested, in days after the later of today and the
+ * last due day. It bounds the result, which grows with each period.
  */
 const DAYS_AHEAD_MAX = 3_660;
 

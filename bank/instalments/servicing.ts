@@ -1,4 +1,4 @@
-// Loan servicing: the lender's orders that change an instalment loan, such as new terms, waivers,
+// Loan servicing: the lender's commands that change an instalment loan, such as new terms, waivers,
 // refunds and undoing.
 
 import { formatId } from '../../client/index.ts';
@@ -38,19 +38,31 @@ import { readHistory } from './history.ts';
 import { amortizationOn, amortizationWith, type LoanState } from './loan-state.ts';
 import { lapseOf } from './orders.ts';
 
-/** A loan order that gives an instalment loan new terms. `id` makes it idempotent. */
+/**
+ * A command that changes an instalment loan's terms, such as its rate or schedule. `id` makes it
+ * idempotent.
+ */
 export interface NewTerms extends Omit<Change, 'day'> {
   readonly id: bigint;
   /** First day of the new terms, which may be past or future. Defaults to the open business day. */
   readonly from?: Day | undefined;
-  /** Transfer note whose text the loan's schedule lists as the reason for the change. */
+  /**
+   * Remittance information stored with the command. The loan's schedule lists its text as the
+   * reason for the change.
+   */
   readonly note?: OrderNote | undefined;
 }
 
-/** A loan order that undoes an earlier one. `id` makes it idempotent. */
+/**
+ * A command that undoes an earlier change of terms, waiver, refund or write-off of a loan. `id`
+ * makes it idempotent.
+ */
 export interface Undoing {
   readonly id: bigint;
-  /** Id of the new terms, waiver, refund or write-off to undo. Defaults to the loan's write-off. */
+  /**
+   * Id of the command to undo: a change of terms, waiver, refund or write-off. Defaults to the
+   * loan's write-off.
+   */
   readonly orderId?: bigint | undefined;
   readonly note?: OrderNote | undefined;
 }
@@ -69,8 +81,8 @@ const UNDOABLE: readonly LoanEvent['kind'][] = [
 const SHARES_MAX = 4_000;
 
 export function changeOrder(loan: Loan, { id, from, note, ...terms }: NewTerms): EventOrder {
-  // Validate all that does not depend on the business day now, because the terms must fit their
-  // bits to be packed.
+  // The terms are packed into bit fields below, before the business day is read. So validate now
+  // all that does not depend on that day.
   const earliest = Math.min((terms.nextDue ?? LAST_DAY) - 1, terms.pauseUntil ?? LAST_DAY);
   assertChange({ ...terms, day: from ?? (earliest < LAST_DAY - 1 ? earliest : 1) });
   const decide = (state: LoanState, amortization: Amortization): NewLoanEvent | BankError => {
@@ -134,8 +146,9 @@ export function refundEvent(loan: Loan, refund: FeeRefund): Promise<AmountReceip
 }
 
 /**
- * Returns the event that waives or refunds fees, or a refusal. `amountOf` gets the most that is
- * possible, of all fees or of the one called `name`, and returns the amount to take.
+ * Returns the event that waives or refunds fees, or a refusal. It covers all fees, or only the one
+ * called `name`. The callback `amountOf` gets the most that can be waived or refunded, and chooses
+ * the amount.
  */
 function reliefEvent(
   relief: FeeRelief,
@@ -226,8 +239,8 @@ export async function undoEvent(loan: Loan, { id, orderId = 0n, note }: Undoing)
 }
 
 /**
- * Applies the product's backdated rates to an instalment loan that is still missing some. Returns
- * whether this call booked that.
+ * Applies the product's retroactively entered rates to an instalment loan that is still missing
+ * some, and books the difference in interest. Returns whether this call booked anything.
  */
 export async function repriceEvent(loan: Loan, { backdated, today }: BankState): Promise<boolean> {
   const { product, instalments } = loan.contract;
@@ -241,8 +254,8 @@ export async function repriceEvent(loan: Loan, { backdated, today }: BankState):
     .slice(applied)
     .some((rate) => rate.product === product && rate.to > first);
   if (!follows || !isAffected || inForce.some(({ kind }) => kind === 'write-off')) return false;
-  // The derived id lets a salvage after a disaster recognise a repeated repricing. Never change
-  // this string.
+  // A deterministic id lets disaster recovery recognise a repeated repricing. Never change this
+  // string.
   const name = `the backdated rate ${backdated.length} of account ${loan.account('undrawn')}`;
   const head = recordOf(loan, TransferCode.repriced, derivedId(today, name, 0), 0n);
   return (

@@ -33,7 +33,8 @@ import { debitsFirst, memoTransfer, nonZero, postingsSince, totalsOf } from './p
 export interface Settlement {
   readonly event: NewLoanEvent;
   /**
-   * The version record: a transfer of 0 that stores the event and claims the loan's next version.
+   * The transfer of 0 that stores the event. Its id derives from the loan's next version number, so
+   * it is also the optimistic lock.
    */
   readonly record: NewTransfer;
   readonly transfers: NewTransfer[];
@@ -48,10 +49,10 @@ const REPLAYED: readonly string[] = ['draw', 'import', 'reversal', 'repricing', 
 /**
  * Computes the transfers that bring an instalment loan's accounts up to today and through one new
  * event. Books nothing. The transfers of a draw, an import or a fee itself are left to the caller.
- *
  * `decide` chooses the event, or returns a refusal, or null for nothing to do. It gets the loan as
- * of today, and whether time alone has brought something to book. Interest that the daily totals
- * have not accrued is credited to the account `income`.
+ * of today, and whether anything needs booking even without an event, such as an instalment that
+ * fell due. Interest that end-of-day processing has not accrued is credited to the account
+ * `income`.
  */
 export function settle(
   state: LoanState,
@@ -89,15 +90,16 @@ export function settle(
     ...(rate === undefined ? [] : [accrualTransfer(loan, rate)]),
   ]);
 
-  // 5. Store the event in the version record.
+  // 5. Pack the event into the transfer that takes the loan's next version number.
   const checkpoint = hasNewTerms || rate !== undefined ? null : checkpointOf(state, event, after);
   const userData = userDataOfEvent({ ...events.at(-1)!, ...(checkpoint && { checkpoint }) });
   return { event, record: { ...versionRecord(loan, version), ...userData }, transfers };
 }
 
 /**
- * Returns `loan_differs` if an account's balance is not the replayed debt: another program has
- * booked on it.
+ * Compares the loan's account balances with the debts computed from its history (`owed`). Returns
+ * the error `loan_differs` if they differ, because another program has booked on them. Otherwise
+ * null.
  */
 function mismatchOf(state: LoanState, owed: Debts): BankError | null {
   const { loan } = state.history;
@@ -116,8 +118,8 @@ function mismatchOf(state: LoanState, owed: Debts): BankError | null {
 }
 
 /**
- * Advances the loan to today. Returns whether it still has debt, and time alone has brought
- * something to book.
+ * Advances the loan to today. Returns whether it still has debt, and something needs booking even
+ * without a new event, such as an instalment that fell due or a late fee.
  */
 function advanceToToday(state: LoanState, amortization: Amortization): boolean {
   const [{ nextDue, capitalised }, shifted] = [amortization, amortization.shifted.fees];
@@ -132,8 +134,8 @@ function advanceToToday(state: LoanState, amortization: Amortization): boolean {
 }
 
 /**
- * Returns the loan after `event`: `before`, changed in place, or a new replay if the event affects
- * the past.
+ * Applies a new event to the loan. An event of today changes `before` in place. One that affects
+ * the past needs a full replay, which is returned instead.
  */
 function applyNewEvent(state: LoanState, before: Amortization, event: LoanEvent): Amortization {
   const isOfToday = event.day === state.today && !(isPayment(event) && event.shares);
@@ -143,9 +145,9 @@ function applyNewEvent(state: LoanState, before: Amortization, event: LoanEvent)
 }
 
 /**
- * Returns the rate at which the daily interest totals must accrue this loan from today: its own
- * rate, 0 while interest is paused or suspended, or null for the contract's rate. Returns undefined
- * if that rate is already recorded, or no principal is owed.
+ * Returns the rate to record for end-of-day processing to accrue this loan's interest from today:
+ * an individual rate, 0 while interest is paused or on non-accrual, or null for the contract's
+ * rate. Returns undefined if that rate is already recorded, or no principal is owed.
  */
 function rateToRecord(state: LoanState, events: readonly LoanEvent[], now: Amortization) {
   const { loan, accruals } = state.history;
@@ -158,9 +160,9 @@ function rateToRecord(state: LoanState, events: readonly LoanEvent[], now: Amort
 }
 
 /**
- * Returns the checkpoint that today's collection stores so that later replays can start there, or
- * null. Such a replay knows only the contract and the product's rates, so a loan with other rates
- * gets none.
+ * Returns a snapshot of the loan (checkpoint) to store with today's collection, so that later
+ * replays can start there, or null. Such a replay knows only the contract and the product's rates,
+ * so a loan with other rates gets none.
  */
 function checkpointOf(state: LoanState, { kind, day }: NewLoanEvent, after: Amortization) {
   const { history, backdated, today } = state;

@@ -29,15 +29,15 @@ export interface Schedule extends Timing {
   /** Principal that is due with the last instalment, on top of it, in minor units. */
   readonly balloon: bigint;
   /**
-   * Number of periods over which the instalment is sized, if more than `count`; the rest is a
-   * balloon. 0 if unused.
+   * Amortization term in periods, if the instalment is computed for a longer term than `count`. The
+   * principal that is then left is a balloon. 0 if unused.
    */
   readonly sizedOver: number;
 }
 
 /**
- * The product's terms that an instalment loan keeps from its opening on, even if the product
- * changes them.
+ * The terms that an instalment loan copies from its product at its opening, and keeps even if the
+ * product changes. `early` says whether prepayments pay the next or the last instalments.
  */
 export type ProductRules = Pick<Terms, 'dayCount' | 'rounding' | 'repayment'> & {
   readonly early: NonNullable<Terms['early']>;
@@ -49,7 +49,8 @@ export type ProductRules = Pick<Terms, 'dayCount' | 'rounding' | 'repayment'> & 
 export interface Agreement extends Schedule, ProductRules {}
 
 /**
- * A loan's yearly interest rate, in millionths, and its terms for arrears, from the day `from` on.
+ * A loan's yearly interest rate, in millionths, and its terms for late charges, from the day `from`
+ * on.
  */
 export interface DatedRate {
   readonly from: Day;

@@ -9,10 +9,10 @@ import { type InstalmentRow, totalOf } from './rows.ts';
 /**
  * Allocates a repayment, and returns how much went to each debt. Any excess is not taken. The order
  * is:
- * 1. ordinary fees, if the agreement's `repayment` begins with fees;
+ * 1. ordinary fees, if the agreement's payment order (`repayment`) begins with fees;
  * 2. due instalments, oldest first, each in the agreement's order of interest and principal;
- * 3. ordinary fees otherwise, also if `repayment` has them in the middle;
- * 4. late fees and penalty interest, which before rules version 3 are paid with the ordinary fees;
+ * 3. ordinary fees otherwise, also if that order has them in the middle;
+ * 4. late fees and penalty interest (versions 1 and 2 of the loan rules pay them with other fees);
  * 5. instalments that are not yet due.
  */
 export function allocatePayment(loan: AmortizationState, amount: bigint): Debts {
@@ -32,8 +32,8 @@ export function allocatePayment(loan: AmortizationState, amount: bigint): Debts 
 }
 
 /**
- * Reallocates money that has paid late charges to the unpaid due instalments. The charges are owed
- * again.
+ * Takes back money that has paid late fees and penalty interest, and pays overdue instalments with
+ * it, so that those charges cause no new arrears. The charges are owed again.
  */
 export function reclaimLateCharges(loan: AmortizationState): void {
   const [amount, before] = [loan.fees.reclaim(loan.due), { ...loan.paid }];
@@ -47,7 +47,7 @@ export function reclaimLateCharges(loan: AmortizationState): void {
 
 /**
  * Pays the due instalments, oldest first and each in full before the next. Returns the unused
- * amount. With an amount of 0 it brings `oldestUnpaid` up to date after instalments have changed.
+ * amount. Call it with 0 after instalments have changed, to find the oldest unpaid one again.
  */
 export function payDue(loan: AmortizationState, amount: bigint): bigint {
   const { schedule } = loan;
@@ -73,9 +73,9 @@ function payFees(loan: AmortizationState, amount: bigint, withLate: boolean): bi
 }
 
 /**
- * Pays instalments that are not yet due, from the next or from the last as the agreement's `early`
- * says. Only the first open one takes interest, and only that accrued up to today. Returns the
- * unused amount.
+ * Prepays instalments that are not yet due, starting with the next or with the last one, as the
+ * agreement says. Interest can be prepaid only as far as it has accrued, and goes to the first
+ * instalment that is not fully prepaid. Returns the unused amount.
  */
 function prepay(loan: AmortizationState, amount: bigint): bigint {
   const { schedule, owed } = loan;
@@ -100,10 +100,10 @@ function prepay(loan: AmortizationState, amount: bigint): bigint {
 }
 
 /**
- * Whether a prepayment should go to principal only. It should if it fits into the unpaid rest of
- * the first open instalment, and that rest is too small for the interest, which will thus be
- * deferred. Allocated to interest, the prepayment would cost the borrower more than paying on the
- * due day.
+ * Whether a prepayment should go to principal only, not to accrued interest. True if it fits into
+ * the unpaid rest of a partly prepaid instalment, and that rest is too small for the instalment's
+ * interest. That interest moves to a later instalment, so prepaying it would cost the borrower more
+ * than paying on the due day.
  */
 function wouldDeferInterest(loan: AmortizationState, amount: bigint): boolean {
   const { schedule, owed } = loan;
@@ -112,7 +112,7 @@ function wouldDeferInterest(loan: AmortizationState, amount: bigint): boolean {
   let { exactAccrued, deferred, moved } = loan.interest;
   let [from, unpaid] = [loan.day, -totalOf(schedule.prepaid)];
   deferred -= schedule.prepaid.interest;
-  // Earlier prepayments cover the instalments in order, and the interest of those is deferred.
+  // Skip the instalments that earlier prepayments cover. Their interest moves to later instalments.
   for (let i = schedule.next; i < schedule.lastOpen && unpaid < 0n; i += 1) {
     const due = timetable.dueOf(i);
     exactAccrued += timetable.costOf(rate, from, due) * owed.principal;
@@ -129,8 +129,8 @@ function wouldDeferInterest(loan: AmortizationState, amount: bigint): boolean {
 type Split = InstalmentRow['paid'];
 
 /**
- * Pays up to `open` of one instalment, in the agreement's order, and adds it to `paid`. Returns
- * what it took.
+ * Pays one instalment's outstanding principal and interest (`open`) from `amount`, in the
+ * agreement's order. Adds the payment to the instalment's `paid`, and returns it.
  */
 function payInto(loan: AmortizationState, paid: Split, amount: bigint, open: Split): Split {
   const taken = { principal: 0n, interest: 0n };

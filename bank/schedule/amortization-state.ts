@@ -11,8 +11,8 @@ import type { DayRules } from './rule-versions.ts';
 const noDebts = (): Debts => ({ fees: 0n, interest: 0n, principal: 0n });
 
 /**
- * An instalment loan's position on one day, in minor units. `Amortization` moves it through time,
- * by the functions of allocation.ts, late-charges.ts and rescheduling.ts. Other code only reads it.
+ * The debts, running totals and schedule of an instalment loan on one day, in minor units. Only the
+ * subclass `Amortization` and its helpers in this folder change it.
  */
 export abstract class AmortizationState {
   /** Outstanding debts. `interest` counts only interest that has fallen due. */
@@ -27,9 +27,12 @@ export abstract class AmortizationState {
    * The part of the written-off debts that was in suspense (non-accrual), and so never was income.
    */
   readonly lostSuspended: Earnings = { fees: 0n, interest: 0n };
-  /** Net change of `paid` from reallocating paid late charges to overdue instalments. */
+  /**
+   * Net change of each debt's repaid total (`paid`) from moving money that had paid late charges to
+   * overdue instalments.
+   */
   readonly shifted = noDebts();
-  /** Total of overdue interest that new terms have added to the principal. */
+  /** Total of overdue interest that reschedulings have added to the principal. */
   capitalised = 0n;
   /** Total of paid fees that were refunded. */
   refunded = 0n;
@@ -37,9 +40,15 @@ export abstract class AmortizationState {
   readonly schedule: InstalmentSchedule;
   readonly interest: InterestAccrual;
   readonly lateness: Lateness;
-  /** The day that the loan has reached ("today"). Interest is accrued for all earlier days. */
+  /**
+   * The day up to which the loan has been computed ("today"). Interest is accrued for all earlier
+   * days.
+   */
   day: Day;
-  /** The versioned loan rules that apply to the next event of `day`. */
+  /**
+   * The calculation rules for the next event of `day`. They differ between releases, and each day
+   * keeps those under which it was booked.
+   */
   abstract readonly rules: DayRules;
 
   constructor(agreement: Agreement, day: Day, principal: bigint, exactCarried: bigint) {
@@ -88,7 +97,7 @@ export abstract class AmortizationState {
   /** Owed penalty and ordinary interest in suspense (non-accrual): not income until it is paid. */
   get suspended(): Earnings {
     const { fees, interest } = this.lateness.suspended;
-    // Rounding must not make it exceed what is owed.
+    // Cap it, because rounding could make the suspended interest exceed the interest that is owed.
     return { fees, interest: min(interest, this.owed.interest + this.running) };
   }
 

@@ -25,10 +25,16 @@ import type { LoanCheckpoint, StartOptions, TakenOver } from './start-options.ts
 export class Amortization extends AmortizationState {
   /** Rates that have not begun yet, ascending by day. */
   readonly #futureRates: DatedRate[];
-  /** New terms that were agreed in advance and have not begun yet, ascending by day. */
+  /**
+   * Changes of the loan's terms that were agreed in advance and have not begun yet, ascending by
+   * day.
+   */
   readonly #futureTerms: Change[];
   readonly #ruleDates: RuleDates;
-  /** Which of today's events so far were booked under loan rules version 3. */
+  /**
+   * Whether any event applied so far today was booked under version 3 of the loan rules. On the day
+   * of the bank's switch to that version, this decides which rules apply.
+   */
   #v3Today: V3Bookings = {};
 
   /** Starts a loan whose `principal` bears interest from `day` on. `rates` must ascend by day. */
@@ -40,9 +46,11 @@ export class Amortization extends AmortizationState {
     { checkpoint, rulesV2From = 0, rulesV3From = 0, coming = [], takenOver }: StartOptions = {},
   ) {
     super(agreement, day, principal, checkpoint?.carried ?? 0n);
-    // No imported loan was ever booked under rules version 1.
+    // Imports came with version 2 of the loan rules, so version 1 never applies to an imported
+    // loan.
     this.#ruleDates = { rulesV2From: takenOver ? 0 : rulesV2From, rulesV3From };
-    // A checkpoint's instalment size does not reflect a rate that begins on the checkpoint's day.
+    // When resuming from a saved state, treat a rate that begins on that day as a future one,
+    // because the saved instalment size does not reflect it yet.
     const last = checkpoint === undefined ? day : day - 1;
     const first = rates.findLast(({ from }) => from <= last)!;
     this.interest.rate = first.rate;
@@ -80,22 +88,26 @@ export class Amortization extends AmortizationState {
     return !this.interest.timetable.isPaused(this.day) && this.day < nonAccrualFrom(this, terms);
   }
 
-  /** Total of the late fees that `chargeLateFees` would charge today. */
+  /**
+   * Total of the late fees that overdue instalments have incurred by today, and that are not
+   * charged yet.
+   */
   get lateFeesDue(): bigint {
     return BigInt(rowsOwingLateFee(this).length) * (this.lateness.terms?.fee ?? 0n);
   }
 
   /**
-   * A state from which a later replay can resume, or null if the loan's earlier events still
-   * matter.
+   * A snapshot from which a later computation can resume without replaying earlier events. Null
+   * unless the loan is exactly on schedule on a due day, and no paid late charge can still be
+   * reallocated.
    */
   get checkpoint(): LoanCheckpoint | null {
     return this.fees.reclaimable === 0n ? this.#stateOnPlan : null;
   }
 
   /**
-   * The loan's state if today is a due day, nothing is unpaid or prepaid and the sizes are equal,
-   * else null.
+   * A snapshot of the loan if it is exactly on schedule, else null: today is a due day, nothing is
+   * unpaid or prepaid, and the future instalments are equal.
    */
   get #stateOnPlan(): LoanCheckpoint | null {
     const { next, rows, sizes, agreement } = this.schedule;
@@ -130,7 +142,8 @@ export class Amortization extends AmortizationState {
    * Advances to `day`, with the late fees that end-of-day processing charges if nothing is paid.
    */
   advanceUnpaidTo(day: Day): void {
-    // Until the terms change, a fee is the same on whichever day it is charged.
+    // Stop only where the terms change. In between, a late fee is the same on whichever day it is
+    // charged.
     const ends = [
       ...this.#futureRates.map(({ from }) => from),
       ...this.#futureTerms.map((one) => one.day - 1),
@@ -143,17 +156,17 @@ export class Amortization extends AmortizationState {
   }
 
   /**
-   * Records that today's following events were booked under rules version 3. Matters on the day of
-   * the switch.
+   * Applies version 3 of the loan rules to the rest of today's events. The bank switches to it in
+   * the middle of a day, so that day's earlier events keep the old rules.
    */
   markV3(): void {
     this.#v3Today.hasEvent = true;
   }
 
   /**
-   * Applies new terms today. A new rate must already be among the constructor's `rates`. Terms that
-   * were booked under rules version 3 (`isV3`) follow those rules even if they are backdated to
-   * before it.
+   * Applies a change of terms today: an interest pause, a rescheduling or both. A new rate must
+   * already be among the constructor's `rates`. A change that was booked under version 3 of the
+   * loan rules (`isV3`) follows that version even if it is backdated to before the switch.
    */
   change(change: Change, isV3 = false): void {
     this.#v3Today.hasTerms ||= isV3;
@@ -166,16 +179,16 @@ export class Amortization extends AmortizationState {
   /** Applies a repayment today, and returns how much went to each debt. Any excess is not taken. */
   pay(amount: bigint): Debts {
     const paid = allocatePayment(this, amount);
-    // Release 0.4.0 may have booked a checkpoint here, and a replay from it could reclaim no late
-    // charge.
+    // Release 0.4.0 may have stored a snapshot of the loan after this payment. A replay from that
+    // snapshot can't reallocate earlier paid late charges, so a full replay must not either.
     if (!this.rules.lateChargesPaidLast && this.fees.reclaimable > 0n && this.#stateOnPlan)
       this.fees.finalise();
     return paid;
   }
 
   /**
-   * Waives or refunds the given amounts of single fees. A fee that a correction has removed is
-   * skipped.
+   * Waives or refunds an amount (share) of each of the given fees. Skips a fee that no longer
+   * exists, such as a late fee that a backdated payment has removed.
    */
   relieve(relief: FeeRelief, shares: readonly FeeShare[]): void {
     let money = 0n;
@@ -221,9 +234,9 @@ export class Amortization extends AmortizationState {
   }
 
   /**
-   * Returns all instalments, assuming that what is due is paid today and the rest on its due days.
-   * Interest after the last due day adds rows. It runs this object to the loan's end, so read other
-   * figures first.
+   * Projects the loan to its end and returns all instalments, assuming that what is due is paid
+   * today and the rest on its due days. Interest after the last due day adds instalments. It
+   * changes this object, so read other amounts first.
    */
   finish(): Instalment[] {
     const { schedule } = this;

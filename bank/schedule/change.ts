@@ -4,7 +4,9 @@ import { RATE_MAX } from '../interest/terms.ts';
 import { INSTALMENTS_MAX, isWithin, LAST_DAY, refuse, WAIT_DAYS_MAX } from './agreement.ts';
 
 /**
- * The ways in which new terms can treat arrears. A change stores the index, so never reorder them.
+ * How a rescheduling can treat arrears: `spread` moves them into the future instalments, and
+ * `capitalise` also turns their interest into principal. The index is stored, so never reorder
+ * them.
  */
 export const ARREARS_RULES = ['capitalise', 'spread'] as const;
 export const HOLIDAY_MAX = 120;

@@ -38,10 +38,10 @@ export function effectiveRateOf(
 }
 
 /**
- * Returns the time in years from the payout to due day number `periods`, as Directive 2008/48/EC
- * counts it. A year has 12 equal months, 52 weeks, or 365 or 366 days. Whole years, months or weeks
- * are counted back from the due day, and the remaining days are a fraction of the year that ends
- * with them.
+ * Returns the time in years from the payout to `due`, the due day of instalment number `periods`,
+ * as Directive 2008/48/EC counts it. A year has 12 equal months, 52 weeks, or 365 or 366 days.
+ * Whole years, months or weeks are counted back from the due day, and the remaining days are a
+ * fraction of the year that ends with them.
  */
 function yearsUntil(timing: Timing, periods: number, due: Day): number {
   const { start, every, step, firstDue } = timing;

@@ -14,7 +14,8 @@ export class ExactInterest {
   readonly unit: bigint;
   readonly #agreement: Agreement;
   /**
-   * Under the day count MONTH/12, a common multiple of all possible period lengths in days.
+   * A factor of the fixed-point scale. Under the day count MONTH/12 it is a common multiple of all
+   * possible period lengths in days, so that a period's interest divides evenly among its days.
    * Otherwise 1.
    */
   readonly #days: bigint = 1n;
@@ -48,8 +49,8 @@ export class ExactInterest {
   }
 
   /**
-   * Returns the remainder below 1 minor unit that a period's interest leaves to the next. 0 unless
-   * the rounding is `carry`.
+   * Returns the remainder below 1 minor unit of a period's fixed-point interest, which is added to
+   * the next period. 0 unless the loan's rounding mode is `carry`.
    */
   carried(exact: bigint): bigint {
     return this.#agreement.rounding === 'carry' ? exact % this.unit : 0n;

@@ -3,8 +3,9 @@ import { max, min, sum } from '../basics/bigint.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 
 /**
- * The kinds of fees, in the order in which a waiver or refund that names no fee takes them. Stored
- * fee keys contain the index, so never reorder or extend the list.
+ * The kinds of fees: late fee, penalty interest and ordinary fee. A waiver or refund that names no
+ * fee takes them in this order. Stored ids of fees depend on the index and the length, so never
+ * reorder or extend the list.
  */
 const KINDS = ['late', 'penalty', 'fee'] as const;
 
@@ -28,8 +29,9 @@ export interface Fee {
 }
 
 /**
- * The part of a waiver or refund that applies to one fee, identified by `key`. A repayment uses the
- * same form for the part that counts from an earlier due day, with that day as `key`.
+ * The part of a waiver or refund that applies to one fee, whose numeric id is `key`. Repayments
+ * reuse the type for money that had arrived by an earlier due day, and so counts as paid on time:
+ * `key` is then that day.
  */
 export interface FeeShare {
   readonly key: number;
@@ -65,14 +67,17 @@ export class Fees {
     return sum(this.#of(LATE).map(HEADROOM.waived));
   }
 
-  /** Amount paid on late charges that `reclaim` can still reallocate to overdue instalments. */
+  /**
+   * Amount paid on late fees and penalty interest that can still be taken back to pay overdue
+   * instalments.
+   */
   get reclaimable(): bigint {
     return sum(this.#of(LATE).map(reclaimableOf));
   }
 
   /**
-   * Charges `amount` on `day`. Late charges of one kind and `due` day add up; without `due` it is a
-   * new ordinary fee.
+   * Charges a fee of `amount` on `day`. Late fees, or penalty interest, for the instalment with the
+   * due day `due` add up to one item. Without `due` it is a new ordinary fee.
    */
   charge(kind: FeeItem['kind'], day: Day, amount: bigint, due?: Day): void {
     if (amount === 0n) return;
@@ -111,8 +116,8 @@ export class Fees {
   }
 
   /**
-   * Marks all fees charged so far as final, so that `reclaim` never takes back what is paid on
-   * them.
+   * Marks all fees charged so far as final: money paid on them is never reallocated to overdue
+   * instalments.
    */
   finalise(): void {
     for (const item of this.#items.values()) item.isFinal = true;
@@ -120,7 +125,8 @@ export class Fees {
 
   /**
    * Allocates a waiver or refund of up to `amount` (default: all that is possible) to the fees, or
-   * to the fee called `name`. If one fee has exactly that amount open to it, that fee is chosen.
+   * to the fee called `name`. If exactly that amount can be waived or refunded of one fee, it all
+   * goes to that fee.
    */
   sharesOf(relief: FeeRelief, amount?: bigint, name?: string): FeeShare[] {
     const open = HEADROOM[relief];
@@ -137,8 +143,8 @@ export class Fees {
   }
 
   /**
-   * Waives or refunds part of one fee, as far as the fee still exists, and returns that amount as
-   * `given`. A backdated repayment may have paid the fee before it was waived: that money is
+   * Waives or refunds up to `amount` of the fee with the id `key`, and returns the amount applied
+   * as `given`. If a backdated repayment has meanwhile paid what is waived, the overpayment is
    * returned as `freed`.
    */
   relieve(relief: FeeRelief, { key, amount }: FeeShare): { given: bigint; freed: bigint } {
@@ -160,8 +166,9 @@ export class Fees {
 const LATE = ['late', 'penalty'] as const;
 
 /**
- * How much of a fee can be waived (what is owed) or refunded (what is paid). A refund stays even if
- * its payment is reversed.
+ * For a waiver and for a refund, a function that returns the most that it can take of a fee: what
+ * is owed, or what is paid and not refunded. The latter is clamped at 0, because a refund stays
+ * even if its payment is reversed.
  */
 const HEADROOM: Record<FeeRelief, (item: FeeItem) => bigint> = {
   waived: ({ amount, paid, waived }) => amount - paid - waived,

@@ -13,23 +13,30 @@ import type { TakenOver } from './start-options.ts';
  */
 export class InstalmentSchedule {
   /**
-   * The agreement as rescheduled so far. Its numbers of instalments count from the loan's first.
+   * The loan's agreement, updated by each rescheduling. Its `count`, `interestOnly` and `sizedOver`
+   * include the instalments before the rescheduling.
    */
   agreement: Agreement;
   readonly rows = new InstalmentRows();
-  /** Planned size of each instalment by index, in minor units. Valid from index `next` on. */
+  /**
+   * Planned amount of each instalment by index, in minor units. Valid only for those that are not
+   * yet due.
+   */
   sizes: bigint[] = [];
   /** Index of the next instalment to fall due. */
   next: number;
   /** Index of the oldest due instalment that is not fully paid. Equals `next` if all are paid. */
   oldestUnpaid: number;
-  /** Index of the instalment that takes all remaining debt. Prepayments from the end lower it. */
+  /**
+   * Index of the effectively last instalment, which takes all remaining debt. It drops when the
+   * final instalments are fully prepaid.
+   */
   lastOpen: number;
   /** Principal of the instalments that are not yet due, including what is prepaid on them. */
   notDue: bigint;
   /** Amounts paid early on the instalments that are not yet due. */
   readonly prepaid = { principal: 0n, interest: 0n };
-  /** True once new terms have replanned the instalments. */
+  /** True once a change of terms has rescheduled the instalments. */
   isRescheduled = false;
   readonly #interest: InterestAccrual;
 
@@ -59,7 +66,10 @@ export class InstalmentSchedule {
     return index < this.agreement.interestOnly ? 0n : (this.sizes[index] ?? 0n);
   }
 
-  /** Returns how much more principal can be prepaid on a future instalment, beside `interest`. */
+  /**
+   * Returns how much more principal can be prepaid on a future instalment, if `interest` is prepaid
+   * on it too.
+   */
   headroomOf(index: number, interest = 0n): bigint {
     const paid = this.rows.paidOn(index);
     const taken = this.isLevel(index) ? paid.interest + interest : 0n;
@@ -90,7 +100,8 @@ export class InstalmentSchedule {
     const interest = this.#interest.endPeriod();
     const isLevel = this.isLevel(index);
     const movesMoney = prepaymentsMove && this.agreement.early === 'next';
-    // If money moves, the instalment is one amount with its interest, whichever debts were prepaid.
+    // If prepayments are rebalanced between instalments, treat the instalment as one total
+    // including interest, whichever debts were prepaid.
     const hasInterest = isLevel || movesMoney;
     const size = this.sizeOf(index) + (movesMoney && !isLevel ? interest : 0n);
     if (movesMoney && index < this.lastOpen) this.rows.fill(index, size);
@@ -112,8 +123,8 @@ export class InstalmentSchedule {
   }
 
   /**
-   * Turns all prepayments into a paid instalment of `day`, so that they cover no later one. Returns
-   * false if there are none.
+   * Before a rescheduling, turns all prepayments into an extra, fully paid instalment due on `day`,
+   * so that they no longer cover future ones. Returns false if there are none.
    */
   settlePrepaid(day: Day): boolean {
     const paid = { ...this.prepaid };
@@ -125,7 +136,10 @@ export class InstalmentSchedule {
     return true;
   }
 
-  /** Moves on to the following instalment, after the next one has fallen due with these amounts. */
+  /**
+   * Advances to the next instalment, and deducts the principal and interest of the one that has
+   * just fallen due from what is not yet due.
+   */
   #close({ principal, interest }: InstalmentRow['paid']): void {
     this.#interest.deferred -= interest;
     this.notDue -= principal;

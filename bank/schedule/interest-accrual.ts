@@ -10,24 +10,27 @@ export class InterestAccrual {
   readonly timetable: Timetable;
   /** Yearly interest rate in force, in millionths. */
   rate = 0;
-  /** Interest of the current period so far, with `exactCarried`, in fractions of a minor unit. */
+  /**
+   * Unrounded interest of the current period so far, including what was carried into it, in
+   * fixed-point fractions of a minor unit.
+   */
   exactAccrued: bigint;
   /** Unrounded interest with which the current period began, in fractions of a minor unit. */
   exactCarried: bigint;
   /**
-   * Interest of the current period so far on 1 minor unit of principal, in fractions of a minor
-   * unit.
+   * Interest accrued so far in the current period on 1 minor unit of principal, in fixed-point
+   * fractions of a minor unit. Used to resize instalments in mid-period.
    */
   unitCost = 0n;
   /**
    * Interest of ended periods that is left to a later instalment, in minor units. Negative if
-   * interest of the current period was waived or settled.
+   * interest of the current period was waived, or prepaid before a rescheduling.
    */
   deferred = 0n;
   /**
-   * The part of `deferred` that new terms or a waiver moved into the next instalment, in minor
-   * units. It changes that instalment's size only where interest is paid on top of a fixed
-   * principal.
+   * Interest that a rescheduling has added to the next instalment, or (if negative) a waiver has
+   * taken off it, in minor units. It is part of `deferred`. It changes the instalment's total only
+   * where interest is paid on top of a fixed principal, not in an annuity.
    */
   moved = 0n;
 
@@ -55,8 +58,9 @@ export class InterestAccrual {
   }
 
   /**
-   * Ends the period on its due day, and adds its interest to `deferred`. Returns that interest plus
-   * `moved`.
+   * Ends the interest period on its due day, and adds its rounded interest to the interest that
+   * awaits an instalment (`deferred`). Returns that period's interest, adjusted by reschedulings
+   * and waivers.
    */
   endPeriod(): bigint {
     const { accrued, moved } = this;
@@ -66,7 +70,10 @@ export class InterestAccrual {
     return accrued + moved;
   }
 
-  /** Begins a period today that carries over all interest accrued so far. Sets `moved`. */
+  /**
+   * Begins an interest period today, carrying over the unrounded interest accrued so far. `moved`
+   * is the earlier interest, in minor units, that its instalment must pay too.
+   */
   restartPeriod(moved: bigint): void {
     this.exactCarried = this.exactAccrued;
     this.unitCost = 0n;
@@ -76,7 +83,8 @@ export class InterestAccrual {
   /** Waives `amount` minor units of the interest that is not yet due. */
   waive(amount: bigint): void {
     this.deferred -= amount;
-    // What exceeds the current period's interest is waived of the interest for later instalments.
+    // The next instalment's interest can't go below 0. The rest of the waiver reduces later
+    // instalments.
     this.moved = max(this.moved - amount, -this.accrued);
   }
 }

@@ -46,7 +46,8 @@ export function rowsOwingLateFee({
 }
 
 /**
- * Charges the late fee of yesterday's terms once for each instalment that is overdue long enough.
+ * Charges a late fee, once, for each instalment that is overdue long enough. The amount is that of
+ * the product's terms in force yesterday.
  */
 export function chargeLateFees(loan: AmortizationState): void {
   for (const row of rowsOwingLateFee(loan)) {

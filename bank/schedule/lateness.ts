@@ -3,7 +3,10 @@ import type { Day } from '../basics/dates.ts';
 import type { LateRules } from '../interest/terms.ts';
 import type { ExactInterest } from './exact.ts';
 
-/** Amounts of the two debts that are income for the lender. Penalty interest counts as fees. */
+/**
+ * Amounts of fees and of interest, the two debts that are income for the lender. Penalty interest
+ * counts as fees.
+ */
 export type Earnings = Record<'fees' | 'interest', bigint>;
 
 /**
@@ -13,9 +16,15 @@ export type Earnings = Record<'fees' | 'interest', bigint>;
 export class Lateness {
   /** Total of the penalty interest and late fees charged, in minor units. */
   charged = 0n;
-  /** The product's terms for arrears that are in force, or undefined if it has none. */
+  /**
+   * The product's late fee, penalty rate and non-accrual threshold in force, or undefined if it has
+   * none.
+   */
   terms: LateRules | undefined;
-  /** First day that can cost penalty interest: the day of an import, otherwise 0. */
+  /**
+   * First day on which penalty interest can accrue: the day on which the loan was imported from
+   * another system, otherwise 0.
+   */
   firstDay: Day = 0;
   readonly #exact: ExactInterest;
   /** Unrounded penalty interest of the current spell of arrears, in fractions of a minor unit. */

@@ -10,8 +10,9 @@ import { totalOf } from './rows.ts';
 import { balanceAfter, keptSizesOf, type OpenDebt, sizesOf } from './size.ts';
 
 /**
- * Computes the sizes of the instalments that are not yet due, ignoring prepayments. The first ones
- * keep the sizes in `kept`. A `wanted` size other than 0 is used for the rest if it fits the debt.
+ * Recomputes the amounts of the instalments that are not yet due, ignoring prepayments. `kept`
+ * fixes the amounts of the first ones. `wanted`, unless 0, is an imported loan's existing
+ * instalment, which is kept if it fits the debt.
  */
 export function resize(loan: AmortizationState, wanted = 0n, kept: readonly bigint[] = []): void {
   const { schedule, interest } = loan;
@@ -32,7 +33,8 @@ export function resize(loan: AmortizationState, wanted = 0n, kept: readonly bigi
     if (i >= agreement.interestOnly) costs.push(cost);
     else {
       start.carried = exact.carried(principal * cost + start.carried);
-      // An interest-only instalment takes the interest that new terms have deferred.
+      // After a rescheduling, an interest-only instalment pays the deferred interest, so later ones
+      // need not.
       if (isSpread) start.deferred = 0n;
     }
     [from, soFar] = [due, 0n];
@@ -63,15 +65,16 @@ export function changeRate(loan: AmortizationState, rate: number): void {
 }
 
 /**
- * Replans the due days, number and sizes of the remaining instalments by new terms. With
- * `keepsPrepayments` (rules version 3), prepayments still cover instalments unless `change` uses
- * them up.
+ * Reschedules a loan: applies `change` to the due days, number and amounts of the remaining
+ * instalments. With `keepsPrepayments`, prepaid instalments stay prepaid, unless the change spreads
+ * the prepayments. Without it, they only reduce the debt that is rescheduled.
  */
 export function reschedule(loan: AmortizationState, change: Change, keepsPrepayments: boolean) {
   const { schedule, interest } = loan;
   const { timetable } = interest;
   const mayKeep = keepsPrepayments && !change.lowersInstalment;
-  // A new count of instalments leaves no place for those that were prepaid from the end.
+  // With a new number of instalments, prepayments of the final ones can't be kept, and lower the
+  // balloon instead.
   const isRecounted = change.count !== undefined && schedule.agreement.early === 'last';
   if (mayKeep && isRecounted) lowerBalloon(schedule);
   const keeps = mayKeep && !isRecounted && totalOf(schedule.prepaid) > 0n;
@@ -109,7 +112,8 @@ export function reschedule(loan: AmortizationState, change: Change, keepsPrepaym
     sizedOver: sizedOver && next + left + sizedOver - count,
   };
   resize(loan, 0n, covered);
-  // Smaller instalments would use up the interest that prepaying has saved the last instalment.
+  // If only the due days move, no instalment may shrink. Otherwise the interest saved by prepaying
+  // would be spread over all of them, instead of lowering the last.
   const onlyMoves = keeps || (mayKeep && change.holiday !== undefined);
   if (onlyMoves && change.count === undefined) boundSizes(schedule, sizes, max);
 }
@@ -143,7 +147,10 @@ function deferArrears(loan: AmortizationState, capitalises: boolean): void {
   capSuspended(loan);
 }
 
-/** Returns the sizes of the future equal instalments that prepayments cover in full. */
+/**
+ * Returns the amounts of the next annuity instalments that are fully prepaid, so that a
+ * rescheduling can keep them.
+ */
 function coveredSizes(schedule: InstalmentSchedule): bigint[] {
   if (schedule.agreement.early !== 'next' || !schedule.isLevel(schedule.next)) return [];
   const sizes: bigint[] = [];
@@ -156,8 +163,8 @@ function coveredSizes(schedule: InstalmentSchedule): bigint[] {
 }
 
 /**
- * Deducts the principal prepaid from the end from the balloon, also from one that `sizedOver`
- * implies.
+ * Lowers the balloon by the principal that was prepaid on the final instalments. A balloon that
+ * results from a longer amortization term (`sizedOver`) becomes an explicit one.
  */
 function lowerBalloon(schedule: InstalmentSchedule): void {
   const { agreement, prepaid } = schedule;

@@ -77,9 +77,9 @@ export class InstalmentRows {
   }
 
   /**
-   * Rebalances prepayments, which were allocated before the instalments' final sizes were known.
-   * The instalment that falls due with `size` passes any surplus to the next one, or takes its
-   * shortfall from later ones, last first.
+   * Rebalances prepayments when the instalment at `index` falls due with the amount `size`, because
+   * they were allocated before that amount was known. It passes any surplus to the next instalment,
+   * or takes its shortfall from later ones, last first.
    */
   fill(index: number, size: bigint): void {
     const { paid } = this.at(index);

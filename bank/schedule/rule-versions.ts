@@ -2,22 +2,37 @@
 // which it was booked: version 1 (release 0.3.0), version 2 (release 0.4.0) or version 3.
 import type { Day } from '../basics/dates.ts';
 
-/** The business days on which an institution switched to each version of the loan rules. */
+/**
+ * The business days on which the bank switched to each version of its rules for computing loans.
+ * Earlier days keep the older rules, so that recomputing a loan matches what was booked.
+ */
 export interface RuleDates {
-  /** First day of loan rules version 2. Infinity if the institution has not switched yet. */
+  /**
+   * First day on which loans are computed by version 2 of the rules (release 0.4.0). Infinity if
+   * the bank has not switched yet.
+   */
   readonly rulesV2From: Day;
-  /** First day of loan rules version 3. Infinity if the institution has not switched yet. */
+  /**
+   * First day on which loans are computed by version 3 of the rules, which changes late charges and
+   * rescheduling. Infinity if the bank has not switched yet.
+   */
   readonly rulesV3From: Day;
 }
 
-/** The behaviours in which the versions of the loan rules differ, as they apply on one day. */
+/**
+ * Feature flags for computing a loan on one day: one for each behaviour in which the versions of
+ * the bank's loan rules differ.
+ */
 export interface DayRules {
   /**
-   * Version 2: instalments may rise by single minor units, if equal ones would leave a bad last
-   * one.
+   * Since version 2: instalments may rise by single minor units over time, if rounding equal ones
+   * would make the last one far too large or small.
    */
   readonly instalmentsMayRise: boolean;
-  /** Version 2: prepaid money moves between instalments, so that they are covered in order. */
+  /**
+   * Since version 2: when an instalment falls due, prepaid money is rebalanced between it and later
+   * ones, so that they are covered in order.
+   */
   readonly prepaymentsMove: boolean;
   /**
    * Version 3: late charges are paid after the due instalments, not together with ordinary fees.
@@ -31,23 +46,36 @@ export interface DayRules {
   readonly newTermsKeepPrepayments: boolean;
   /** Version 3: a lower interest rate raises no instalment, except possibly the last. */
   readonly rateCutNeverRaises: boolean;
-  /** A day before which interest accrual must stop and read the rules again. Infinity if none. */
+  /**
+   * The next day on which the rules for accrual change. A computation that advances over many days
+   * must stop there and get new rules. Infinity if none.
+   */
   readonly rereadOn: Day;
 }
 
-/** Which of one day's loan events were booked after the institution's switch to rules version 3. */
+/**
+ * Whether a replay has reached events of the current day that were booked under version 3 of the
+ * loan rules. Needed because the bank switches versions in the middle of a day.
+ */
 export interface V3Bookings {
-  /** True once any event of the day that was booked under version 3 has been applied. */
+  /**
+   * True once the replay has applied any event of this day that was booked under version 3 of the
+   * loan rules.
+   */
   hasEvent?: boolean;
-  /** True once new terms that were booked under version 3, perhaps backdated, have been applied. */
+  /**
+   * True once the replay has applied a change of terms on this day that was booked, perhaps
+   * backdated, under version 3 of the loan rules.
+   */
   hasTerms?: boolean;
 }
 
 /**
- * Returns the loan rules that apply on `day`. No other code compares a day with the `RuleDates`.
- *
- * A switch happens during its day, so that day's payments may have been booked before it. Rules for
- * payments therefore begin on the next day, or for version 3 with the first event booked under it.
+ * Returns the rules for computing a loan on `day`, given the days on which the bank switched to
+ * versions 2 and 3. No other code compares a day with those dates.
+ * A switch happens in the middle of its day, so that day's payments may have been booked before it.
+ * Rules for payments therefore begin on the next day, or for version 3 with the first event booked
+ * under it.
  */
 export function rulesOn(
   { rulesV2From, rulesV3From }: RuleDates,

@@ -6,11 +6,14 @@ import { divide } from '../interest/accrual.ts';
 import type { Agreement } from './agreement.ts';
 import type { ExactInterest } from './exact.ts';
 
-/** Maximum number of adjustments to the equal instalment that bring the last one closer to it. */
+/**
+ * Maximum number of iterations that adjust the annuity instalment, so that rounding leaves the last
+ * instalment close to the others.
+ */
 const MOVES_MAX = 3;
 /**
- * The last instalment may differ from the others by 1/20 (5 %). Beyond that, instalments rise
- * instead of being equal.
+ * Divisor for how far the last instalment may differ from the others: by 1/20 (5 %). Beyond that,
+ * the schedule uses slightly rising instalments instead of equal ones.
  */
 const LAST_WITHIN = 20n;
 
@@ -20,8 +23,8 @@ export interface OpenDebt {
   /** Interest deferred because it did not fit into earlier instalments, in minor units. */
   readonly deferred: bigint;
   /**
-   * Interest carried into this period, in fractions of a minor unit. 0 unless the rounding is
-   * `carry`.
+   * Rounding remainder of earlier interest that is added to this period's, in fixed-point fractions
+   * of a minor unit. 0 unless the rounding mode is `carry`.
    */
   readonly carried: bigint;
   /**
@@ -32,10 +35,10 @@ export interface OpenDebt {
 }
 
 /**
- * Returns the sizes of the instalments that repay `balance`, the last one including the balloon.
- * Under equal principal they exclude interest. `costs` has the interest on 1 minor unit for each
- * period that repays principal. Without `mayRise`, all but the last are equal, however far off that
- * leaves the last.
+ * Returns the amounts of the instalments that repay `balance`, the last one including the balloon.
+ * For a linear (equal principal) loan they exclude interest. `costs` has each period's interest on
+ * 1 minor unit. `mayRise` allows slightly rising instalments where rounding equal ones would leave
+ * the last one far off.
  */
 export function sizesOf(
   agreement: Agreement,
@@ -60,8 +63,9 @@ export function sizesOf(
 }
 
 /**
- * Returns sizes that keep an imported loan's instalment at `wanted`. Returns null if that is 0, or
- * would leave no last instalment or one over twice as large, balloon aside. `bearing` is all
+ * Returns instalment amounts that keep an imported loan's existing instalment (`wanted`), with the
+ * difference in the last one. Returns null if `wanted` is 0, or the last instalment, less any
+ * balloon, would be over twice as large, or nothing would be left for it. `bearing` is all
  * principal that accrues interest, overdue or not.
  */
 export function keptSizesOf(
@@ -81,9 +85,9 @@ export function keptSizesOf(
 }
 
 /**
- * Returns the equal instalment and the last one. `costs` has the interest on 1 minor unit for each
- * period of the loan, and `all` for each period over which the instalment is sized, which may be
- * more.
+ * Returns the amount of the regular instalment and of the last one. `costs` has the interest on 1
+ * minor unit for each period of the loan. `all` has it for each period of the amortization term,
+ * which is longer if the loan ends with a balloon.
  */
 function equalSizesOf(
   agreement: Agreement,
@@ -120,9 +124,9 @@ function equalSizesOf(
 }
 
 /**
- * Returns instalments that rise slightly over time. Over many periods, 1 minor unit more in each
- * instalment can outweigh the whole last one, so no equal size may fit. Each size is the largest
- * that, if kept to the end, leaves the last instalment at least as large.
+ * Returns instalments that rise slightly over time, for long loans where no equal amount fits: 1
+ * minor unit more in each instalment can outweigh the whole last one. Each amount is the largest
+ * that, if paid to the end, leaves the last instalment at least as large.
  */
 function risingSizesOf(
   exact: ExactInterest,
@@ -160,8 +164,9 @@ function largest(least: bigint, passes: (value: bigint) => boolean): bigint {
 }
 
 /**
- * Returns the annuity factors for periods with the interest rates `costs / unit`. By the end, 1 has
- * compounded to `growth / scale`, and a payment of 1 at the end of each period to `sum / scale`.
+ * Returns annuity factors, as exact fractions, for periods with the interest rates `costs[i] /
+ * unit`. `growth / scale` is the future value of 1, and `sum / scale` that of paying 1 at the end
+ * of each period.
  */
 function annuityOf(
   costs: readonly bigint[],
@@ -180,7 +185,10 @@ function annuityOf(
   return { growth, sum, scale };
 }
 
-/** Returns the last instalment, if all earlier ones have `size` and are paid on their due days. */
+/**
+ * Returns the amount of the last instalment, if all earlier ones are of `size` and paid on their
+ * due days. `costs` has each period's interest on 1 minor unit.
+ */
 function lastOf(
   exact: ExactInterest,
   balance: OpenDebt,

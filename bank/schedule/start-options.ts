@@ -4,15 +4,15 @@ import type { Instalment } from './rows.ts';
 import type { RuleDates } from './rule-versions.ts';
 
 /**
- * An instalment loan's state on a due day on which nothing is unpaid or prepaid. With the
+ * A snapshot of an instalment loan on a due day on which nothing is unpaid or prepaid. With the
  * principal, it suffices to compute later instalments without replaying earlier events.
  */
 export interface LoanCheckpoint {
   /** Size of the future instalments, except the last one and interest-only ones, in minor units. */
   readonly size: bigint;
   /**
-   * Interest carried into the next instalment, in 1/`ExactInterest.unit` of a minor unit. 0 unless
-   * the rounding is `carry`.
+   * Rounding remainder of interest that is added to the next instalment, in fixed-point fractions
+   * of a minor unit. 0 unless the rounding mode is `carry`.
    */
   readonly carried: bigint;
 }
@@ -25,24 +25,25 @@ export interface TakenOver {
   readonly arrears: readonly Omit<Instalment, 'paid'>[];
   readonly fees: bigint;
   /**
-   * Wanted size of the next instalment, used if it fits the remaining debt. 0 to have it computed.
+   * The instalment amount in the other system, which is kept if it fits the remaining debt. 0 to
+   * have it computed.
    */
   readonly size: bigint;
 }
 
 /**
- * Optional inputs of `Amortization`. Without them the loan starts at its payout, under the newest
- * rules.
+ * Options for starting the computation of an instalment loan. By default it starts at the payout,
+ * under the newest version of the loan rules.
  */
 export interface StartOptions extends Partial<RuleDates> {
   /**
-   * A saved state to resume from. The result can report and pay what is due, but must not be
-   * prepaid or finished.
+   * A snapshot to resume from, instead of the payout. The resumed loan can report and pay what is
+   * due, but must not take prepayments or be projected to its end.
    */
   readonly checkpoint?: LoanCheckpoint | undefined;
   /**
-   * New terms that were agreed in advance, ascending by day. Each is applied at the start of its
-   * day.
+   * Changes of the loan's terms that were agreed in advance, ascending by day. Each is applied at
+   * the start of its day.
    */
   readonly coming?: readonly Change[];
   readonly takenOver?: TakenOver | undefined;

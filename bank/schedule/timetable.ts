@@ -2,11 +2,11 @@ import type { Day } from '../basics/dates.ts';
 import { dueDay, indexOn, periodAt, type Timing } from '../interest/periods.ts';
 import type { ExactInterest } from './exact.ts';
 
-/** An instalment loan's due days and interest-free pauses. New terms can change both. */
+/** An instalment loan's due days and interest-free pauses. A change of its terms can alter both. */
 export class Timetable {
   /**
-   * Defines the due days of the instalments from index `base` on. Earlier ones precede the last
-   * rescheduling.
+   * Defines the due days of the instalments since the last rescheduling. `base` is the index of the
+   * first of them.
    */
   timing: Timing;
   base = 0;
