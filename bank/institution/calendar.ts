@@ -8,14 +8,15 @@ import type { Institution } from './institution.ts';
 type Calendar = Pick<Institution, 'firstDay' | 'timeZone' | 'openedOn'>;
 
 /**
- * Maximum number of days by which a real institution's first business day precedes its opening.
- * More makes it a rehearsal (demo).
+ * Maximum number of days by which a real bank's first business day may precede the date on which it
+ * was created here. With more it counts as a demo, whose past days are simulated.
  */
 export const BACKDATED_DAYS_MAX = 7;
 
 /**
- * How long after midnight repayments are still accepted while the ended day is not closed, because
- * borrowers repay around the clock. That day's interest then comes with the next charge.
+ * How long after midnight repayments are still accepted if the ended business day is not closed
+ * yet, because borrowers repay around the clock. That day's interest is then included in the next
+ * interest charge.
  */
 export const GRACE_MS = 3_600_000;
 
@@ -23,9 +24,9 @@ const MINUTE_MS = 60_000;
 export const MS_NS = 1_000_000n;
 
 /**
- * Whether `day` is a simulated past day, as in a demo: it precedes the institution's opening, and
- * the first day is over a week before that. Such a day lasts until it is closed, because nothing
- * was booked by its midnight.
+ * Whether `day` is a simulated past day of a demo or test bank: one whose first business day is
+ * over a week before the date on which it was created. A day before that date lasts until it is
+ * closed, instead of ending at midnight.
  */
 export function isRehearsed({ firstDay, openedOn }: Calendar, day: Day): boolean {
   return day < openedOn && firstDay < openedOn - BACKDATED_DAYS_MAX;
@@ -47,8 +48,8 @@ export function endOfDate(timeZone: string, day: Day): number {
 }
 
 /**
- * Returns the last timestamp, in nanoseconds, that belongs to a business day. Null for a simulated
- * day, which only its close ends.
+ * Returns the last timestamp, in nanoseconds, that belongs to a business day. Null for a demo's
+ * simulated past day, which ends only when it is closed.
  */
 export function lastMomentOf(calendar: Calendar, day: Day): bigint | null {
   if (isRehearsed(calendar, day)) return null;

@@ -16,14 +16,18 @@ import type { Terms } from '../interest/terms.ts';
 import type { Institution } from './institution.ts';
 
 /**
- * The classes of account codes. Control records store the index, so add new ones only at the end.
+ * The classes of codes in the chart of accounts. The index is stored, so add new ones only at the
+ * end.
  */
 export const CODE_CLASSES = ['asset', 'liability', 'equity', 'income', 'expense', 'memo'] as const;
 export type CodeClass = (typeof CODE_CLASSES)[number];
 
 export interface ChartCode {
   readonly code: number;
-  /** The code's display name. Empty if the transfer note that stored it was erased. */
+  /**
+   * The account code's display name. Empty if it was erased: it is stored as a transfer's
+   * remittance text, which can be.
+   */
   readonly name: string;
   readonly class: CodeClass;
 }
@@ -80,8 +84,8 @@ export const BANK_CHART: Chart = new Map(
 );
 
 /**
- * Built-in account codes that later releases added. A chart of accounts from before them may list
- * them with another class.
+ * Built-in account codes that later releases added. An older chart of accounts may already use
+ * these numbers with another class, so validation accepts any class for them.
  */
 export const NEWER_CODES: readonly number[] = [
   LaterBorrowerCode.suspense,
@@ -101,8 +105,9 @@ export function isFixedCode(code: number): boolean {
 }
 
 /**
- * Page of the control records that stores the chart of accounts. No business day has this number,
- * so earlier releases never read it.
+ * Key (page) under which the chart of accounts is grouped in the bank's log of settings and closed
+ * days. Other pages are numbered by business day, and none is this high, so earlier releases never
+ * read it.
  */
 const CHART_PAGE = 0xffff_ffff;
 /** Maximum attempts to change the chart of accounts while others change it concurrently. */
@@ -198,8 +203,9 @@ async function entriesOf(institution: Institution): Promise<Transfer[]> {
 }
 
 /**
- * Builds the chart from the built-in codes, the deposit products and the control records, where a
- * code's newest record wins. Foreign transfers in `entries` are ignored.
+ * Builds the chart of accounts from the built-in codes, those of deposit products, and `entries`:
+ * the transfers of 0 that store changes to the chart. A code's newest entry wins. Transfers that
+ * another program made are ignored.
  */
 function chartFrom(entries: readonly Transfer[], terms: readonly Terms[]): Chart {
   const chart = new Map(BANK_CHART);

@@ -20,8 +20,8 @@ import {
 import { type WrittenTerms, withInherited } from './left-out.ts';
 
 /**
- * An institution's definition, parsed from the file of `evenkeel bank open`: its ledger, calendar,
- * products and chart of accounts.
+ * A bank's configuration, parsed from the JSON file given to `evenkeel bank open`: its ledger,
+ * calendar, products and chart of accounts.
  */
 export interface Charter {
   readonly ledger: Ledger;
@@ -29,8 +29,8 @@ export interface Charter {
   readonly firstDay: Day;
   readonly terms: readonly Terms[];
   /**
-   * For each of `terms`, the fields that the file omits. They keep the values that the product
-   * already has.
+   * For each entry of `terms`, the names of the fields that the configuration file omits. Those
+   * keep the values that the product already has.
    */
   readonly leftOut?: ReadonlyMap<Terms, readonly string[]>;
   /** Account codes to add or rename. Codes that are not listed keep their names and classes. */
@@ -39,16 +39,16 @@ export interface Charter {
 
 const U32_MAX = 2 ** 32 - 1;
 /**
- * Limit on a file's terms, counted with their tiers and surcharges, because all are stored in one
- * atomic chain.
+ * Maximum number of product terms in one configuration file, counting each rate tier and tax
+ * surcharge too, because all are stored in one atomic chain of transfers.
  */
 const TERMS_MAX = 4_096;
 const GRACE_DAYS_MAX = 9_999;
 const LATE_FEE_MAX = 10n ** 22n;
 
 /**
- * Limit on a file's account codes, because they are stored in one atomic chain that must fit a
- * request with their names.
+ * Maximum number of account codes in one configuration file, because they and their names are
+ * stored in one atomic request.
  */
 const CHART_CODES_MAX = 2_000;
 const CODE_NAME_CHARACTERS_MAX = 70;
@@ -116,8 +116,8 @@ const loanSchema = z.strictObject({
 });
 
 /**
- * Schema of one product's terms in the file. A field set to null is reset to its default, whereas
- * an omitted one keeps its value.
+ * Schema of one product's terms in the bank's configuration file. A field set to null is reset to
+ * its default, whereas an omitted one keeps its value.
  */
 const termsSchema = z.preprocess(
   (json) =>
@@ -219,8 +219,8 @@ export function withKept(
 }
 
 /**
- * Converts terms back to their form in the file of `bank open`. Add each new field of the file
- * here, so that it is inherited and its changes are reported.
+ * Converts a product's terms back to their JSON form in the bank's configuration file. Add each new
+ * field of that file here, so that later terms inherit it and its changes are reported.
  */
 export function writtenOf(terms: Terms, scale: number): WrittenTerms {
   const { product, dayCount, rounding, deposit, late } = terms;

@@ -36,38 +36,41 @@ export interface BankState extends RuleDates {
   /** The terms of all products, ascending by their first day. */
   readonly terms: readonly Terms[];
   /**
-   * Rates entered for closed days, in the order of entry. `terms` never includes them: each loan
-   * applies them by its own booking.
+   * Product rates that were entered retroactively for closed days, in the order of entry. `terms`
+   * never includes them: each loan books its own difference in interest.
    */
   readonly backdated: readonly BackdatedRate[];
 }
 
 /**
- * `BankState` as `Institution.present` returns it, with the released names of `rulesV2From` and
- * `rulesV3From`.
+ * The bank's state as the public API returns it. `revisedOn` and `amendedOn` are aliases of
+ * `rulesV2From` and `rulesV3From`, kept for compatibility.
  */
 type ReleasedPresent = BankState & { readonly revisedOn: Day; readonly amendedOn: Day };
 
 /**
- * A bank or lender: one ledger with its general-ledger accounts and control records (its settings
- * and closed days, stored as transfers of 0). All of its state is in that ledger.
+ * A bank or lender. All of its state is in one ledger: its general-ledger accounts, and the
+ * transfers of 0 that store its settings and closed days (control records).
  */
 export class Institution {
   readonly client: EvenkeelClient;
   readonly ledger: Ledger;
   readonly controlRecords: ControlRecords;
-  /** The cluster's time and a source of new ids. `find`, `today` and `present` resynchronise it. */
+  /**
+   * The cluster's clock and a source of new ids. It is resynchronised whenever the business date is
+   * read.
+   */
   readonly clock: ClusterClock;
   /**
    * A random value that only readers of this ledger can see, used to derive ids that others can't
-   * guess. It is the id of an opening control record.
+   * guess. It is the id of the transfer that first stored the bank's time zone.
    */
   readonly secret: bigint;
   readonly #units: Topology['units'];
   readonly #openedMs: number;
   /**
-   * Base id of the internal accounts that are created after the opening. Writers of other ledgers
-   * can't guess it, and so can't take those ids.
+   * Secret base id from which the ids of general-ledger accounts are derived that are created after
+   * the bank itself. Writers of other ledgers can't guess it, and so can't take those ids first.
    */
   readonly #laterId: bigint;
   #setUpPage: readonly Transfer[];
@@ -75,8 +78,8 @@ export class Institution {
   /** The newest closed business day that this object has read, or null if none. */
   #lastClosed: Day | null = null;
   /**
-   * Read position in the control records: `next` is the first unread timestamp, and `closed` the
-   * last closed day before it. Null before the first read.
+   * How far this object has read the bank's log of settings and closed days: `next` is the first
+   * unread timestamp, and `closed` the last closed day before it. Null before the first read.
    */
   #followed: { readonly next: bigint; readonly closed: Day | null } | null = null;
   #present: { readonly present: ReleasedPresent; readonly setUp: SetUp } | null = null;
@@ -131,20 +134,23 @@ export class Institution {
     this.#laterId = spareAccountId(this.controlRecords.accountId, key);
   }
 
-  /** The institution's control records. A released alias of `controlRecords`. */
+  /**
+   * The bank's log of settings and closed days. An alias of `controlRecords`, kept for
+   * compatibility.
+   */
   get diary(): ControlRecords {
     return this.controlRecords;
   }
 
   /**
-   * The institution's first business day. It can be corrected until a day is closed, or
-   * `fixFirstDay` is called, as for the first numbered loan.
+   * The bank's first business day. It can be corrected until a day is closed, or something that
+   * depends on it is opened, such as an instalment loan or a deposit.
    */
   get firstDay(): Day {
     return this.#setUp.firstDay;
   }
 
-  /** Earlier values of `firstDay`, which corrections of the opening have replaced. */
+  /** Earlier values of the bank's first business day, which have since been corrected. */
   get formerFirstDays(): readonly Day[] {
     return this.#setUp.formerFirstDays;
   }
@@ -163,8 +169,8 @@ export class Institution {
   }
 
   /**
-   * Returns the unit that an account id belongs to. A transfer between two of the institution's
-   * internal accounts is booked in the unit of their ids.
+   * Returns the unit that an account id hashes to. The bank's general-ledger accounts are sharded
+   * over all units, but a transfer between two of them is booked in the unit of their ids.
    */
   unitOf(accountId: bigint): number {
     return unitOfAccount(this.#units, accountId);
@@ -178,8 +184,8 @@ export class Institution {
   }
 
   /**
-   * Returns the id of the internal account for `purpose` whose `code` the institution has chosen,
-   * such as a deposit product's expense account.
+   * Returns the id of a general-ledger account whose account `code` the bank has configured for
+   * `purpose`, such as a deposit product's interest expense.
    */
   coded(purpose: Exclude<keyof typeof IdEnd, 'deposit' | 'interest'>, code: number): bigint {
     return numberedId(siblingId(this.#laterId, IdEnd[purpose]), code);
@@ -199,13 +205,14 @@ export class Institution {
   }
 
   /**
-   * Version of the institution's stored format and rules, as last read from its control records.
+   * Version of the bank's stored format and loan rules, as last read. Releases that don't know this
+   * version refuse to serve the bank.
    */
   get version(): number {
     return this.#setUp.version;
   }
 
-  /** Whether any terms of the product set `graceDays`, as last read from the control records. */
+  /** Whether any terms of the product, as last read, set a grace period (`graceDays`). */
   hasGraceDays(product: number): boolean {
     return this.#setUp.entered.some(
       ({ terms }) => terms.product === product && terms.graceDays !== undefined,
@@ -233,9 +240,9 @@ export class Institution {
   }
 
   /**
-   * Makes the first day and time zone final. Call it before closing `day`, as returned by `today`.
-   * It competes with a correction of the opening for one id, so no day is closed under an outdated
-   * opening: it throws `day_not_next` instead.
+   * Makes the bank's first day and time zone final. Call it before closing `day`, the open business
+   * day. Throws `day_not_next` if they were corrected concurrently, so that no day is closed under
+   * outdated settings. Both operations book under the same id, so only one succeeds.
    */
   async fixOpening(day: Day): Promise<void> {
     if (this.hasClosed(day - 1)) return;
@@ -260,8 +267,9 @@ export class Institution {
   }
 
   /**
-   * Returns the open business day and the products' terms. After the first time it takes one
-   * request, for the new control records. The result is always fresh, so `isFresh` has no effect.
+   * Returns the open business day and the products' terms. After the first call it takes one
+   * request, for newly stored settings and closed days. The result is always fresh, so `isFresh`
+   * has no effect.
    */
   async present(_options: { readonly isFresh?: boolean } = {}): Promise<ReleasedPresent> {
     await this.#follow();
@@ -322,8 +330,8 @@ export class Institution {
   }
 
   #takeSetUp(page: readonly Transfer[]): void {
-    // Ignore an older page: reads can overtake each other. Archiving may remove foreign transfers,
-    // so count real records first.
+    // Ignore a result that is older than the cached one, because reads can overtake each other.
+    // Compare the bank's own records first, because archiving may remove other programs' transfers.
     const gained = recordsIn(page).length - recordsIn(this.#setUpPage).length;
     if (gained < 0 || (gained === 0 && page.length <= this.#setUpPage.length)) return;
     this.#setUpPage = page;
@@ -339,8 +347,8 @@ export class Institution {
   }
 
   /**
-   * Returns the day from which a control record for `day`, booked at `timestamp`, applies. If that
-   * day was closed first, it is the next day that was still open.
+   * Returns the day from which a setting applies that was meant for `day` and stored at
+   * `timestamp`. If that day was closed first, it is the next day that was still open.
    */
   async #inForceFrom(day: Day, timestamp: bigint, today: Day): Promise<Day> {
     let from = Math.max(day, this.firstDay);

@@ -1,10 +1,10 @@
-// New terms change only the fields that they name, and inherit the rest. This file works on terms
-// in the form of the `bank open` file, so that it covers every field.
+// New terms of a product change only the fields that they name, and inherit the rest. This file
+// works on terms in the JSON form of the bank's configuration file, so that it covers every field.
 import { isDeepStrictEqual } from 'node:util';
 
 /**
- * A product's terms as the file of `bank open` writes them, with all fields present. `from` has the
- * form 2026-01-31.
+ * A product's terms in the JSON form of the bank's configuration file, with all fields present.
+ * `from` has the form 2026-01-31.
  */
 export interface WrittenTerms extends Readonly<Record<string, unknown>> {
   readonly product: number;
@@ -12,26 +12,24 @@ export interface WrittenTerms extends Readonly<Record<string, unknown>> {
 }
 
 /**
- * One field that `bank open` has changed: of a product's terms (`product`, `from`) or of an account
- * code (`code`).
+ * One field that applying the bank's configuration file has changed: of a product's terms
+ * (`product`, `from`) or of an account code (`code`).
  */
 export interface FieldChange {
   readonly product?: number;
   readonly from?: string;
   readonly code?: number;
   readonly field: string;
-  /**
-   * The old value as the file would write it: a string as it is, anything else as JSON. `now` is
-   * the new value.
-   */
+  /** The old value as text: a string as it is, anything else as JSON. `now` is the new value. */
   readonly was: string;
   readonly now: string;
 }
 
 /**
- * Fills each omitted field of the requested terms from the product's preceding terms. If they
- * replace stored terms that had changed such a field, that value is kept. So entering a file again
- * changes nothing, even if an earlier release filled its omissions with defaults.
+ * Fills each field that the `wanted` terms omit (`leftOut`) from the product's preceding terms.
+ * Exception: if `stored` terms for the same day had changed that field, their value is kept. So
+ * applying a configuration file again changes nothing, even if an earlier release filled its
+ * omissions with defaults.
  */
 export function withInherited(
   wanted: readonly WrittenTerms[],
@@ -53,9 +51,9 @@ export function withInherited(
 }
 
 /**
- * Lists the fields in which added terms differ from the stored terms that they replace, or else
- * from the preceding ones. Stored terms that follow added ones are compared too, because they may
- * revert a change.
+ * Lists the fields that `added` product terms change, for a report. Each is compared with the
+ * stored terms of the same day, or else with the preceding terms. Stored terms that follow added
+ * ones are compared too, because they may revert a change.
  */
 export function changesOf(
   added: readonly WrittenTerms[],

@@ -11,9 +11,9 @@ import { BANK_CHART, chartOf, isFixedCode } from './chart.ts';
 import type { BankState, Institution } from './institution.ts';
 
 /**
- * Throws `bad_input` unless imports may be booked against `code`: an asset, liability or equity
- * code that no product uses. Of the built-in codes only cash is allowed, as for a purchased
- * portfolio.
+ * Validates the contra account code for importing loans or deposits from another system. Throws
+ * `bad_input` unless it is an asset, liability or equity code that no product uses. Of the built-in
+ * codes only cash is allowed, as for a purchased portfolio.
  */
 export async function assertAgainst(institution: Institution, code: number): Promise<void> {
   const [chart, { terms }] = await Promise.all([chartOf(institution), institution.present()]);
@@ -29,8 +29,9 @@ export async function assertAgainst(institution: Institution, code: number): Pro
 }
 
 /**
- * Throws `bad_input` if new deposit terms name an account code that imports were booked against,
- * unless a product already uses it.
+ * Throws `bad_input` if new deposit terms name an account code that was the contra account for
+ * imports from another system, unless a product already uses it. Reports would mix up their
+ * balances.
  */
 export async function assertNoneImported(
   institution: Institution,
@@ -46,8 +47,8 @@ export async function assertNoneImported(
 }
 
 /**
- * Returns the institution's business date and terms as they were on the as-of `day` of an import.
- * Throws if that day is out of range.
+ * Returns the bank's state as it was on `day`, for importing as of that day: `today` is `day`, and
+ * later product terms are left out. Throws if that day is out of range.
  */
 export function presentOn({ firstDay }: Institution, present: BankState, day: Day): BankState {
   if (!isWithin(day, firstDay, present.today))

@@ -28,17 +28,20 @@ export interface OpenedInstitution {
   /** Number of product terms that the call has stored, including those that replace others. */
   readonly addedTerms: number;
   /**
-   * Added terms whose first day was closed concurrently. They apply from the next day that was
-   * open.
+   * Added product terms whose first day was closed while the call ran. They apply from the next day
+   * that was open.
    */
   readonly lateTerms: readonly Terms[];
-  /** The institution's future terms that the file does not list. They stay in effect. */
+  /**
+   * Stored product terms with a future first day that the configuration file does not list. They
+   * stay in effect.
+   */
   readonly unlistedTerms: readonly Terms[];
   /** Number of account codes that the call has added to the chart of accounts, or corrected. */
   readonly chartedCodes: number;
   /**
-   * The fields of products and account codes that the call has changed. New products and codes have
-   * none.
+   * The fields of existing products and account codes that the call has changed. New products and
+   * codes are not listed.
    */
   readonly changes: readonly FieldChange[];
 }
@@ -47,10 +50,9 @@ export interface OpenedInstitution {
 const TRIES_MAX = 64;
 
 /**
- * Creates an institution's ledger, accounts and products, or updates an existing one: it adds
- * missing terms, and corrects what no closed day depends on. Idempotent: a repeat completes an
- * interrupted call.
- *
+ * Applies a bank's configuration (charter). It creates the ledger, accounts and products, or
+ * updates an existing bank: it adds missing terms, and corrects what no closed day depends on.
+ * Idempotent: a repeat completes an interrupted call.
  * With `backdates`, terms may change a loan product's rate from a closed day. `repriceLoans`, or
  * else the open day's end-of-day processing, then books the differences.
  */
@@ -115,8 +117,8 @@ async function correctOpening(
       // Validate the terms first, so that a refusal does not leave the zone corrected.
       termsToAdd(setUp, charter, today);
     }
-    // An earlier release reads the old and new zone as one invalid name, and so closes no day under
-    // the old opening.
+    // An earlier release reads the old and new time zone as one invalid name, and so closes no day
+    // under the old settings.
     const entries = [openingEntry(firstDay, isFixed), ...timeZoneEntries(timeZone)];
     if ((await institution.controlRecords.enter(0, setUp.nextOpening, entries)) !== 'created')
       continue;
@@ -135,8 +137,9 @@ function assertSame(field: string, holds: string, wanted: string): void {
 }
 
 /**
- * Stores the file's new product terms as one atomic chain. Its id derives from the number of
- * earlier terms, so two concurrent files can't mix.
+ * Stores the new product terms of a configuration file (charter) as one atomic chain of transfers.
+ * Its id derives from the number of terms stored before, so of two concurrent changes one fails and
+ * retries.
  */
 async function addTerms(
   institution: Institution,
@@ -162,7 +165,8 @@ async function addTerms(
       institution,
       codes.flatMap(([role, code]) => (role === 'deposit' ? [] : [[role, code] as const])),
     );
-    // A new rate resizes instalments, which should follow loan rules version 2.
+    // A new rate resizes instalments, so switch to version 2 of the loan rules, which sizes them
+    // better.
     if (setUp.version === 1) await switchToRulesV2(institution);
     // Each backdated rate ends where a later one begins, so the later ones are stored first.
     const ordered = [
@@ -191,8 +195,8 @@ async function addTerms(
 }
 
 /**
- * Compares the file's terms with the stored ones, and returns those to add. Throws if they would
- * change a closed day, except its rate with `backdates`.
+ * Compares the product terms of a configuration file (charter) with the stored ones, and returns
+ * those to add. Throws if they would change a closed day, except its rate with `backdates`.
  */
 function termsToAdd(
   { entered }: SetUp,
@@ -238,8 +242,9 @@ function termsToAdd(
 }
 
 /**
- * Whether `terms` differ from the stored terms of the same product and day. Throws if they do and
- * that day is closed. `i` is their index in the file.
+ * Whether a product's `terms` differ from the stored terms of the same day, and so must be added.
+ * Throws if they do and that day is closed. `i` is their index in the configuration file, for the
+ * error message.
  */
 function isToAdd(terms: Terms, i: number, stored: Terms | undefined, today: Day): boolean {
   const { product, from } = terms;

@@ -21,9 +21,9 @@ import type { Charter } from './charter.ts';
 import type { Institution } from './institution.ts';
 
 /**
- * Creates a new institution's internal accounts and first control records. Returns false if another
- * call did so first. If a writer of another ledger has taken the usual ids, random fallback ids are
- * used.
+ * Creates a new bank's general-ledger accounts, and stores its first day and time zone. Returns
+ * false if another call did so first. If a writer of another ledger has taken the usual account
+ * ids, random fallback ids are used.
  */
 export async function enterOpening(
   client: EvenkeelClient,
@@ -77,8 +77,8 @@ export async function enterOpening(
 }
 
 /**
- * Creates the institution's internal accounts with the given purposes and account codes, unless
- * they exist.
+ * Creates the general-ledger accounts whose codes the bank has configured, such as a deposit
+ * product's interest expense, unless they exist.
  */
 export async function createCoded(
   institution: Institution,

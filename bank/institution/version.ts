@@ -18,13 +18,15 @@ import type { BankState, Institution } from './institution.ts';
 import { createLaterAccounts } from './own-accounts.ts';
 
 /**
- * The cluster version from which every server's `Bank` service supports institutions of version 3.
+ * The cluster's feature version from which all servers support version 3 of a bank's stored format.
+ * No bank is upgraded to it earlier.
  */
 const CLUSTER_VERSION_FOR_3 = 26;
 
 /**
- * Prepares an institution for numbered loans: fixes its first day, and locks out release 0.2.0.
- * Call it before opening one.
+ * Prepares a bank for several loans per borrower (numbered loans), which includes all instalment
+ * loans. It makes the bank's first day final, and locks out release 0.2.0, which would overlook
+ * them. Call it before opening one.
  */
 export async function allowNumberedLoans(institution: Institution): Promise<void> {
   // Due days are calendar dates, which could not move with the first day.
@@ -33,11 +35,11 @@ export async function allowNumberedLoans(institution: Institution): Promise<void
 }
 
 /**
- * Upgrades an institution of version 0, which locks out release 0.2.0. That release would skip
- * numbered loans and book interest totals that stay too low. It reads no version, so its day close
- * is stopped by a notice that it takes for the time zone, and its end-of-day processing by an
- * account that it takes for a loan of `GUARD_PRODUCT`. Later releases stop at a version that they
- * don't know.
+ * Upgrades a bank's stored format from version 0, to lock out release 0.2.0. That release knows
+ * only one loan per borrower, and would accrue too little interest. It checks no version, so two
+ * tricks stop it: a notice that it reads as an invalid time zone fails its day close, and a dummy
+ * loan with invalid terms fails its end-of-day processing. Later releases stop at a version that
+ * they don't know.
  */
 async function enterVersion1(institution: Institution): Promise<void> {
   if (institution.version > 0) return;
@@ -57,8 +59,8 @@ async function enterVersion1(institution: Institution): Promise<void> {
     },
   ]);
   await createLaterAccounts(institution);
-  // Use up the id of version 1. Otherwise release 0.3.0 could enter it after version 2, and the
-  // last record wins.
+  // Store version 1 too, so that its id is taken. Otherwise release 0.3.0 could store it after
+  // version 2, and the last record wins.
   await controlRecords.enter(0, 'version 1', [versionEntry(1)]);
   await switchToRulesV2(institution);
 }
@@ -74,9 +76,9 @@ export function guardIdOf({ ledger, secret }: Institution): bigint {
 }
 
 /**
- * Switches the institution to loan rules version 2 from the open day on, so that earlier charges
- * stay valid. This locks out release 0.3.0. So an institution with numbered loans from that release
- * switches only for new terms, or an order that the rules affect.
+ * Switches the bank to version 2 of its loan rules from the open day on, so that earlier bookings
+ * stay valid. This locks out release 0.3.0. So a bank with instalment loans from that release
+ * switches only for new product terms, or a command that the rules affect.
  */
 export async function switchToRulesV2(institution: Institution): Promise<void> {
   const { today } = await institution.present();
@@ -85,8 +87,8 @@ export async function switchToRulesV2(institution: Institution): Promise<void> {
 }
 
 /**
- * Upgrades the institution to version 2, and fixes its first day. Call it before booking anything
- * that release 0.3.0 would overlook.
+ * Upgrades the bank's stored format to version 2, which locks out release 0.3.0, and makes its
+ * first business day final. Call it before booking anything that that release would overlook.
  */
 export async function needVersion2(institution: Institution): Promise<void> {
   await enterVersion2(institution);
@@ -94,8 +96,8 @@ export async function needVersion2(institution: Institution): Promise<void> {
 }
 
 /**
- * Upgrades the institution to version 2 if it is older, which locks out release 0.3.0. Its first
- * day stays correctable.
+ * Upgrades the bank's stored format to version 2 if it is older, which locks out release 0.3.0. The
+ * bank's first business day can still be corrected afterwards.
  */
 export async function enterVersion2(institution: Institution): Promise<void> {
   if (institution.version >= 2) return;
@@ -104,8 +106,9 @@ export async function enterVersion2(institution: Institution): Promise<void> {
 }
 
 /**
- * Upgrades the institution to version 3, and fixes its first day. Call it before booking anything
- * that release 0.4.0 would overlook. Throws `release_too_old` if the cluster is not ready.
+ * Upgrades the bank's stored format to version 3, which locks out release 0.4.0, and makes its
+ * first business day final. Call it before booking anything that that release would overlook.
+ * Throws `release_too_old` until all servers are upgraded.
  */
 export async function needVersion3(institution: Institution): Promise<void> {
   await requireVersion3(institution);
@@ -113,8 +116,8 @@ export async function needVersion3(institution: Institution): Promise<void> {
 }
 
 /**
- * Upgrades the institution to version 3, or throws `release_too_old` if the cluster is not ready.
- * Its first day stays correctable.
+ * Upgrades the bank's stored format to version 3, or throws `release_too_old` until all servers are
+ * upgraded. The bank's first business day can still be corrected afterwards.
  */
 export async function requireVersion3(institution: Institution): Promise<void> {
   if (!(await enterVersion3(institution)))
@@ -125,9 +128,9 @@ export async function requireVersion3(institution: Institution): Promise<void> {
 }
 
 /**
- * Switches the institution to loan rules version 3 from the open day on, which locks out release
- * 0.4.0. Returns false, and changes nothing, while the cluster may still have servers of that
- * release.
+ * Upgrades the bank's stored format and loan rules to version 3 from the open day on, which locks
+ * out release 0.4.0. Returns false, and changes nothing, while the cluster may still have servers
+ * of that release.
  */
 export async function enterVersion3(institution: Institution): Promise<boolean> {
   if (institution.version >= 3) return true;
@@ -144,8 +147,8 @@ async function mayEnterVersion3({ client }: Institution): Promise<boolean> {
 }
 
 /**
- * Returns `read` as if the institution had switched to loan rules version 3 today, if it has not
- * yet and could. For previews and quotes.
+ * Returns the bank's state `read` as if the bank had switched to version 3 of its loan rules today,
+ * if it has not yet and could. Previews and quotes use it to match what a booking would do.
  */
 export async function asIfV3<Read extends BankState>(
   institution: Institution,
@@ -156,8 +159,8 @@ export async function asIfV3<Read extends BankState>(
 }
 
 /**
- * Whether any product's terms call for loan rules version 3: they have late charges, or will lower
- * a loan rate.
+ * Whether any product has late charges or a coming cut of a loan rate. Version 3 of the bank's loan
+ * rules changes how both are handled, so the bank should switch to it.
  */
 export function termsNeedV3({ terms, today }: BankState): boolean {
   return terms.some(({ product, from, rate, late, deposit }) => {
@@ -167,8 +170,8 @@ export function termsNeedV3({ terms, today }: BankState): boolean {
 }
 
 /**
- * Switches to loan rules version 3 if the institution may have instalment loans, and its products'
- * terms call for it.
+ * Switches the bank to version 3 of its loan rules if it may have instalment loans, and a product
+ * has late charges or a coming rate cut, which that version handles differently.
  */
 export async function enterV3ForTerms(institution: Institution): Promise<void> {
   if (institution.version === 0 || institution.version >= 3) return;

@@ -4,8 +4,8 @@ import { indexOn, periodAt, type Timing } from './periods.ts';
 import { type Rounding, type Terms, termsOn } from './terms.ts';
 
 /**
- * Scale of exact interest: the number of fractions in 1 minor unit. Any day's interest is a whole
- * number of them, so nothing is rounded.
+ * Fixed-point scale for unrounded interest: the number of fractions in 1 minor unit. Any day's
+ * interest is a whole number of them, so nothing is rounded.
  */
 export const EXACT_UNIT = BigInt(YEAR_PARTS) * 1_000_000n;
 
@@ -27,8 +27,8 @@ export interface Pricing {
    */
   readonly instalments?: Timing & { readonly dayCount: DayCount; readonly isFixed: boolean };
   /**
-   * Rates at which the daily interest totals have accrued the loan instead of the contract's, each
-   * from its day on. Null returns to the contract's.
+   * Yearly rates, in millionths, at which the loan's interest is accrued instead of the contract's,
+   * each from its day on, such as 0 on non-accrual. Null returns to the contract's rate.
    */
   readonly overrides?: readonly { readonly from: Day; readonly rate: number | null }[];
 }
@@ -42,8 +42,8 @@ export interface Movement {
   readonly countsFrom: Day;
   readonly amount: bigint;
   /**
-   * Interest that a backdated correction has charged immediately, in minor units. The regular
-   * charge for that day deducts it.
+   * Interest that was charged immediately with a backdated booking, in minor units. The next
+   * regular interest charge deducts it, so that it is not charged twice.
    */
   readonly charged?: bigint;
   /** True if the amount is a change of an overdraft limit, not a payment. */
@@ -126,8 +126,8 @@ export function interestOf(
 }
 
 /**
- * Returns the interest that corrections booked from `first` to `last` have charged immediately, in
- * fractions of a minor unit.
+ * Returns the interest that was charged immediately with backdated bookings made from day `first`
+ * to `last`, in fixed-point fractions of a minor unit. Regular interest charges deduct it.
  */
 export function chargedAtOnce({ movements }: PrincipalHistory, first: Day, last: Day): bigint {
   return movements
@@ -136,8 +136,9 @@ export function chargedAtOnce({ movements }: PrincipalHistory, first: Day, last:
 }
 
 /**
- * Returns the interest to charge for the days `first` to `last`, in fractions of a minor unit. It
- * excludes what corrections have already charged, and the previous charge's remainder.
+ * Returns the interest to charge for the days `first` to `last`, in fixed-point fractions of a
+ * minor unit, less what was already charged with backdated bookings. The previous charge's rounding
+ * remainder is not included.
  */
 export function chargeableOf(
   terms: readonly Terms[],
@@ -150,8 +151,8 @@ export function chargeableOf(
 }
 
 /**
- * Returns the still uncharged change that the corrections booked on `day` made to earlier days'
- * interest, in fractions of a minor unit.
+ * Returns by how much the backdated bookings made on `day` change the interest of earlier days,
+ * less what was charged with them, in fixed-point fractions of a minor unit.
  */
 export function correctedOn(
   terms: readonly Terms[],
@@ -184,8 +185,8 @@ export function rounded(
 }
 
 /**
- * Returns the due dates (days of the month) that fall on `day`. A month's last day also covers the
- * dates up to 31.
+ * Returns the days of the month whose monthly payments are due on `day`: its own date, and on a
+ * month's last day also the later dates up to 31.
  */
 export function dueDatesOn(day: Day): number[] {
   const { date } = partsOf(day);
@@ -193,8 +194,9 @@ export function dueDatesOn(day: Day): number[] {
 }
 
 /**
- * Returns the last day of an interest charge that starts on `first`: `last`, or the day before an
- * earlier due day. So a late run rounds exactly as a punctual one.
+ * Returns the last day that a credit line's interest charge from `first` covers: the day before its
+ * next monthly due day, or `last` if that is earlier. Splitting there makes a late run round
+ * exactly as a punctual one.
  */
 export function endOfCharge({ dueDate }: Pricing, first: Day, last: Day): Day {
   let day = first;
@@ -203,8 +205,7 @@ export function endOfCharge({ dueDate }: Pricing, first: Day, last: Day): Day {
 }
 
 /**
- * Returns `above / below`, rounded by `rounding`, where `carry` rounds down. `below` must be
- * positive.
+ * Divides with the given rounding mode, where `carry` rounds down. The divisor must be positive.
  */
 export function divide(above: bigint, below: bigint, rounding: Rounding): bigint {
   const towardsZero = above / below;

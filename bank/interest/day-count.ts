@@ -1,8 +1,7 @@
 import { DAY_MS, type Day, partsOf } from '../basics/dates.ts';
 
 /**
- * The day count conventions. Control records and loans store the index, so add new ones only at the
- * end.
+ * The day count conventions. Products and loans store the index, so add new ones only at the end.
  */
 export const DAY_COUNTS = [
   'ACT/360',
@@ -17,8 +16,8 @@ export const DAY_COUNTS = [
 export type DayCount = (typeof DAY_COUNTS)[number];
 
 /**
- * Scale of year fractions: a year has 1,603,080 parts. It is divisible by 360, 365 and 366, so each
- * day is a whole number of them.
+ * Fixed-point scale of year fractions: a year has 1,603,080 parts. That is divisible by 360, 365
+ * and 366, so each day is a whole number of parts.
  */
 export const YEAR_PARTS = 1_603_080;
 const MONTH_PARTS = YEAR_PARTS / 12;

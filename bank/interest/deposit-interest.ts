@@ -24,7 +24,8 @@ const MONTHS = { monthly: 1, quarterly: 3, yearly: 12 } as const;
 const ANY_PERIOD = { start: 0, end: 0, months: 0, isLast: false };
 const MILLION = 1_000_000n;
 /**
- * Cache of `productDay`, because end-of-day processing needs the same few days for every deposit.
+ * Cache of a deposit product's rules and rates by product and day, for each list of terms.
+ * End-of-day processing needs the same few days for every deposit.
  */
 const DAY_CACHE = new WeakMap<readonly Terms[], Map<number, ProductDay>>();
 const DAYS_END = 2 ** 21;
@@ -73,8 +74,8 @@ export function tierOf(tiers: readonly Tier[], balance: bigint): Tier {
 }
 
 /**
- * Returns a deposit product's yearly rate for `amount` on `day`, in millionths. With bands it is
- * their weighted mean, rounded down.
+ * Returns a deposit product's yearly rate for a balance of `amount` on `day`, in millionths. If
+ * each slice of the balance earns its own tier's rate, it is their weighted mean, rounded down.
  */
 export function rateOf(terms: readonly Terms[], product: number, amount: bigint, day: Day): number {
   const { rules, tiers } = productDay(terms, product, day);
@@ -84,8 +85,8 @@ export function rateOf(terms: readonly Terms[], product: number, amount: bigint,
 }
 
 /**
- * Returns the contract of the deposit's term that contains `day`. If a fixed rate has renewed, it
- * is the product's rate for `amount` at the renewal.
+ * Returns a term deposit's contract as it applies on `day`, after any automatic renewals. A fixed
+ * rate renews at the product's rate for `amount` on the day of the renewal.
  */
 export function contractOn(
   terms: readonly Terms[],
@@ -102,8 +103,9 @@ export function contractOn(
 }
 
 /**
- * Returns a deposit's interest for one day as the daily totals accrue it, in fractions of a minor
- * unit. It uses only the posted `balance`, also as the amount with which a term renewed.
+ * Returns the interest that end-of-day processing accrues for a deposit for one day, in fixed-point
+ * fractions of a minor unit. It depends only on the booked `balance`, which also stands in for the
+ * amount with which a term deposit renewed.
  */
 export function accruedOn(
   terms: readonly Terms[],
@@ -118,8 +120,8 @@ export function accruedOn(
 }
 
 /**
- * Returns a deposit's interest as the daily totals accrue it for the days `first` to `last`, in
- * fractions of a minor unit.
+ * Returns the interest that end-of-day processing accrues for a deposit over the days `first` to
+ * `last`, on each day's booked balance, in fixed-point fractions of a minor unit.
  */
 export function accruedOver(
   terms: readonly Terms[],
@@ -135,10 +137,11 @@ export function accruedOver(
 }
 
 /**
- * Returns the interest that a deposit earns from `first` to `last`, within one term, in fractions
- * of a minor unit. It includes `brought`, the accrued interest of an import. Posted interest counts
- * from the day after its period, however late it was booked. With bands, each band's interest
- * compounds at that band's rate. Compound interest is rounded down to whole fractions each day.
+ * Returns the interest that a depositor earns from `first` to `last`, within one term, in
+ * fixed-point fractions of a minor unit. It includes `brought`, the accrued interest with which the
+ * deposit was imported. Credited interest earns from the day after its period, however late it was
+ * booked. If slices of the balance earn different rates, each slice's interest compounds at its own
+ * rate. Compound interest is rounded down to whole fractions each day.
  */
 export function earnedOver(
   terms: readonly Terms[],
@@ -158,7 +161,8 @@ export function earnedOver(
     else if (compound === 'monthly' && i === 0 && brought > 0n)
       earning = [beforeMonth(terms, contract, balance, brought, day)];
     const slices = slicesOf(terms, contract, balance, day);
-    // New terms may have fewer bands than have earned interest.
+    // The product's new terms may have fewer rate bands than have earned interest so far. The extra
+    // ones compound at the last band's rate.
     for (
       let band = 0;
       slices.length > 0 && band < Math.max(slices.length, earning.length);
@@ -173,8 +177,9 @@ export function earnedOver(
 }
 
 /**
- * Estimates how much of the interest `accrued` by the start of `day` was earned before that month,
- * at that day's rate. Both are in fractions of a minor unit.
+ * For monthly compounding of an imported deposit: estimates how much of the interest `accrued` by
+ * the start of `day` was earned before that month, assuming that day's rate. Both are in
+ * fixed-point fractions of a minor unit.
  */
 function beforeMonth(
   terms: readonly Terms[],
@@ -206,7 +211,7 @@ function balancesOf(
 
 /**
  * Returns the withholding tax on `gross` interest, followed by each surcharge on the tax.
- * Surcharges are rounded down, and capped at what is left.
+ * Surcharges are rounded down, and capped so that the total never exceeds `gross`.
  */
 export function taxesOn(gross: bigint, { tax, surcharges }: DepositRules): bigint[] {
   const taxes = [divide(gross * BigInt(tax), MILLION, 'even')];

@@ -7,7 +7,7 @@ import { RATE_MAX, type Terms } from './terms.ts';
 export const TIERS_MAX = 16;
 export const SURCHARGES_MAX = 4;
 const ALL = 1_000_000;
-/** The fields of a deposit product that new terms can't change. */
+/** The fields of a deposit product that later terms can't change. */
 const LASTING = ['codes', 'post', 'compound', 'payOut', 'dayCount', 'rounding'] as const;
 
 /**
@@ -63,9 +63,9 @@ export function assertRules(path: string, { rate, dayCount, deposit }: Terms): v
 }
 
 /**
- * Throws `terms_differ` unless new `terms` are compatible with `others`. A product stays one for
- * loans or for deposits, a deposit product keeps its account codes and posting rules, and a code
- * has only one role.
+ * Throws `terms_differ` unless a product's new `terms` are compatible with all `others`. A product
+ * can't switch between loans and deposits, a deposit product keeps its account codes and posting
+ * rules, and an account code has only one role.
  */
 export function assertFits(path: string, terms: Terms, others: readonly Terms[]): void {
   const { product, deposit } = terms;
@@ -98,7 +98,8 @@ export function assertFits(path: string, terms: Terms, others: readonly Terms[])
 }
 
 /**
- * Whether a deposit product has terms both with and without an account code for withholding tax.
+ * Whether any deposit product got its account code for withholding tax later than its first terms.
+ * Release 0.4.0 could miss such a code, and must then be locked out.
  */
 export function gainsTaxCode(all: readonly Terms[]): boolean {
   const taxed = new Set(all.filter(({ deposit }) => deposit?.codes.tax).map((one) => one.product));

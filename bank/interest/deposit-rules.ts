@@ -1,13 +1,14 @@
 import { pack, unpack } from '../basics/bits.ts';
 
 /**
- * How often a deposit's interest can be posted. Control records store the index here and in
- * `COMPOUNDINGS`, so never reorder them.
+ * How often a deposit's interest can be credited. The index is stored, as is that of
+ * `COMPOUNDINGS`, so never reorder either list.
  */
 export const POSTINGS = ['monthly', 'quarterly', 'yearly', 'maturity'] as const;
 export const COMPOUNDINGS = ['posted', 'daily', 'monthly'] as const;
 /**
- * The day counts allowed for deposits: those in which a day's length does not depend on its period.
+ * The day counts allowed for deposits: those in which a day's year fraction does not depend on the
+ * interest period.
  */
 export const DEPOSIT_DAY_COUNTS = [
   'ACT/360',
@@ -72,8 +73,9 @@ export interface DepositRules {
 }
 
 /**
- * User data of one of the control records that store a deposit product's rules. `userData32` is its
- * kind, and `userData128` has the packed values.
+ * User data of one of the transfers of 0 that store a deposit product's rules. `userData32` says
+ * what it holds (general rules, a rate tier, a surcharge or the penalty), and `userData128` has the
+ * packed values.
  */
 interface RuleRecord {
   readonly userData32: number;
@@ -94,8 +96,8 @@ const FIELDS = {
 } as const;
 const RATE_BITS = 24n;
 /**
- * Layout of the low bits of a stored penalty rule. Its fee is in the bits above, from `FEE_SHIFT`
- * on.
+ * Bit layout of a term deposit's stored penalty for early closure. Its fixed fee is in the bits
+ * above, from `FEE_SHIFT` on.
  */
 const PENALTY_FIELDS = { days: 14, ofAmount: 20, ofInterest: 20, sparesPrincipal: 1 } as const;
 const FEE_SHIFT = 55n;

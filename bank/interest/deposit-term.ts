@@ -1,6 +1,6 @@
-// A deposit's renewal needs no booking of its own. Each term's days follow from the first term, and
-// its rate from the product's terms. So the daily totals and all processes agree, however late
-// end-of-day processing runs.
+// A term deposit's renewal needs no booking of its own. Each term's days follow from the first
+// term, and its rate from the product's terms. So the daily interest accrual and all readers agree,
+// however late end-of-day processing runs.
 import { type Day, partsOf } from '../basics/dates.ts';
 import { dueDay, indexOn, type Timing } from './periods.ts';
 
@@ -61,8 +61,8 @@ export function termOn(contract: DepositContract, day: Day): DepositTerm {
 }
 
 /**
- * Returns the maturities of a renewing deposit. A term of whole months renews for as many months,
- * and any other for as many days.
+ * Returns the series of maturity days of a renewing deposit, given its first term. A term of whole
+ * months renews for as many months, and any other for as many days.
  */
 function renewalsOf(start: Day, maturity: Day): Timing {
   const [from, to] = [partsOf(start), partsOf(maturity)];

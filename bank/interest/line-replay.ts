@@ -3,8 +3,8 @@ import { costOfDays, dueDatesOn, type Pricing, rounded } from './accrual.ts';
 import { allocate, DEBTS, type Debt, roundingOn, type Terms, termsOn } from './terms.ts';
 
 /**
- * An event in a credit line's history, on its value date. A negative amount, as of a waiver, lowers
- * only the debt of that kind.
+ * An event in a credit line's history, on its value date. A draw, fee or interest event raises the
+ * matching debt, or lowers it if the amount is negative, as for a waiver.
  */
 export interface LineEvent {
   readonly day: Day;
@@ -26,8 +26,9 @@ export interface LineReplay {
 }
 
 /**
- * Replays a credit line from day `first` to `last` as if each event had been booked on its value
- * date. Corrections book the difference between two such replays.
+ * Recomputes a credit line from day `first` to `last` as if each event had been booked on its value
+ * date. A backdated booking or a reversal posts the difference between the replays with and without
+ * it.
  */
 export function replayLine(
   terms: readonly Terms[],
@@ -42,8 +43,8 @@ export function replayLine(
   let uncharged = 0n;
   const principals = daysFrom(first, last).map((day) => {
     const today = byDay.get(day) ?? [];
-    // A correction itself charges interest on the last day, so both replays pay out negative
-    // interest then.
+    // Treat the last day as a due day, because booking a correction charges interest then too. So
+    // both compared replays pay out negative interest.
     const isDue = day === last || dueDatesOn(day).includes(pricing.dueDate);
     if (isDue || today.some(({ kind }) => kind === 'repayment' || kind === 'interest')) {
       const charge = rounded(uncharged, roundingOn(terms, pricing.product, day - 1));
@@ -57,7 +58,8 @@ export function replayLine(
         owed[debt] += amount;
         // What was waived, or paid by another program, may exceed what this replay owes.
         if (owed[debt] >= 0n) continue;
-        // A waiver stays with its fee, so no repayment counts as having paid that fee.
+        // The waived fee was already paid in this replay. Take that payment back, so that no
+        // repayment counts as having paid a waived fee.
         if (debt === 'fees') paid.fees += owed.fees;
         owed[debt] = 0n;
         continue;

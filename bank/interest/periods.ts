@@ -20,8 +20,8 @@ export interface Timing {
    */
   readonly firstDue?: Day;
   /**
-   * Day of the month on which instalments are due, for when the month of `firstDue` is too short
-   * for it.
+   * Day of the month on which instalments are due, if the month of `firstDue` is too short for it:
+   * 31 for a loan that is first due on 30 April and then at each month's end.
    */
   readonly dayOfMonth?: number;
 }

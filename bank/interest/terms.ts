@@ -5,8 +5,8 @@ import type { DepositRules } from './deposit-rules.ts';
 
 /**
  * The rounding modes for interest. `carry` rounds down and adds the remainder to the next charge,
- * `nearest` rounds half up, and `even` half to even. Control records store the indexes of this
- * list, `DEBTS` and `EARLY`, so never reorder them.
+ * `nearest` rounds half up, and `even` half to even. The indexes of this list, `DEBTS` and `EARLY`
+ * are stored, so never reorder them.
  */
 export const ROUNDINGS = ['carry', 'nearest', 'even'] as const;
 export const DEBTS = ['fees', 'interest', 'principal'] as const;
@@ -33,16 +33,16 @@ export interface Terms {
    * Order of payment allocation. A credit line pays its three debts in exactly this order. An
    * instalment loan pays its due instalments oldest first, and uses the order only for interest and
    * principal within each. It pays ordinary fees before the due instalments if `fees` is first, and
-   * otherwise after them. Under loan rules version 3, late charges follow both. Instalments that
-   * are not yet due come last.
+   * otherwise after them. Late charges follow both (since version 3 of the loan rules). Instalments
+   * that are not yet due come last.
    */
   readonly repayment: readonly Debt[];
   /** Whether a prepayment pays the next instalments or the last ones. @default 'next' */
   readonly early?: (typeof EARLY)[number];
   /**
    * For loans: a borrower who is more days past due than this, on any loan, can't draw on a loan of
-   * this product. The default is 0, except that the borrower's credit line 0 may then always be
-   * drawn.
+   * this product. If undefined it is 0, except that the borrower's default credit line (loan number
+   * 0) may then always be drawn.
    * For deposits: the days after a renewal in which closing costs no penalty. The default is 7.
    */
   readonly graceDays?: number;

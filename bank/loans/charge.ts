@@ -14,8 +14,8 @@ import type { Loan, LoanBalances } from './loan.ts';
 import type { Uncharged } from './uncharged.ts';
 
 /**
- * An interest charge of `amount` minor units, which may be negative, for the days from `first` to
- * `next.through`.
+ * An interest charge on a credit line: `amount` minor units, which may be negative, for the days
+ * from `first` to `next.through`. `next` is the state from which the following charge continues.
  */
 export interface InterestCharge {
   readonly first: Day;
@@ -68,8 +68,8 @@ export function isRefusal(error: unknown): error is BankError {
 }
 
 /**
- * Returns the transfers of an interest charge, with a refund if it is negative. The first has the
- * charge's first derived id.
+ * Returns the transfers that book an interest charge, with a refund if it is negative. The first
+ * transfer's id derives from the charge's first day, so it can be booked only once.
  */
 export function transfersOfCharge(
   loan: Loan,
@@ -100,8 +100,8 @@ async function bookCharge(
 }
 
 /**
- * Returns what the id of the charge from day `first` derives from. Stored ids depend on the name,
- * so never change it.
+ * Returns the idempotency key of a loan's interest charge that starts on day `first`. Stored ids
+ * derive from it, so never change the name.
  */
 function onceOf(loan: Loan, first: Day): OnceKey {
   const name = `the charge of account ${loan.account('principal')}`;
@@ -121,8 +121,8 @@ export function chargesDue(
 }
 
 /**
- * Returns the balances after the interest `charges`. Negative interest beyond what is due goes to
- * the current account.
+ * Returns a credit line's balances after the interest `charges`. Negative interest first cancels
+ * the interest that is due, and the rest is credited to the current account.
  */
 export function afterCharges(
   balances: LoanBalances,

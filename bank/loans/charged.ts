@@ -5,14 +5,17 @@ import { isDerivedFrom } from '../basics/derived-id.ts';
 import { hiddenCode } from '../basics/error.ts';
 import type { Institution } from '../institution/institution.ts';
 
-/** What a loan and a deposit have in common for reading their interest. */
+/**
+ * A loan or a deposit, reduced to what is needed to read its principal and its past interest
+ * charges.
+ */
 export interface InterestBearer {
   readonly institution: Institution;
   readonly unit: number;
   readonly contract: { readonly firstDay: Day };
   /**
-   * The side of its account for due interest on which charges are booked: debits for a loan,
-   * credits for a deposit.
+   * The side of the interest account on which interest is booked: debits for a loan, credits for a
+   * deposit.
    */
   readonly chargedSide: 'debits' | 'credits';
   account(name: 'principal' | 'interestDue'): bigint;
@@ -24,18 +27,23 @@ export interface InterestBearer {
  */
 export interface ChargeState {
   readonly through: Day;
-  /** Remainder that goes into the next charge, in fractions of a minor unit. */
+  /**
+   * Rounding remainder that is added to the next interest charge, in fixed-point fractions of a
+   * minor unit.
+   */
   readonly carried: bigint;
   /**
-   * Sum of the rounding differences of all charges that carried nothing, in fractions of a minor
-   * unit. May be negative.
+   * Interest that was accrued but neither charged nor carried to the next charge, such as rounding
+   * differences, summed over all charges. In fixed-point fractions of a minor unit, and may be
+   * negative. Used to reconcile the accrual account.
    */
   readonly dropped: bigint;
 }
 
 /**
- * Returns an interest charge's user data: its last day, the carried remainder, and `dropped << 32 |
- * first day`.
+ * Packs the state after an interest charge into its transfer's user data, from which the next
+ * charge continues. `first` and `through` are the days that it covers, and `carried` and `dropped`
+ * the rounding remainders.
  */
 export function userDataOf(first: Day, { through, carried, dropped }: ChargeState) {
   return {
@@ -54,8 +62,8 @@ function chargedOf({ userData32, userData64, userData128 }: Transfer): ChargeSta
 }
 
 /**
- * Whether a transfer is one of the bank's interest charges. Another program may use the same code,
- * but not the derived ids.
+ * Whether a transfer is one of the bank's interest charges. Another program may use the same
+ * transfer code, so the id must also begin with the charge's first day, as the bank's ids do.
  */
 export function isCharge({ id, code, userData128 }: Transfer): boolean {
   const first = Number(BigInt.asUintN(32, userData128));
@@ -63,8 +71,8 @@ export function isCharge({ id, code, userData128 }: Transfer): boolean {
 }
 
 /**
- * Reads how far each loan's interest was charged at the timestamp `to`, or now if that is 0. Also
- * returns its account for due interest.
+ * Reads up to which day each loan's interest had been charged at the timestamp `to`, or now if that
+ * is 0. Also returns its account for due interest.
  */
 export async function chargedSoFar(
   loans: readonly InterestBearer[],
@@ -92,8 +100,8 @@ export async function chargedSoFar(
 }
 
 /**
- * Returns how far interest is charged, from a newest-first page of the account for due interest.
- * Null if the next page must be read.
+ * Returns up to which day a loan's interest is charged, from a newest-first statement page of its
+ * account for due interest. Null if the page has no charge, and the next page must be read.
  */
 export function chargedIn(loan: InterestBearer, page: AccountTransfers): ChargeState | null {
   const last = page.transfers.find(

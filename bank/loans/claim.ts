@@ -117,21 +117,22 @@ export function transfersOfBounce(loan: Loan, id: bigint, recovered: bigint): Ne
 }
 
 /**
- * Returns how much the repayment booked at `timestamp` recovered of written-off debt, or null if
- * the loan was not written off then.
+ * Returns how much written-off debt the repayment booked at `timestamp` recovered, or null if the
+ * loan was not written off then.
  */
 export async function recoveredAt(loan: Loan, timestamp: bigint): Promise<bigint | null> {
   const rows = await changesOfClaim(loan, 2n ** 64n);
   if (!rows.some((row) => row.timestamp < timestamp)) return null;
-  // The claim's next change is this repayment's, unless the claim was 0, in which case it can only
-  // rise.
+  // The next change of the written-off debt is this repayment's, unless that debt was 0, in which
+  // case it can only rise.
   const next = rows.find((row) => row.timestamp > timestamp);
   return next?.creditAccountId === loan.account('writtenOff') ? next.amount : 0n;
 }
 
 /**
- * Returns the amount of the write-off in force at the timestamp `at`, by default now. Reversed
- * recoveries raise the claim too, but have user data and are not counted.
+ * Returns the amount that was written off of a loan, before recoveries, as of the write-off in
+ * force at the timestamp `at` (by default now). Reversed recoveries also debit the memo account,
+ * but have user data, by which they are left out.
  */
 export async function amountWrittenOff(loan: Loan, at = 2n ** 64n): Promise<bigint> {
   const claim = loan.account('writtenOff');
@@ -141,8 +142,9 @@ export async function amountWrittenOff(loan: Loan, at = 2n ** 64n): Promise<bigi
 }
 
 /**
- * Returns the transfers that changed the written-off debt between the last undoing of a write-off
- * before `at` and the next undoing.
+ * Returns the transfers that changed the loan's written-off debt (claim) for the write-off in force
+ * at the timestamp `at`. Write-offs can be undone, so these are the transfers between the undoing
+ * before `at` and the next one.
  */
 async function changesOfClaim(loan: Loan, at: bigint): Promise<AccountTransfer[]> {
   const rows = await rowsOfClaim(loan);

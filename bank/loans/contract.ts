@@ -12,23 +12,23 @@ import { LAST_DAY } from '../schedule/agreement.ts';
 
 /**
  * The terms with which a loan was opened. They are stored in the user data of its principal
- * account: the product in `userData32`, the margin in `userData64`, and the rest in `userData128`.
- *
+ * account: the product in `userData32`, the margin in `userData64` (32 bits of two's complement),
+ * and the rest in `userData128`.
  * Release 0.2.0 would misread a loan with a number, a negative margin or a due day above 28. Such a
- * loan stores `GUARD_PRODUCT`, on whose terms that release fails, and has `product << 32 | margin`
- * in `userData64`. The margin is in 32 bits of two's complement.
+ * loan stores an invalid product (`GUARD_PRODUCT`), which makes that release fail, and has `product
+ * << 32 | margin` in `userData64`.
  */
 export interface LoanContract extends Pricing {
   /** The business day on which the loan was opened. */
   readonly firstDay: Day;
   /**
-   * The loan's number among its borrower's loans, from 1 on. Undefined for the borrower's credit
-   * line 0.
+   * The loan's number among its borrower's loans, from 1 on. Undefined for the borrower's default
+   * credit line, which counts as number 0.
    */
   readonly number?: number;
   /**
-   * For a numbered loan: true if the borrower's current account has its fallback id, because the
-   * usual id was taken.
+   * True if the borrower's current account has its fallback id, because the usual id was taken. Set
+   * only for loans with a number from 1 on.
    */
   readonly hasSpareCurrent?: boolean;
   /** True if another system paid the loan out, and it was imported. */
@@ -38,16 +38,17 @@ export interface LoanContract extends Pricing {
 export type UserData = Pick<Account, 'userData32' | 'userData64' | 'userData128'>;
 
 /**
- * Bit layout of a contract in `userData128`, from the lowest bit on. It uses 127 of the 128 bits.
- * It is a stored format: never move or resize a field. The fields from `count` to `lateDates` are 0
- * for a credit line.
+ * Bit layout in which a loan's contract is packed into `userData128` of its principal account, from
+ * the lowest bit on. It uses 127 of the 128 bits. It is a stored format: never move or resize a
+ * field. The fields from `count` to `lateDates` are 0 for a credit line.
  */
 export const CONTRACT_LAYOUT = checkedLayout(128, {
   firstDay: 32,
   dueDate: 8,
   /**
-   * 1 if `firstDay` equals a first day of the institution that was replaced before the loan was
-   * opened. The loan then keeps its day.
+   * When the bank's first business day is corrected, loans opened on the old one move to the new
+   * one. 1 exempts this loan: it was opened after the correction, on a day that happens to equal
+   * the old first day.
    */
   isOnFormerFirstDay: 1,
   number: 10,
@@ -59,15 +60,18 @@ export const CONTRACT_LAYOUT = checkedLayout(128, {
   dayCount: 4,
   isFixed: 1,
   firstDue: 22,
-  /** Days by which `dayOfMonth` exceeds the date of `firstDue`, whose month is too short for it. */
+  /**
+   * Days by which the monthly due date exceeds the date of the first due day, whose month is too
+   * short: 3 for a loan that is due on the 31st, and first on 28 February.
+   */
   lateDates: 2,
   isImported: 1,
 });
 const ALL_ZERO = unpack(CONTRACT_LAYOUT, 0n);
 
 /**
- * Returns `layout`, or throws if its fields need more than `bits` together, or one is too wide for
- * a number.
+ * Validates a layout of bit fields and returns it. Throws if the fields need more than `bits`
+ * together, or one is too wide for a JavaScript number.
  */
 export function checkedLayout<Field extends string>(bits: number, layout: BitLayout<Field>) {
   const widths = Object.values<number>(layout);
@@ -77,8 +81,8 @@ export function checkedLayout<Field extends string>(bits: number, layout: BitLay
 }
 
 /**
- * Whether release 0.2.0 would misread this contract, so that it must be stored under
- * `GUARD_PRODUCT`.
+ * Whether release 0.2.0 would misread this loan contract. If so, it is stored under an invalid
+ * product number (the guard), so that that release fails instead.
  */
 export function needsGuard({
   margin,

@@ -10,7 +10,7 @@ import type { Loan } from './loan.ts';
 import type { Receipt } from './order.ts';
 import { repriceLine } from './reprice.ts';
 
-/** A loan order for a backdated draw or repayment. */
+/** A command that books a draw or repayment on a loan with a past value date. */
 export interface Correction extends Repayment {
   readonly kind: 'draw' | 'repayment';
   /** Value date: the day on which the draw or repayment should have been booked. */
@@ -20,9 +20,9 @@ export interface Correction extends Repayment {
 /**
  * Books a backdated draw or repayment on a credit line. It replays the line with and without it,
  * and books the difference today: an earlier repayment leaves less interest for each later one,
- * which then pays more principal. Today's interest total corrects the accrual, and today's charge
- * refunds overcharged interest. Undercharged interest is charged at once, because the later
- * repayments would have paid it.
+ * which then pays more principal. Today's interest accrual corrects that of the earlier days, and
+ * today's interest charge refunds what was overcharged. Undercharged interest is charged at once,
+ * because the later repayments would have paid it.
  */
 export async function correctLine(loan: Loan, correction: Correction): Promise<Receipt> {
   const { kind, day, amount, note } = correction;
@@ -37,7 +37,7 @@ export async function correctLine(loan: Loan, correction: Correction): Promise<R
   }
   const code = kind === 'draw' ? TransferCode.backdatedDraw : TransferCode.backdatedRepayment;
   const head = { ...headOf(loan, code, correction), userData32: day };
-  // Apply backdated rates first. Applied afterwards, they would count this order a second time.
+  // Apply retroactive rates first. Applied afterwards, they would count this command a second time.
   await repriceLine(loan, await loan.institution.present());
   const sequel = async (basis: LineState) => {
     const events = await creditLineEventsOf(loan, basis.today);
@@ -63,7 +63,7 @@ async function overLimitBefore(
   is: LineReplay,
 ): Promise<BankError | null> {
   const { institution, contract, unit } = loan;
-  // A draw claims no version, so its two accounts must be read at one moment.
+  // Draws take no optimistic lock, so read the principal and the undrawn credit in one request.
   const [now, limits] = await Promise.all([loan.unreserved(), limitsOf(loan, credit)]);
   const changes = await Promise.all(
     limits.slice(1).map(async ({ limit, timestamp }, i) => ({

@@ -11,7 +11,7 @@ import { ACCOUNT_OF_DEBT, isCorrection, type Loan } from './loan.ts';
 export interface CreditLineEvent extends LineEvent {
   /** True if another program changed the principal, without changing the available credit. */
   readonly isForeign?: boolean;
-  /** Id of the loan order, for repayments and backdated orders only. */
+  /** Id that the caller gave the command. Set only for repayments and backdated draws. */
   readonly orderId?: bigint;
 }
 
@@ -23,7 +23,7 @@ const ORDER_CODES: readonly number[] = [
 
 /**
  * Reads a credit line's history from its accounts, in the order of booking and without reversed
- * repayments. A backdated order counts at the end of its value date.
+ * repayments. A backdated draw or repayment counts at the end of its value date.
  */
 export async function creditLineEventsOf(loan: Loan, today: Day): Promise<CreditLineEvent[]> {
   const { client, controlRecords } = loan.institution;
@@ -35,7 +35,8 @@ export async function creditLineEventsOf(loan: Loan, today: Day): Promise<Credit
     ),
     Promise.all(DEBTS.map((debt) => read(ACCOUNT_OF_DEBT[debt]))),
   ]);
-  // Read the version records last, so that each order found above has its record.
+  // Each of the bank's commands is followed by a transfer that takes the loan's next version. Read
+  // those last, so that each command found above has its own.
   const records = await read('undrawn', TransferCode.turn);
   const starts = new Set(
     records.filter((row) => isVersionRecord(loan, row)).map((row) => row.timestamp - 1n),
@@ -65,9 +66,9 @@ export async function creditLineEventsOf(loan: Loan, today: Day): Promise<Credit
 }
 
 /**
- * Whether a transfer from cash to the current account is the first of one of the bank's loan
- * orders. Any program may book such a transfer, but only the bank's is directly followed by the
- * loan's version record.
+ * Whether a transfer from cash to the current account begins one of the bank's commands on this
+ * loan, such as a repayment. Any program may book such a transfer, but only the bank's is directly
+ * followed by the transfer of 0 that takes the loan's next version number.
  */
 export async function isHead(loan: Loan, { timestamp }: AccountTransfer): Promise<boolean> {
   const query = { code: TransferCode.turn, from: timestamp + 1n, to: timestamp + 1n };
@@ -81,8 +82,9 @@ function isVersionRecord(loan: Loan, { id }: AccountTransfer): boolean {
 }
 
 /**
- * Whether a transfer on a debt account is one that a replay computes itself, such as a charge or a
- * payment of one of `orders`, and so is no input event.
+ * Whether a transfer on one of a credit line's debt accounts is a result that replaying its history
+ * computes again, and so must not be an input of the replay. Examples are interest charges, and the
+ * payments made by the repayments whose ids are in `orders`.
  */
 function isComputed(loan: Loan, row: AccountTransfer, orders: ReadonlySet<bigint>): boolean {
   const { code, debitAccountId, creditAccountId, flags, userData128 } = row;
@@ -102,8 +104,8 @@ function isComputed(loan: Loan, row: AccountTransfer, orders: ReadonlySet<bigint
 }
 
 /**
- * Returns the event for a draw, fee, waiver or foreign transfer, each of which changes one debt by
- * its amount. Null for a pending or voiding transfer.
+ * Converts a transfer on one of a credit line's debt accounts into an event for replay: a draw,
+ * fee, waiver or another program's transfer. Null for a pending or voiding transfer.
  */
 function changeIn(loan: Loan, debt: Debt, row: AccountTransfer, day: Day): CreditLineEvent | null {
   const { code, debitAccountId, creditAccountId, flags, userData128 } = row;
@@ -120,8 +122,8 @@ function changeIn(loan: Loan, debt: Debt, row: AccountTransfer, day: Day): Credi
 }
 
 /**
- * Decodes a repayment or backdated order of a credit line from its first transfer, booked on `day`.
- * Null for a reversal.
+ * Decodes a credit line's repayment or backdated draw from the first transfer of its command,
+ * booked on `day`. Null if the command is a reversal.
  */
 export function orderEventIn(loan: Loan, row: AccountTransfer, day: Day): CreditLineEvent | null {
   const kind = row.code - offsetOf(loan);
@@ -130,7 +132,8 @@ export function orderEventIn(loan: Loan, row: AccountTransfer, day: Day): Credit
     row.amount === 0n || row.amount === row.userData128,
     'all of an offer is paid in, or none',
   );
-  // A correction's value date may be a first day that has since been corrected.
+  // Clamp the value date, because it may be the bank's first business day, which has since been
+  // corrected.
   const named = Math.min(Math.max(row.userData32, loan.contract.firstDay), day);
   return {
     day: kind === TransferCode.repayment ? day : named,
@@ -141,8 +144,9 @@ export function orderEventIn(loan: Loan, row: AccountTransfer, day: Day): Credit
 }
 
 /**
- * Returns what is added to the transfer codes of a credit line's orders: 0 for line 0, an offset
- * for numbered lines.
+ * Returns the offset that is added to the transfer codes of a credit line's repayments, corrections
+ * and reversals. It is 0 for the borrower's default line (number 0), which sets its transfers apart
+ * from those of further lines on the shared current account.
  */
 export function offsetOf({ number }: Loan): number {
   return number === 0 ? 0 : NUMBERED_CODES;

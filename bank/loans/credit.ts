@@ -4,9 +4,9 @@ import { claimIn } from './claim.ts';
 import { type Loan, unreservedOf } from './loan.ts';
 
 /**
- * A credit line's available credit, which is `undrawn - overLimit`. The ledger keeps `undrawn` from
- * going negative, so a second account has what is drawn beyond the limit. Both are positive only
- * after a repayment by a release that does not know that account.
+ * A credit line's available credit, which is `undrawn - overLimit`. These are the balances of two
+ * accounts, because the ledger keeps `undrawn` from going negative. Both are positive only after a
+ * repayment booked by an earlier release, which does not know the `overLimit` account.
  */
 export interface LineCredit {
   readonly undrawn: bigint;
@@ -35,8 +35,8 @@ export function creditOf(loan: Loan, accounts: readonly Account[]): LineCredit {
 }
 
 /**
- * Returns the two balances after the available credit has changed by `change`. At most one of them
- * is positive.
+ * Returns a credit line's undrawn credit and its amount over the limit, after the available credit
+ * has changed by `change`. At most one of them is positive.
  */
 export function creditAfter(
   credit: LineCredit,

@@ -11,9 +11,10 @@ import type { Loan } from './loan.ts';
 import { transfersOfRepricing } from './reprice.ts';
 
 /**
- * Returns the transfers that correct a credit line from the replay `was` to the replay `is`, which
- * differ from `day` on. The current account takes the net amount, so nothing stays on the transit
- * account for corrections.
+ * Returns the transfers that correct a credit line for a backdated booking or a reversal with the
+ * value date `day`. `was` and `is` are the line's history recomputed without and with that change.
+ * All transfers pass through a transit account, and the borrower's current account takes the net
+ * amount.
  */
 export function differenceOf(
   loan: Loan,
@@ -27,7 +28,7 @@ export function differenceOf(
     ...loan.transfer(TransferCode.correction, accountId, institution.own('corrections'), amount),
     userData32: day,
   });
-  // Foreign transfers may have left less debt than the two replays assume.
+  // Another program's transfers may have left less debt than the two replays assume.
   const gaps = is.principals.map((principal, i) => principal - was.principals[i]!);
   const principal = max(gaps.at(-1)!, -owed.principal);
   const deltas = gaps
@@ -53,8 +54,8 @@ export function differenceOf(
   ]
     .filter(({ amount }) => amount > 0n)
     .map((one) => ({ ...one, userData128: id }));
-  // The daily totals price earlier days at the rates in force then, so backdated rates need their
-  // own correction.
+  // The daily accrual prices earlier days at the rates in force then, so retroactive rates need
+  // their own correction.
   const movements = deltas.map(({ amount, day }) => ({ day: today, countsFrom: day, amount }));
   const rates = withBackdated(terms, backdated, contract.product);
   const repricing = transfersOfRepricing(loan, terms, rates, { opening: 0n, movements }, { today });
@@ -63,9 +64,9 @@ export function differenceOf(
 }
 
 /**
- * Returns the transfers that charge `amount` of backdated interest immediately, for the order `id`.
- * The second records it on the principal account, because the next regular charge reads only that
- * account.
+ * Returns the transfers that charge `amount` of interest for past days immediately, as part of the
+ * command `id`. The second, of 0, notes the amount on the principal account, where the next regular
+ * interest charge finds and deducts it.
  */
 export function chargeAtOnce(loan: Loan, id: bigint, amount: bigint): NewTransfer[] {
   if (amount === 0n) return [];

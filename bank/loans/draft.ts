@@ -46,40 +46,51 @@ export interface Repayment extends Order {
 }
 
 /**
- * A credit line's state once the interest of all closed days is charged. An order computes its
- * transfers from it.
+ * A credit line's balances as they will be once the interest of all closed days is charged. A
+ * command such as a repayment computes its transfers from them.
  */
 export interface LineState extends BankState {
   readonly owed: LoanBalances;
   readonly credit: LineCredit;
   /**
-   * Interest of closed days that is left to the next charge, in fractions of a minor unit: the
-   * rounding remainder, and the effect of today's corrections.
+   * Interest of closed days that is left to the next charge, in fixed-point fractions of a minor
+   * unit: the rounding remainder, and the effect of backdated bookings made today.
    */
   readonly exactUncharged: bigint;
 }
 
 /**
- * A credit line's order whose transfers depend on what the borrower owes, such as a repayment,
- * described for `bookDraft`.
+ * A command on a credit line whose transfers depend on what the borrower owes, such as a repayment.
+ * It has a callback that computes them, so that they can be computed again after a conflict.
  */
 export interface BookingDraft {
-  /** The order's name in error messages, such as "the repayment". */
+  /** The command's name in error messages, such as "the repayment". */
   readonly what: string;
-  /** The idempotency record: the chain's first transfer, which has the caller's id. */
+  /**
+   * The first of the command's linked transfers. It has the caller's id, which makes the command
+   * idempotent.
+   */
   readonly head: NewTransfer;
   readonly note: OrderNote | undefined;
-  /** Value date for the order's transfer note. Defaults to the business day of the booking. */
+  /**
+   * Value date to show in the command's remittance information. Defaults to the business day of the
+   * booking.
+   */
   readonly day?: Day;
-  /** True if the order is also accepted on a loan that is written off. */
+  /** True if the command is also accepted on a loan that is written off. */
   readonly mayFollowWriteOff?: boolean;
-  /** Returns the transfers that follow the order's first transfer (`head`), or a refusal. */
+  /**
+   * Computes the command's transfers after the first (`head`) from the credit line's current state,
+   * or returns a refusal.
+   */
   readonly sequel: (
     state: LineState,
   ) => Promise<NewTransfer[] | BankError> | NewTransfer[] | BankError;
 }
 
-/** The read set of one attempt to book an order on a credit line. */
+/**
+ * Everything that one attempt to book a command on a credit line has read (optimistic concurrency).
+ */
 interface ReadSet {
   readonly version: LoanVersion;
   readonly present: BankState;
@@ -87,14 +98,15 @@ interface ReadSet {
 }
 
 /**
- * Maximum number of interest charges in an order's own chain. If more are outstanding, they are
- * booked first, one by one.
+ * Maximum number of outstanding interest charges that are booked atomically with a command such as
+ * a repayment. If there are more, they are booked first, one by one.
  */
 const CHAINED_CHARGES_MAX = 12;
 
 /**
- * Returns the idempotency record of a credit line's repayment or correction. It has the caller's
- * id, stores the amount in `userData128`, and moves it from cash if `paysIn`.
+ * Returns the first transfer (head) of a credit line's repayment or backdated draw. It has the
+ * caller's id, for idempotency, and stores the amount in `userData128`. It moves that amount from
+ * cash to the current account if `paysIn`, and otherwise 0.
  */
 export function headOf(loan: Loan, code: number, repayment: Repayment): NewTransfer {
   assertOrder(repayment);
@@ -105,8 +117,8 @@ export function headOf(loan: Loan, code: number, repayment: Repayment): NewTrans
 }
 
 /**
- * Returns an order's first transfer with the code for a numbered credit line, or unchanged for line
- * 0.
+ * Returns a command's first transfer (`head`) with the separate transfer code for a borrower's
+ * further credit lines (number 1 and up). Unchanged for the default line, number 0.
  */
 export function numbered({ number }: Loan, head: NewTransfer): NewTransfer {
   if (number === 0) return head;
@@ -114,9 +126,10 @@ export function numbered({ number }: Loan, head: NewTransfer): NewTransfer {
 }
 
 /**
- * Books an order on a credit line as one atomic chain, after charging the interest of all closed
- * days. It retries on a conflict, and usually takes 4 requests: for the version, the control
- * records, the loan's newest transfers and the chain. Also returns the open business day.
+ * Books a command (draft) on a credit line as one atomic chain of transfers, after charging the
+ * interest of all closed days. It retries on a conflict, and usually takes 4 requests: for the
+ * loan's version, the business date, the newest transfers and the booking. Also returns the open
+ * business day.
  */
 export function bookDraft(loan: Loan, draft: BookingDraft): Promise<BookedOrder & { today: Day }> {
   return untilBooked(draft.what, async (isFirst) => {
@@ -128,8 +141,8 @@ export function bookDraft(loan: Loan, draft: BookingDraft): Promise<BookedOrder 
 }
 
 /**
- * Makes one attempt to book an order on a credit line. Returns `READ_AGAIN` if the loan has changed
- * since it was read.
+ * Makes one attempt to book a command on a credit line. Returns `READ_AGAIN` if the loan has
+ * changed since it was read.
  */
 async function tryDraft(
   loan: Loan,
@@ -166,7 +179,7 @@ async function tryDraft(
     const block = blockOn(what, [...all, versionRecord(loan, version)], recent.accounts);
     return block ?? withinFunds(loan, owed.current, all);
   };
-  // Do a dry run first. A refused order must book no interest charge, because an extra charge can
+  // Do a dry run first. A refused command must book no interest charge, because an extra charge can
   // change the rounding.
   const trial = await chainFor(afterCharges(recent.balances, charges));
   if (trial instanceof BankError) return refuse(trial, recent.balances);
@@ -177,8 +190,8 @@ async function tryDraft(
     charges.length <= CHAINED_CHARGES_MAX &&
     blockOn(what, charging, recent.accounts) === null;
   if (isSimple || charges.length === 0) return send(loan, draft, read, trial, charging);
-  // Booked separately, a charge copes with a concurrent charge, failed or taken ids, and an
-  // overdrawn account.
+  // Book the interest charges separately. That path copes with a concurrent charge, failed or taken
+  // ids, and an overdrawn account.
   await chargeThrough(recent, today - 1, present);
   const owed = await loan.unreserved();
   const transfers = await chainFor(owed);
@@ -196,8 +209,8 @@ async function send(
   await createMemoAccounts(loan, unnoted, recent.accounts);
   const valueDay = day ?? businessDay(loan.institution, present.today);
   const transfers = withNote(loan, unnoted, note, valueDay);
-  // Charges go after the first transfer. If a charge came first and already existed, the whole
-  // chain would seem booked.
+  // Interest charges go after the first transfer. If a charge came first and already existed, the
+  // whole chain would seem booked.
   const all = transfers.toSpliced(1, 0, ...charging);
   const results = await sendAsVersion(loan, version, all);
   if (results === READ_AGAIN) return READ_AGAIN;

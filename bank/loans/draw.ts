@@ -31,8 +31,8 @@ export function transfersOfDraw(loan: Loan, { id, amount }: Order): NewTransfer[
 }
 
 /**
- * Books a draw on a credit line. The ledger enforces the limit, so it needs no version record.
- * Throws `over_limit`.
+ * Books a draw on a credit line. It needs no optimistic lock, because the ledger itself enforces
+ * the limit. Throws `over_limit`.
  */
 export async function sendDraw(loan: Loan, order: Order): Promise<BookedOrder> {
   const transfers = transfersOfDraw(loan, order);
@@ -59,8 +59,8 @@ export function feeOf(loan: Loan, { id, amount }: Order): NewTransfer {
 }
 
 /**
- * Charges a fee on a credit line. It claims the loan's next version, so that it can't race with a
- * write-off.
+ * Charges a fee on a credit line. It takes the loan's next version number (optimistic lock), so
+ * that it can't race with a write-off.
  */
 export function sendFee(loan: Loan, order: Order): Promise<BookedOrder> {
   const fee = feeOf(loan, order);
@@ -82,8 +82,8 @@ async function assertNotWrittenOff(
 }
 
 /**
- * Sends an order's chain, with a version record if `version` is given. Returns null if it exceeded
- * a limit, or another order claimed that version first.
+ * Sends the linked transfers of a draw or fee, under the loan's optimistic lock if `version` is
+ * given. Returns null if they exceeded a limit, or another command took that version first.
  */
 async function send(
   loan: Loan,

@@ -1,15 +1,16 @@
 // The ledger checks each debit separately, and refuses all debits while an account is overdrawn, or
-// its holds and frozen amounts exceed its balance. The bank checks a loan order by its net effect
-// instead.
+// its holds and frozen amounts exceed its balance. The bank checks a command on a loan by the net
+// effect of its transfers instead.
 import { type NewTransfer, TransferFlag } from '../../client/index.ts';
 import { NUMBERED_CODES, TransferCode } from '../basics/chart.ts';
 import { BankError } from '../basics/error.ts';
 import type { Loan } from './loan.ts';
 
 /**
- * Checks a chain's net effect on the current account, which has `free` available. Returns
- * `insufficient_funds` if it takes more, or else the chain, with debits flagged to overdraw where
- * needed. A chain that does not lower the balance is never refused.
+ * Checks the net effect of linked transfers on the borrower's current account, whose available
+ * balance is `free`. Returns `insufficient_funds` if they take more. Otherwise returns the
+ * transfers, with debits flagged to overdraw where they would fail individually. Transfers that
+ * don't lower the balance overall are never refused.
  */
 export function withinFunds(
   loan: Loan,
@@ -26,7 +27,8 @@ export function withinFunds(
   }
   if (left < 0n && left < free) return shortageOf(loan, free, -left, transfers[0]!);
   if (!isShort || left < free) return [...transfers];
-  // Servers require no role for this flag if the chain's own credits cover the debits.
+  // Overdrawing normally needs a special role, but not if credits in the same chain cover the
+  // debits.
   return transfers.map((one) =>
     one.debitAccountId === current && one.amount > 0n
       ? { ...one, flags: (one.flags ?? 0) | TransferFlag.overdrawing }

@@ -21,7 +21,7 @@ import { nextVersion, READ_AGAIN, sendAsVersion, untilBooked, versionRecord } fr
 
 export interface NewLimit {
   /**
-   * The order's idempotency key. Repeating it changes nothing, even after a later change of the
+   * Idempotency key of the command. Repeating it changes nothing, even after a later change of the
    * limit.
    */
   readonly id: bigint;
@@ -95,8 +95,9 @@ export async function limitsOf(loan: Loan, { hasOverLimit }: LineCredit): Promis
 }
 
 /**
- * Finds the transfer that granted a loan's initial limit. It scans the statement, because release
- * 0.2.0 may have skipped more failed ids than `bookOnce` tries.
+ * Finds the transfer that granted a loan's initial limit, or undefined if its opening was
+ * interrupted. It scans the statement instead of looking up the expected ids, because release 0.2.0
+ * may have retried under more ids than this release tries.
  */
 export function findGrant(loan: Loan): Promise<AccountTransfer | undefined> {
   // With a filter, the server would scan the whole statement to fill the page.

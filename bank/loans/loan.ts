@@ -51,8 +51,9 @@ export const ACCOUNT_OF_DEBT = {
 const CODES = { ...BorrowerCode, ...LaterBorrowerCode };
 
 /**
- * Largest amount of an order, in minor units. All borrowers add to the institution's accounts,
- * whose totals end at 2^128, so none may fill them.
+ * Largest amount of a draw, repayment or other command, in minor units. All borrowers add to the
+ * totals of the bank's general-ledger accounts, which overflow at 2^128, so no single one may fill
+ * them.
  */
 const AMOUNT_MAX = 10n ** 30n;
 
@@ -93,14 +94,17 @@ export class Loan {
     const isPrincipal = account.ledger === ledger && account.code === BorrowerCode.principal;
     if (!isPrincipal || !hasBankId(account.id, ledger, account.code)) return null;
     const { contract, isOnFormerFirstDay } = contractIn(account);
-    // Only the dummy account that locks out release 0.2.0 decodes to this product
+    // Only the dummy loan account that locks out release 0.2.0 has this product
     // (institution/version.ts).
     if (contract.product === GUARD_PRODUCT || !isContract(contract)) return null;
     if ((account.flags & BORROWER_FLAGS.principal) === 0) return null;
     return new Loan(institution, account.id >> 64n, contract, account.id, isOnFormerFirstDay);
   }
 
-  /** Returns the instalment loan that a memo account belongs to, or null if there is none. */
+  /**
+   * Returns the instalment loan that a memo account, such as that for overdue amounts, belongs to.
+   * Null if there is none.
+   */
   static ofMemo(institution: Institution, account: Account): Loan | null {
     const code = BorrowerCode.principal;
     const loan = Loan.of(institution, { ...account, id: siblingId(account.id, code), code });
@@ -129,8 +133,8 @@ export class Loan {
   }
 
   /**
-   * The loan's contract. If the institution's first day was corrected after the loan was opened on
-   * it, `firstDay` is the corrected one.
+   * The terms with which the loan was opened. If it was opened on the bank's first business day,
+   * and that day was corrected later, `firstDay` is the corrected one.
    */
   get contract(): LoanContract {
     const { firstDay, formerFirstDays } = this.institution;
@@ -139,8 +143,8 @@ export class Loan {
   }
 
   /**
-   * The opening day as stored. The loan's ids derive from it, so a correction of the institution's
-   * first day does not change it.
+   * The business day of the loan's opening, as stored. Ids of its transfers derive from it, so it
+   * stays the same even if the bank's first business day is corrected.
    */
   get openedOn(): Day {
     return this.#stored.firstDay;
@@ -163,8 +167,8 @@ export class Loan {
       return borrowerAccountId(this.institution.ledger.number, this.party, code);
     }
     if (number > 0 || name in BorrowerCode) return siblingId(this.#principalId, code);
-    // These accounts are created later, so they always get ids that no other ledger's writer can
-    // guess.
+    // Memo accounts are created after the loan, so they always get secret ids that a writer of
+    // another ledger can't take first.
     this.#spareId ??= principalIdsOf(this.institution, this.party)[1];
     return siblingId(this.#spareId, code);
   }
@@ -193,8 +197,9 @@ export class Loan {
   }
 
   /**
-   * Books an atomic chain whose first id is the caller's. Returns true if it is booked, now or
-   * before, and false if it exceeded a limit.
+   * Books linked transfers atomically. The first must have the caller's idempotency id. Returns
+   * true if they are booked, now or before, and false if they exceeded an account's limit. `what`
+   * names them in errors.
    */
   async book(what: string, transfers: readonly NewTransfer[]): Promise<boolean> {
     const results = await this.institution.client.createTransfers(chain(transfers));
@@ -233,8 +238,8 @@ export class Loan {
 }
 
 /**
- * Returns an account's debit balance, moved towards 0 by what pending transfers have reserved on
- * its limited side.
+ * Returns an account's debit balance less what pending transfers have reserved: pending debits if
+ * the account may not go into debit, otherwise pending credits.
  */
 export function unreservedOf(account: Account): bigint {
   return (account.flags & AccountFlag.debitsMustNotExceedCredits) === 0
@@ -262,7 +267,10 @@ export function isWithinLimits(
   throw refused(what, results);
 }
 
-/** Codes of transfers between a deposit's two accounts whose `userData32` is their value date. */
+/**
+ * Codes of the transfers between a deposit's principal and interest accounts that store their value
+ * date in `userData32`.
+ */
 const DATED_CODES: readonly number[] = [
   TransferCode.interest,
   TransferCode.interestTaken,

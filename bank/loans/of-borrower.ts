@@ -5,7 +5,8 @@ import { Loan } from './loan.ts';
 
 /** Reads all loans of a borrower, ascending by number. */
 export async function loansOf(institution: Institution, party: bigint): Promise<Loan[]> {
-  // Another program may have opened the first numbered loan since the control records were read.
+  // At format version 0 a borrower has only one loan. Read again, because another program may have
+  // upgraded the bank since.
   if (institution.version === 0) await institution.present();
   const [usual, spare] = principalIdsOf(institution, party);
   const numbers = institution.version === 0 ? 0 : LOAN_NUMBER_MAX;

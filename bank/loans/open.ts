@@ -32,8 +32,8 @@ export interface NewLoan extends Omit<Pricing, 'instalments' | 'overrides'> {
 }
 
 /**
- * What opening an instalment loan needs beyond opening a credit line: its agreement, to store and
- * to compare.
+ * The extra input for opening an instalment loan, compared with a credit line: its repayment
+ * agreement in stored form, and a check that a repeated call has the same one.
  */
 export interface StoredAgreement {
   /** The packed agreement, stored as user data of the loan's account for undrawn credit. */
@@ -120,7 +120,10 @@ export async function openContract(
   return { loan, isNew: booked === 'created' };
 }
 
-/** Returns a loan's accounts, including the current account, to be created as one atomic chain. */
+/**
+ * Returns a new loan's accounts, including the borrower's current account, for creating them
+ * atomically.
+ */
 export function accountsOf(loan: Loan, agreed?: UserData): NewAccount[] {
   const { institution } = loan;
   const names = ['principal', 'current', 'interestDue', 'feesDue', 'undrawn'] as const;
@@ -135,8 +138,8 @@ export function accountsOf(loan: Loan, agreed?: UserData): NewAccount[] {
 }
 
 /**
- * Returns the transfer that grants a loan's initial limit, and what its id derives from. Stored ids
- * depend on the name, so never change it.
+ * Returns the transfer that grants a loan's initial limit, and its idempotency key (`once`). Stored
+ * ids derive from that key, so never change its name.
  */
 export function grantOf(loan: Loan, limit: bigint) {
   const granting = loan.transfer(
@@ -162,8 +165,8 @@ function assertValid({ party, limit, margin, number }: Required<NewLoan>): void 
 }
 
 /**
- * Creates the accounts of a borrower's credit line 0, under fallback ids if the usual ones are
- * taken. Returns the loan as stored, which an earlier call may have opened.
+ * Creates the accounts of a borrower's default credit line (loan number 0), under fallback ids if
+ * the usual ones are taken. Returns the loan as stored, which an earlier call may have opened.
  */
 async function createAccounts(
   institution: Institution,
@@ -203,8 +206,8 @@ async function createNumbered(
   await createUnlessTaken(institution.client, "the borrower's accounts", accounts, {
     isSpare: true,
   });
-  // Read it back: `exists` for a chain verifies only its first account, and the agreement is on
-  // another.
+  // Read the loan back. If it already existed, the ledger has compared only its first account, and
+  // the agreement is on another.
   return (await findSame(institution, party, wanted, agreed)) ?? idsTaken(party);
 }
 

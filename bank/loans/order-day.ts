@@ -5,8 +5,8 @@ import { dayOfBooking } from '../institution/calendar.ts';
 import type { Loan } from './loan.ts';
 
 /**
- * Returns the business day on which the loan's order with this id was booked. Throws `bad_input` if
- * there is none.
+ * Returns the business day on which the command (order) with this id, such as a repayment, was
+ * booked on the loan. Throws `bad_input` if there is none.
  */
 export async function dayOfOrder(loan: Loan, id: bigint): Promise<Day> {
   const first = (await findOrder(loan, id)) ?? (await searchOrder(loan, id));
@@ -21,8 +21,8 @@ export async function dayOfOpening(loan: Loan): Promise<Day> {
 }
 
 /**
- * Finds the first transfer of the loan's order by looking up its id, which is fast for a recent
- * one.
+ * Finds the first transfer of a command on the loan by looking up the command's id, which is fast
+ * for a recent one.
  */
 async function findOrder(loan: Loan, id: bigint): Promise<Transfer | undefined> {
   const [found] = await loan.institution.client.lookupTransfers([id]);
@@ -32,8 +32,8 @@ async function findOrder(loan: Loan, id: bigint): Promise<Transfer | undefined> 
 }
 
 /**
- * Scans the loan's statements for an id. Another unit may have a transfer with the same id, and a
- * lookup returns only one.
+ * Finds the transfer with this id by scanning the loan's statements. A fallback for the lookup by
+ * id, which may return another unit's transfer with the same id.
  */
 async function searchOrder(loan: Loan, id: bigint): Promise<Transfer | undefined> {
   for (const account of accountsOf(loan))
@@ -42,7 +42,10 @@ async function searchOrder(loan: Loan, id: bigint): Promise<Transfer | undefined
   return undefined;
 }
 
-/** Returns the loan's accounts on which the first transfer of an order can be booked. */
+/**
+ * Returns the loan's accounts on which the first transfer of a command, such as a draw, repayment
+ * or fee, can be booked.
+ */
 function accountsOf(loan: Loan): bigint[] {
   return [loan.account('undrawn'), loan.account('current'), loan.account('feesDue')];
 }

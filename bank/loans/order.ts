@@ -14,11 +14,15 @@ import { BankError } from '../basics/error.ts';
 import { findRow } from '../basics/find-row.ts';
 import { assertAmount, type Loan } from './loan.ts';
 
-// A loan order is one atomic chain in the loan's unit. Its first transfer (`head`) is the
-// idempotency record: it has the caller's id, and depends only on the request. So the ledger books
-// an order once, and a retry can be compared with it.
+// A command on a loan (an order), such as a repayment, is one atomic chain of transfers in the
+// loan's unit. Its first transfer (`head`) is the idempotency record: it has the caller's id, and
+// depends only on the request. So the ledger books an order once, and a retry can be compared with
+// it.
 
-/** The transfer note (remittance data) of a loan order. The bank sets its value day. */
+/**
+ * Remittance information that a caller can attach to a command on a loan, such as a repayment. The
+ * bank sets its value date.
+ */
 export type OrderNote = Omit<Note, 'valueDay' | 'erased' | 'archived'>;
 
 /**
@@ -29,16 +33,20 @@ export interface Order {
   readonly id: bigint;
   readonly amount: bigint;
   /**
-   * Transfer note for each transfer of the order that moves money on the current account, or else
-   * for its first transfer. `eraseNotes` with the order's id erases all of these notes.
+   * Remittance information, attached to each of the command's transfers that moves money on the
+   * current account, or else to its first transfer. The client's `eraseNotes` with the command's id
+   * erases all copies.
    */
   readonly note?: OrderNote | undefined;
 }
 
 export interface Receipt {
-  /** False if an earlier attempt booked the order. The other fields then describe that booking. */
+  /**
+   * False if an earlier attempt with the same id booked the command. The other fields then describe
+   * that booking.
+   */
   readonly isNew: boolean;
-  /** The business day for which the order counts. */
+  /** The business day for which the command counts: its value date. */
   readonly day: Day;
 }
 
@@ -47,19 +55,19 @@ export type AmountReceipt = Receipt & { readonly amount: bigint };
 
 export interface BookedOrder {
   readonly isNew: boolean;
-  /** Ledger timestamp of the order's first transfer. */
+  /** Ledger timestamp of the command's first transfer. */
   readonly timestamp: bigint;
   /**
-   * The order's transfers. For an order that was booked earlier, at least those on the current
-   * account.
+   * The transfers that the command booked. If an earlier attempt booked it, at least those on the
+   * current account.
    */
   readonly transfers: readonly NewTransfer[];
 }
 
 const ID_MAX = 2n ** 128n - 2n;
 /**
- * Upper bound on one order's transfers on one account, including refunds of interest charges in its
- * chain.
+ * Upper bound on the transfers that one command on a loan books on one account, including refunds
+ * of interest. A retry reads this many to find the earlier result.
  */
 const ORDER_ROWS_MAX = 32;
 const HEAD_FIELDS = [
@@ -74,7 +82,7 @@ const HEAD_FIELDS = [
 
 /**
  * Returns a transfer of 0 on the loan's account for undrawn credit that only stores data. Most
- * orders begin with one as their idempotency record.
+ * commands on a loan begin with one that has the caller's id, for idempotency.
  */
 export function recordOf(loan: Loan, code: number, id: bigint, userData128: bigint): NewTransfer {
   const granted = loan.institution.own('granted');
@@ -100,14 +108,14 @@ export function assertNote(note: Note | undefined): void {
   throw new BankError('bad_input', `note${problem.field && `.${problem.field}`}: ${problem.text}`);
 }
 
-/** Whether a transfer note has any content. An empty note counts as none. */
+/** Whether remittance information (a note) has any content. An empty note counts as none. */
 export function hasContent(note: OrderNote | undefined): note is OrderNote {
   return contentOf(note).some((part) => part !== '');
 }
 
 /**
- * Attaches an order's note to its transfers that move money on the current account, or else to the
- * first, which must have the order's id.
+ * Attaches a command's remittance information (`note`) to those of its transfers that move money on
+ * the current account, or else to the first. The first transfer must have the command's id.
  */
 export function withNote(
   loan: Loan,
@@ -129,9 +137,9 @@ export function withNote(
 }
 
 /**
- * Whether the id of an order's first transfer is already taken. It asks only the loan's unit,
- * whereas a lookup needs all units. The probe is a transfer with an invalid timeout: the ledger
- * checks the id first, then refuses it without using up the id.
+ * Whether the id of `head`, the first transfer of a command on a loan, is already taken. It probes
+ * by sending that transfer with an invalid timeout: the ledger checks the id first, then refuses it
+ * without using up the id. That needs only the loan's unit, whereas a lookup needs all units.
  */
 export async function isIdBooked(loan: Loan, head: NewTransfer): Promise<boolean> {
   return isTaken(await statusOfId(loan, head));
@@ -142,17 +150,17 @@ async function statusOfId({ institution }: Loan, head: NewTransfer): Promise<str
 }
 
 /**
- * Whether a transfer's status means that its id may be booked already. For `id_too_old`, only the
- * loan's statement can show whether it is.
+ * Whether a transfer's result status means that its id may be booked already. `id_too_old` means
+ * that the id's time is in the archived past, so only the loan's statement can show whether it is.
  */
 export function isTaken(status: string): boolean {
   return status.startsWith('exists') || status === 'id_too_old';
 }
 
 /**
- * Reads what an earlier attempt booked under the order's id. Throws `id_used` if that was another
- * order, or had another note. The notes' value days may differ, because a retry may come after
- * midnight.
+ * For a retried command on a loan, reads what the earlier attempt booked under the id of its first
+ * transfer (`head`). Throws `id_used` if that was another command, or had other remittance
+ * information (`note`). The notes' value dates may differ, because a retry may come after midnight.
  */
 export async function bookedBefore(
   loan: Loan,

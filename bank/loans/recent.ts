@@ -20,8 +20,8 @@ export interface RecentState extends Uncharged {
 }
 
 /**
- * Transfers read of each account. Enough to reach back to the last monthly charge, even with a draw
- * on every day.
+ * Number of newest transfers that are read from each of a loan's accounts. Enough to reach back to
+ * the last monthly interest charge, even with a draw on every day.
  */
 const RECENT_ROWS = 40;
 const NAMES = ['current', 'feesDue', 'interestDue', 'principal'] as const;
@@ -69,8 +69,8 @@ export async function readRecent(
 }
 
 async function chargedFrom(loan: Loan, page: AccountTransfers): Promise<ChargeState> {
-  // Ignore charges booked after the page was read, because its balance does not include them
-  // either.
+  // Ignore interest charges booked after the statement page was read, because its balance does not
+  // include them either.
   const to = page.transfers[0]?.bookedTimestamp ?? 1n;
   return chargedIn(loan, page) ?? (await chargedSoFar([loan], to))[0]!;
 }

@@ -56,8 +56,9 @@ function paymentsOf(
   const { product } = loan.contract;
   const order = termsOn(terms, product, today)?.repayment ?? DEBTS;
   const rounding = roundingOn(terms, product, today);
-  // Today's corrections may have made some charged interest undue, which only a later charge
-  // refunds. Paying it would leave that much more principal to accrue interest.
+  // Backdated bookings of today may have cancelled interest that was already charged, which only a
+  // later charge refunds. Don't pay it, because that would leave that much more principal to accrue
+  // interest.
   const undue = exactUncharged < 0n ? -rounded(exactUncharged, rounding).amount : 0n;
   const open = { ...owed, interest: max(0n, owed.interest - undue) };
   const paid = allocate(amount, open, order);

@@ -1,5 +1,5 @@
-// Applies backdated rates to a credit line, by charging or refunding the difference in interest on
-// each day's principal. The interest totals of closed days stay as they are, so the difference goes
+// Applies retroactive rates to a credit line, by charging or refunding the difference in interest
+// on each day's principal. The accruals of closed days stay as they are, so the difference goes
 // straight to income.
 import { type NewTransfer, TransferFlag } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
@@ -13,8 +13,8 @@ import type { Loan } from './loan.ts';
 import { principalsSince } from './uncharged.ts';
 
 /**
- * Applies each backdated rate of a credit line's product, exactly once. Returns whether this call
- * booked any.
+ * Books the difference in interest for each retroactively entered rate of a credit line's product,
+ * exactly once. Returns whether this call booked any.
  */
 export async function repriceLine(loan: Loan, present: BankState): Promise<boolean> {
   const { terms, backdated, today } = present;
@@ -42,9 +42,9 @@ export async function repriceLine(loan: Loan, present: BankState): Promise<boole
 }
 
 /**
- * Returns the transfers for the difference in interest between the terms `was` and `is`. The first
- * stores it in `userData128`, in two's complement. Overcharged interest is credited to the current
- * account, and pays any due interest.
+ * Returns the transfers that charge or refund a credit line's difference in interest between the
+ * old terms `was` and the new terms `is`. The first stores the signed difference in `userData128`.
+ * A refund is credited to the current account, and pays any due interest.
  */
 export function transfersOfRepricing(
   loan: Loan,

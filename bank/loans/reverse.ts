@@ -41,7 +41,7 @@ export async function reverseOnLine(
   const [cash, current] = [loan.institution.own('cash'), loan.account('current')];
   const record = loan.transfer(TransferCode.reversal, cash, current, 0n);
   const head = numbered(loan, { ...record, id, userData128: repaymentId });
-  // Apply backdated rates first. Applied afterwards, they would count this order a second time.
+  // Apply retroactive rates first. Applied afterwards, they would count this command a second time.
   await repriceLine(loan, await loan.institution.present());
   const sequel = async (state: LineState) => {
     const events = await creditLineEventsOf(loan, state.today);

@@ -19,8 +19,8 @@ export interface LineStanding extends LoanBalances {
   readonly terms: Terms | undefined;
   readonly chargedThrough: Day;
   /**
-   * Approximate interest of the closed days after `chargedThrough`, including the effect of today's
-   * corrections. Negative if the borrower is to be credited.
+   * Approximate interest of the closed days that are not charged yet, including the effect of
+   * backdated bookings made today. Negative if the borrower is to be credited.
    */
   readonly uncharged: bigint;
   /** Total debt: principal, fees and interest, including interest that is not charged yet. */
@@ -43,8 +43,8 @@ export async function payOffOfLine(loan: Loan, day: Day): Promise<bigint> {
   if (day === today) return (await standingOfLine(loan)).owed;
   const [balances, [read]] = await Promise.all([loan.balances(), unchargedOf([loan], today)]);
   const charges = chargesDue(read!, day - 1, terms);
-  // Negative interest that a due day credits beyond the due interest goes to the current account,
-  // and lowers no debt.
+  // Only charges that end before a due day are booked. If one is negative, what exceeds the due
+  // interest goes to the current account, and lowers no debt.
   const running = dueDatesOn(day).includes(loan.contract.dueDate) ? 0n : charges.pop()!.amount;
   const interest = debitBalance(read!.interestDue);
   const owed = afterCharges({ ...balances, interest }, charges);

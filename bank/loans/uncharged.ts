@@ -10,8 +10,8 @@ export interface Uncharged {
   readonly loan: Loan;
   readonly charged: ChargeState;
   /**
-   * The principal's movements since at least the start of the first uncharged day, or for an
-   * instalment loan since that day's end.
+   * The principal's movements since at least the start of the first day whose interest is not
+   * charged. For an instalment loan, since that day's end.
    */
   readonly principal: PrincipalHistory;
   readonly interestDue: Account;
@@ -36,13 +36,14 @@ export function inBatches<Item extends InterestBearer>(loans: readonly Item[]): 
 }
 
 /**
- * Reads how far each loan's interest is charged, and its principal since then. The loans must be in
- * one unit.
+ * Reads up to which day each loan's interest is charged, and its principal's movements since then.
+ * The loans must be in one unit.
  */
 export async function unchargedOf(loans: readonly Loan[], today: Day): Promise<Uncharged[]> {
   const charges = await chargedSoFar(loans);
-  // A day accrues interest on its closing principal, and only corrections need that day's
-  // movements. An instalment loan has none, so the transfer of its last collection is not read.
+  // A day accrues interest on its closing principal, so only backdated bookings need the first
+  // day's movements. An instalment loan's principal has none, so skip that day, and with it the
+  // last collection.
   const firsts = charges.map(
     ({ through }, i) => through + (loans[i]!.contract.instalments ? 2 : 1),
   );

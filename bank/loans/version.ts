@@ -4,42 +4,44 @@ import { derivedId, isDerivedFrom, type OnceKey, sendOnce } from '../basics/deri
 import { BusyError } from '../basics/error.ts';
 import type { Loan } from './loan.ts';
 
-// Optimistic concurrency for loans. Most orders compute their transfers from what they have read,
-// so a concurrent order would make them wrong. Each such chain therefore contains a version record:
-// a transfer of 0 whose id derives from the loan's next version number. Of two chains that read the
-// same state, the ledger books only the first.
+// Optimistic concurrency for loans. Most commands compute their transfers from what they have read,
+// so a concurrent command would make them wrong. Their atomic chain therefore contains a version
+// record: a transfer of 0 whose id derives from the loan's next version number. Of two chains that
+// read the same state, the ledger books only the first.
 
 /**
- * Maximum attempts to book an order while others keep changing the loan between its reads and its
- * booking.
+ * Maximum attempts to book a command on a loan while others keep changing the loan (optimistic
+ * concurrency).
  */
 const TRIES_MAX = 64;
 
 /**
- * Result of an attempt to book whose reads turned out to be out of date. `untilBooked` then makes
- * another attempt.
+ * Returned by an attempt to book on a loan whose reads turned out to be out of date. It asks the
+ * retry loop for another attempt.
  */
 export const READ_AGAIN = null;
 
-/** The version number that a loan's next order must claim, for optimistic concurrency. */
+/** The version number that the next command on a loan must take, for optimistic concurrency. */
 export interface LoanVersion {
   readonly number: number;
   /**
-   * The loan's account for undrawn credit, as it was read. The version records are booked on it.
+   * The loan's account for undrawn credit, as read with the version. Each version is taken by a
+   * transfer of 0 on this account.
    */
   readonly undrawn: Account;
 }
 
 /**
- * Reads the version number that the loan's next order must claim. Read it before all other state
- * that the order depends on.
+ * Reads the version number that the next command on the loan must take (optimistic concurrency).
+ * Read it before all other state that the command depends on.
  */
 export async function nextVersion(loan: Loan): Promise<LoanVersion> {
   const query = { code: TransferCode.turn, reversed: true, limit: 1 };
   const { client } = loan.institution;
   const account = loan.account('undrawn');
   for (let page = await client.accountTransfers(account, query); ; ) {
-    // Another program may use the same code, so check the derived id too.
+    // Another program may use the same transfer code, so also check that the id has the bank's
+    // form.
     const last = page.transfers.find(({ id }) => isDerivedFrom(id, loan.openedOn));
     if (last !== undefined || page.nextPageToken === null)
       return { number: (last?.userData32 ?? -1) + 1, undrawn: page.account };
@@ -48,7 +50,8 @@ export async function nextVersion(loan: Loan): Promise<LoanVersion> {
 }
 
 /**
- * Returns the version record: the transfer of 0 by which a chain claims the loan's next version.
+ * Returns the transfer of 0 that takes the loan's next version number. Linked with a command's
+ * transfers, it acts as an optimistic lock.
  */
 export function versionRecord(loan: Loan, { number, undrawn }: LoanVersion): NewTransfer {
   const record = loan.transfer(TransferCode.turn, loan.institution.own('granted'), undrawn.id, 0n);
@@ -56,8 +59,9 @@ export function versionRecord(loan: Loan, { number, undrawn }: LoanVersion): New
 }
 
 /**
- * Sends an order's chain with the version record as its second transfer. Returns the other
- * transfers' results, or `READ_AGAIN` if another order claimed that version first.
+ * Sends a command's linked transfers under the loan's optimistic lock, by inserting `record`, which
+ * takes the next version number, as the second one. Returns the results of `transfers`, or
+ * `READ_AGAIN` if another command took that version first.
  */
 export async function sendAsVersion(
   loan: Loan,
@@ -70,8 +74,8 @@ export async function sendAsVersion(
 }
 
 /**
- * Sends a chain whose transfer at index `at` is the loan's version record, and gives that record
- * its derived id.
+ * Sends linked transfers, and gives the one at index `at` an id derived from the loan's next
+ * version number. Only one transfer can get that id, so it acts as an optimistic lock.
  */
 export function sendRecord(
   loan: Loan,
@@ -83,8 +87,9 @@ export function sendRecord(
 }
 
 /**
- * Returns the id that the loan's version record gets, unless that id has failed before or another
- * program has taken it.
+ * Returns the id for the transfer that takes the loan's next version number (optimistic lock). It
+ * is the first of a series of candidates: later ones are used only if it has failed before, or
+ * another program has taken it.
  */
 export function firstIdOfVersion(loan: Loan, version: LoanVersion): bigint {
   const { day, name } = onceOf(loan, version);
@@ -92,8 +97,8 @@ export function firstIdOfVersion(loan: Loan, version: LoanVersion): bigint {
 }
 
 /**
- * Returns what a version record's id derives from. Stored ids depend on the name, so never change
- * it.
+ * Returns the idempotency key of the transfer that takes this version number of a loan. Stored ids
+ * derive from it, so never change the name.
  */
 function onceOf(loan: Loan, { number, undrawn: { id: account } }: LoanVersion): OnceKey {
   return { day: loan.openedOn, name: `turn ${number} of account ${account}`, account };

@@ -21,13 +21,22 @@ export interface Waiver {
    */
   readonly amount?: bigint | undefined;
   readonly all?: boolean | undefined;
-  /** Limits the order to the fee with this name, as an instalment loan's schedule lists it. */
+  /**
+   * Limits the waiver or refund to the fee with this name, as an instalment loan's schedule lists
+   * it.
+   */
   readonly fee?: string | undefined;
-  /** Transfer note whose text is the reason for the order. The text is required. */
+  /**
+   * Remittance information whose text is the lender's reason for the waiver or refund. The text is
+   * required.
+   */
   readonly note: OrderNote;
 }
 
-/** A loan order that refunds paid fees to the current account. It needs `amount` or `all`. */
+/**
+ * A command that refunds a loan's paid fees to the borrower's current account. It needs `amount` or
+ * `all`.
+ */
 export type FeeRefund = Omit<Waiver, 'debt'>;
 
 /** The income account that waiving each debt reduces. */
@@ -39,8 +48,8 @@ export function headOfWaiver(loan: Loan, { id, debt, amount = 0n, fee }: Waiver)
 }
 
 /**
- * Returns the idempotency record (first transfer) of a fee refund. It carries the note too, because
- * reasons are read from it.
+ * Returns the first transfer (head) of a fee refund, which has the caller's id for idempotency. It
+ * also carries the remittance information, because the refund's reason is read from this transfer.
  */
 export function headOfRefund(loan: Loan, refund: FeeRefund): NewTransfer {
   const head = headOfWaiver(loan, { ...refund, debt: 'fees' });
@@ -58,8 +67,8 @@ export function refundTransfers(loan: Loan, amount: bigint): NewTransfer[] {
 }
 
 /**
- * Returns the amount to refund, or `more_than_paid`. `paid` is how much of the fees is paid and not
- * yet refunded.
+ * Returns the amount of fees to refund, or the error `more_than_paid`. `paid` is how much of the
+ * fees is paid and not yet refunded.
  */
 export function amountToRefund(
   loan: Loan,
@@ -115,8 +124,8 @@ export async function waiveOnLine(loan: Loan, waiver: Waiver): Promise<AmountRec
 }
 
 /**
- * Refunds paid fees of a credit line. It has no late charges that a correction could remove, so its
- * fees are one sum without names.
+ * Refunds paid fees of a credit line. Unlike an instalment loan, a credit line tracks its fees as
+ * one sum, so no single fee can be named.
  */
 export function refundOnLine(loan: Loan, refund: FeeRefund): Promise<AmountReceipt> {
   const { institution } = loan;

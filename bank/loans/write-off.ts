@@ -28,8 +28,8 @@ export function headOfWriteOff(loan: Loan, id: bigint): NewTransfer {
 
 /**
  * Writes off a credit line: charges the interest of all closed days, moves all debts to losses, and
- * cancels the available credit. A fee booked by release 0.4.0 claims no version and can arrive
- * afterwards. A further write-off adds it to the written-off debt.
+ * cancels the available credit. Release 0.4.0 books fees without the loan's optimistic lock, so one
+ * can arrive afterwards. Calling this again adds it to the written-off debt.
  */
 export async function writeOffLine(
   loan: Loan,
@@ -101,7 +101,10 @@ export async function undoWriteOffOfLine(loan: Loan, { id, note }: WriteOff): Pr
   return { isNew, day: await dayOfBooking(institution, loan.unit, timestamp, today) };
 }
 
-/** Reads the net amount written off of one debt, and the timestamp of its last write-off. */
+/**
+ * Reads the net amount that is written off of one debt (fees, interest or principal), and the
+ * timestamp of its last write-off.
+ */
 async function lossOf(
   loan: Loan,
   debt: Debt,
