@@ -65,8 +65,8 @@ export interface NewLoanEvent {
   readonly imported?: ImportDetails;
   /**
    * A breakdown of `amount`. For a fee refund or waiver: the amount for each fee (missing in
-   * waivers booked by release 0.4.0). For a repayment: the part that had reached the current
-   * account by an earlier due day (`key`), and counts as paid then.
+   * waivers booked before version 3 of the loan rules). For a repayment: the part that had reached
+   * the current account by an earlier due day (`key`), and counts as paid then.
    */
   readonly shares?: readonly FeeShare[];
 }
