@@ -1,11 +1,11 @@
 import { accessSync, constants, existsSync, readdirSync, statfsSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import type { AuditKeys } from '../../server/audit/signing/keys.ts';
-import { LOG_FORMAT_VERSION } from '../../server/core/log/log.ts';
 import { assertRestoredBooks } from '../../server/node/process/restored-books.ts';
 import type { ServerConfig } from '../../server/system/config/config.ts';
 import {
   checkIdentity,
+  identityFor,
   isMemoryFileSystem,
   noticeIn,
 } from '../../server/system/files/data-folder.ts';
@@ -32,7 +32,6 @@ export function diskFindings(config: ServerConfig): DoctorFinding[] {
 }
 
 function folderFinding(config: ServerConfig, path: string, existing: string): DoctorFinding {
-  const { clusterId, server, zone } = config;
   const hint = `make ${path} and all in it belong to the server's user`;
   try {
     accessSync(existing, R_OK | W_OK | X_OK);
@@ -48,12 +47,7 @@ function folderFinding(config: ServerConfig, path: string, existing: string): Do
       return fail('disk', `this user may not write to ${denied} (${code})`, hint);
   }
   try {
-    const isOwn = checkIdentity(path, {
-      clusterId,
-      server,
-      zone,
-      formatVersion: LOG_FORMAT_VERSION,
-    });
+    const isOwn = checkIdentity(path, identityFor(config));
     if (noticeIn(path) !== null) {
       const next = "run 'evenkeel salvage' on it, then join the successor with an empty folder";
       return fail('disk', `${path} is superseded by a promotion, and no server starts in it`, next);

@@ -89,12 +89,8 @@ export function configsOf(clusterId: string, flags: LayoutFlags): ConfigInput[] 
     ...(flags.http && { httpListen }),
     ...shared,
   }));
-  try {
-    for (const config of configs)
-      checkConfig(config, 'these options do not describe a valid cluster');
-  } catch (cause) {
-    throw new MisuseError((cause as Error).message, { cause });
-  }
+  for (const config of configs)
+    checkFromFlags(config, 'these options do not describe a valid cluster');
   return configs;
 }
 
@@ -161,4 +157,13 @@ function zonesOf(specs: readonly ServerSpec[]): NonNullable<ConfigInput['zones']
     city: city ?? 'home',
     leaderWeight: city === leading ? 1 : 0,
   }));
+}
+
+/** Checks a configuration that was made from flags. Throws `MisuseError`, headed by `what`. */
+export function checkFromFlags(config: ConfigInput, what: string): void {
+  try {
+    checkConfig(config, what);
+  } catch (cause) {
+    throw new MisuseError((cause as Error).message, { cause });
+  }
 }

@@ -4,7 +4,6 @@ import { hostAndPort } from '../../client/connection/address.ts';
 import { SERVER_ID_MAX } from '../../consensus/types.ts';
 import { movedConsole } from '../../server/api/console/addresses.ts';
 import { REPLICAS_BY_DEFAULT } from '../../server/core/topology.ts';
-import { checkConfig } from '../../server/system/config/config.ts';
 import type { ConfigInput } from '../../server/system/config/schema.ts';
 import { certNameOf as certNameOfRow } from '../../server/system/config/servers.ts';
 import { writeAtomic, writeAtomicText } from '../../server/system/files/atomic-file.ts';
@@ -15,7 +14,13 @@ import { readCertificates, readPair, writePair } from '../../server/system/tls/p
 import { MisuseError } from '../terminal/exit.ts';
 import { parseWhole } from '../terminal/parse.ts';
 import { CLIENT_FILE, CONFIG_FILE, namesOf } from './cluster-files.ts';
-import { parseServerSpec, SECRET_FILE, SERVER_PAIR, type ServiceFlags } from './configs.ts';
+import {
+  checkFromFlags,
+  parseServerSpec,
+  SECRET_FILE,
+  SERVER_PAIR,
+  type ServiceFlags,
+} from './configs.ts';
 import { CONFIG_DIR, UNIT_FILE } from './systemd-unit.ts';
 import type { ServerTemplate } from './template.ts';
 import { TOKEN_FILES, tokenFilesOf, tokenSettingsOf } from './tokens.ts';
@@ -178,11 +183,7 @@ function joinerConfig({ config: model, lastId }: ServerTemplate, flags: JoinFlag
     zones: existing === undefined ? [...zones, { name: zone, city: city!, leaderWeight }] : zones,
     servers: [...model.servers, { id, zone, address, peerAddress, ...certName }],
   };
-  try {
-    checkConfig(config, '--join makes no server of this cluster');
-  } catch (cause) {
-    throw new MisuseError((cause as Error).message, { cause });
-  }
+  checkFromFlags(config, '--join makes no server of this cluster');
   return config;
 }
 

@@ -1,21 +1,17 @@
 import {
   accessSync,
-  chmodSync,
-  chownSync,
   constants,
   existsSync,
   readFileSync,
   realpathSync,
-  renameSync,
-  rmSync,
   type Stats,
   statSync,
-  writeFileSync,
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { EvenkeelError } from '../../server/core/error.ts';
 import type { ServerConfig } from '../../server/system/config/config.ts';
 import type { ConfigInput } from '../../server/system/config/schema.ts';
+import { replaceOwned } from '../../server/system/files/atomic-file.ts';
 import { syncPath } from '../../server/system/files/sync-path.ts';
 import { readJsonFile } from '../../server/system/text/text-file.ts';
 import type { PromotionPlan } from './plan.ts';
@@ -77,7 +73,7 @@ export function writeSecret(
 ): void {
   if (secret === null) return;
   const model = statOf(config.audit.secretFile ?? file) ?? statSync(file);
-  replace(secretFileOf(file, report), secret, model, model.mode & 0o660);
+  replaceOwned(secretFileOf(file, report), secret, model, model.mode & 0o660);
 }
 
 /**
@@ -112,18 +108,7 @@ export function rewriteConfig(file: string, text: string): void {
   const path = realpathSync(file);
   const model = statSync(path);
   if (readFileSync(path, 'utf8') === text) syncPath(dirname(path));
-  else replace(path, text, model, model.mode);
-}
-
-function replace(path: string, text: string, { uid, gid }: Stats, mode: number): void {
-  const draft = `${path}.tmp`;
-  rmSync(draft, { force: true });
-  writeFileSync(draft, text, { mode: 0o600, flag: 'wx' });
-  chownSync(draft, uid, gid);
-  chmodSync(draft, mode);
-  syncPath(draft);
-  renameSync(draft, path);
-  syncPath(dirname(path));
+  else replaceOwned(path, text, model, model.mode);
 }
 
 function statOf(path: string): Stats | undefined {

@@ -18,7 +18,6 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { votersOnly } from '../../consensus/membership.ts';
 import type { WriteBatch } from '../../ledger/write-batch.ts';
 import { AuditKeys } from '../../server/audit/signing/keys.ts';
@@ -29,10 +28,9 @@ import { readMeta, writeMeta } from '../../server/books/file/schema.ts';
 import { convertInPlace } from '../../server/books/storage/convert-in-place.ts';
 import { BooksWriter } from '../../server/books/write/writer.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
-import { Log } from '../../server/core/log/log.ts';
+import type { Log } from '../../server/core/log/log.ts';
 import { successorWriteBatch } from '../../server/core/promotion/successor.ts';
 import { StoppedUnit } from '../../server/core/promotion/survivor.ts';
-import { beginLog } from '../../server/core/registry/begin-log.ts';
 import { decodeRegistryEntry } from '../../server/core/registry/entry.ts';
 import type { ServerConfig } from '../../server/system/config/config.ts';
 import { writeAtomic, writeAtomicText } from '../../server/system/files/atomic-file.ts';
@@ -41,7 +39,7 @@ import {
   LOCK_FILE,
   reassignFolder,
 } from '../../server/system/files/data-folder.ts';
-import { NodeDisk } from '../../server/system/files/disk.ts';
+import { writeFirstLog } from '../../server/system/files/first-log.ts';
 import {
   formerFolderOf,
   PROMOTION_FILE,
@@ -84,7 +82,6 @@ const SET_ASIDE = [
   'audit/other-cosigners.txt',
 ];
 const OWNER_ONLY = 0o600;
-const POLL_MS = 5;
 
 /** The inputs for executing a disaster promotion's plan on a locked data folder. */
 export interface PromotionJob {
@@ -298,22 +295,12 @@ async function writeLog({ folder: { path }, config, plan, onStep }: PromotionJob
   const { server, units } = plan.report;
   const draft = join(path, 'log.tmp');
   rmSync(draft, { recursive: true, force: true });
-  const disk = new NodeDisk(draft);
-  try {
-    const { segmentBytes, logCacheBytes: cacheBytes } = config.limits;
-    const log = Log.open(disk, identityIn(path), { segmentBytes, cacheBytes });
-    const snapshots = units.map(({ unit }) => {
-      const { index, term } = metaOf(path, unit)!;
-      return { index, term, membership: votersOnly([server]) };
-    });
-    beginLog(log, [decodeRegistryEntry(Buffer.from(plan.succession))], snapshots);
-    await new Promise<void>((resolve, reject) =>
-      log.flush((error) => (error === null ? resolve() : reject(error))),
-    );
-  } finally {
-    while (disk.busy) await sleep(POLL_MS);
-    disk.close();
-  }
+  const snapshots = units.map(({ unit }) => {
+    const { index, term } = metaOf(path, unit)!;
+    return { index, term, membership: votersOnly([server]) };
+  });
+  const registry = [decodeRegistryEntry(Buffer.from(plan.succession))];
+  await writeFirstLog(draft, identityIn(path), config.limits, registry, snapshots);
   onStep('putting the new log in force');
   renameSync(draft, join(path, 'log'));
 }

@@ -1,9 +1,13 @@
-import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { formatVerifierKey } from '../../ledger/audit/key.ts';
-import { AuditKeys, bundleName, originOf, saltLine } from '../../server/audit/signing/keys.ts';
+import {
+  AuditKeys,
+  bundleName,
+  originOf,
+  successorSecret,
+} from '../../server/audit/signing/keys.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import { successionEntry } from '../../server/core/promotion/successor.ts';
 import { encodeRegistryEntry } from '../../server/core/registry/entry.ts';
@@ -36,7 +40,9 @@ export function makePlan(examined: Examination, reason: string): PromotionPlan {
   const { formerClusterId, resendFrom, isLossless } = findings;
   const [clusterId, now] = [newClusterId(), new Date()];
   const generations = survivor.units.map(({ machine }) => machine.keyGeneration);
-  const secret = keys && secretOf(keys, formerClusterId, generations);
+  const saltKeys =
+    keys && generations.map((_, i) => keys.saltKey(originOf(formerClusterId, i + 1)));
+  const secret = saltKeys && successorSecret(saltKeys, generations);
   // Sign with the key for audit bundles, of the generation that all units have reached.
   const signer = (from: AuditKeys, id: string) =>
     from.logKey(bundleName(id), Math.min(...generations, from.generations - 1));
@@ -77,18 +83,4 @@ export function readPlan(dataDir: string): PromotionPlan | null {
     const text = `promotion_unfinished: ${file} can't be read; finish the promotion as the user and with the release that began it`;
     throw new EvenkeelError('promotion_unfinished', text, { cause });
   }
-}
-
-/**
- * Returns the text of the successor cluster's audit secret. It has new signing keys, because the
- * lost disks hold the old ones, but the old salts, so that its audit logs begin with exactly the
- * predecessor's. `generations` has each unit's key generation.
- */
-function secretOf(former: AuditKeys, clusterId: string, generations: readonly number[]): string {
-  const salts = generations.map((_, i) =>
-    saltLine(i + 1, former.saltKey(originOf(clusterId, i + 1))),
-  );
-  const length = 1 + Math.max(...generations);
-  const lines = Array.from({ length }, () => `${randomBytes(32).toString('hex')}\n`);
-  return [...salts, ...lines].join('');
 }

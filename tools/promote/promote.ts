@@ -3,13 +3,14 @@ import { join, resolve } from 'node:path';
 import { openUntouched } from '../../server/books/file/untouched.ts';
 import { assertFreeSpace, planConversion } from '../../server/books/upgrade/plan.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
-import { LOG_FORMAT_VERSION, type LogIdentity } from '../../server/core/log/log.ts';
+import type { LogIdentity } from '../../server/core/log/log.ts';
 import { successorWriteBatch } from '../../server/core/promotion/successor.ts';
 import { REGISTRY_UNIT } from '../../server/core/topology.ts';
 import { loadConfig, type ServerConfig } from '../../server/system/config/config.ts';
 import {
   checkIdentity,
   type DataFolder,
+  identityFor,
   noticeIn,
   openDataFolder,
 } from '../../server/system/files/data-folder.ts';
@@ -208,10 +209,6 @@ function assertPromotable(path: string, config: ServerConfig, identity: LogIdent
 function assertSpaceToConvert(path: string, { units }: PromotionFindings): void {
   const files = units.map(({ unit }) => booksFileOf(path, unit));
   assertFreeSpace(planConversion(files, openUntouched), 'free some space, and run this again');
-}
-
-function identityFor({ clusterId, server, zone }: ServerConfig): LogIdentity {
-  return { clusterId, server, zone, formatVersion: LOG_FORMAT_VERSION };
 }
 
 function lock(path: string, identity: LogIdentity): DataFolder {

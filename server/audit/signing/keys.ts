@@ -1,4 +1,4 @@
-import { createHmac } from 'node:crypto';
+import { createHmac, randomBytes } from 'node:crypto';
 import {
   formatVerifierKey,
   KEY_TYPE,
@@ -27,11 +27,18 @@ export function cosignerName(clusterId: string, zone: string, server: number): s
 const SALT_LINE = /^salt (unit-\d+) ([0-9a-f]{64})\s*$/i;
 
 /**
- * Formats the line of a secret file with which a restored unit's audit log keeps the predecessor
- * cluster's salt key.
+ * Returns the secret file of a restored or promoted cluster. It has new signing keys, because lost
+ * disks hold the old ones, in as many generations as the books have recorded. It keeps the
+ * predecessor's salts, so that its audit logs begin with exactly the old ones. Both arrays have one
+ * item per unit: its salt key, and its books' key generation.
  */
-export function saltLine(unit: number, key: Uint8Array): string {
-  return `salt unit-${unit} ${Buffer.from(key).toString('hex')}\n`;
+export function successorSecret(saltKeys: Uint8Array[], generations: number[]): string {
+  const salts = saltKeys.map(
+    (key, i) => `salt unit-${i + 1} ${Buffer.from(key).toString('hex')}\n`,
+  );
+  const length = 1 + Math.max(...generations);
+  const lines = Array.from({ length }, () => `${randomBytes(32).toString('hex')}\n`);
+  return [...salts, ...lines].join('');
 }
 
 /**
@@ -48,7 +55,7 @@ export class AuditKeys {
 
   /**
    * Parses a secret file: one line of 64 hex digits per key generation, oldest first, and in a
-   * restored cluster a `saltLine` per unit. `source` names the file in errors. Throws `bad_secret`.
+   * restored cluster a salt line per unit. `source` names the file in errors. Throws `bad_secret`.
    */
   constructor(text: string, source: string) {
     const all = text.split('\n').filter((line) => line.trim() !== '');

@@ -1,5 +1,15 @@
-import { closeSync, fsyncSync, openSync, renameSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import {
+  chmodSync,
+  chownSync,
+  closeSync,
+  fsyncSync,
+  openSync,
+  renameSync,
+  rmSync,
+  type Stats,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join } from 'node:path';
 import type { z } from 'zod';
 import { syncPath } from './sync-path.ts';
 
@@ -33,4 +43,16 @@ export function writeAtomicText(folder: string, name: string, text: string, mode
   }
   renameSync(draft, join(folder, name));
   syncPath(folder);
+}
+
+/** Atomically and durably writes a text file with the given owner, group and permissions. */
+export function replaceOwned(path: string, text: string, { uid, gid }: Stats, mode: number): void {
+  const draft = `${path}.tmp`;
+  rmSync(draft, { force: true });
+  writeFileSync(draft, text, { mode: 0o600, flag: 'wx' });
+  chownSync(draft, uid, gid);
+  chmodSync(draft, mode);
+  syncPath(draft);
+  renameSync(draft, path);
+  syncPath(dirname(path));
 }

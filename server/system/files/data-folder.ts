@@ -6,6 +6,7 @@ import { crc32 } from 'node:zlib';
 import { z } from 'zod';
 import { EvenkeelError } from '../../core/error.ts';
 import type { LogIdentity } from '../../core/log/log.ts';
+import { LOG_FORMAT_VERSION } from '../../core/log/log.ts';
 import { parseOrNull, writeAtomic } from './atomic-file.ts';
 import { lockFile } from './lock-file.ts';
 import { formerFolderOf } from './promoted-folder.ts';
@@ -245,4 +246,10 @@ function describe(identity: LogIdentity): string {
 function foreign(what: string, cause?: unknown): EvenkeelError {
   const message = `data_folder_foreign: ${what}; give each server its own folder`;
   return new EvenkeelError('data_folder_foreign', message, { cause });
+}
+
+/** Returns the identity that this release gives the data folder and log of a configured server. */
+export function identityFor(config: Omit<LogIdentity, 'formatVersion'>): LogIdentity {
+  const { clusterId, server, zone } = config;
+  return { clusterId, server, zone, formatVersion: LOG_FORMAT_VERSION };
 }

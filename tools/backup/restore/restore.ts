@@ -1,9 +1,7 @@
-import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, rmdirSync, rmSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { votersOnly } from '../../../consensus/membership.ts';
-import type { CutAbout } from '../../../server/audit/export/cut-about.ts';
-import { saltLine } from '../../../server/audit/signing/keys.ts';
+import { successorSecret } from '../../../server/audit/signing/keys.ts';
 import { EvenkeelError } from '../../../server/core/error.ts';
 import type { Survives } from '../../../server/core/topology.ts';
 import { checkConfig } from '../../../server/system/config/config.ts';
@@ -14,7 +12,7 @@ import { syncPath } from '../../../server/system/files/sync-path.ts';
 import type { BackupChain } from '../chain.ts';
 import { fromBase64 } from '../cut.ts';
 import { restoreFailed } from '../errors.ts';
-import { type RestoredBooks, restoreBooks } from './books.ts';
+import { restoreBooks } from './books.ts';
 import { writeDataFolder } from './data-folder.ts';
 import { registryEntries } from './registry.ts';
 
@@ -94,8 +92,10 @@ export async function restore(
     });
     // Check again: building the books may have taken hours.
     assertEmpty(folder);
+    const saltKeys = about.units.map(({ saltKey }) => fromBase64(saltKey));
+    const generations = books.map(({ keyGeneration }) => keyGeneration);
     const servers = await cluster
-      .write(secretOf(about, books))
+      .write(successorSecret(saltKeys, generations))
       .finally(() => ours.push(...namesIn(folder).map((name) => join(folder, name))));
     for (const { config: input, dataFolder } of servers) {
       const config = checkConfig(input, 'the new cluster');
@@ -130,16 +130,4 @@ function isDiskError(error: unknown): boolean {
   return /^(E[A-Z]+|SQLITE_\w+|disk_failed|log_failed)$/.test(
     `${(error as { code?: string }).code}`,
   );
-}
-
-/**
- * Returns the text of the restored cluster's audit secret: new signing keys, in as many generations
- * as the books have recorded, and the predecessor's salts, so that its audit logs begin with
- * exactly the old ones.
- */
-function secretOf({ units }: CutAbout, books: readonly RestoredBooks[]): string {
-  const generations = 1 + Math.max(...books.map(({ keyGeneration }) => keyGeneration));
-  const salts = units.map(({ saltKey }, i) => saltLine(i + 1, fromBase64(saltKey)));
-  const lines = Array.from({ length: generations }, () => `${randomBytes(32).toString('hex')}\n`);
-  return [...salts, ...lines].join('');
 }

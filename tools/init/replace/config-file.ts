@@ -1,18 +1,9 @@
-import {
-  accessSync,
-  chmodSync,
-  chownSync,
-  constants,
-  realpathSync,
-  renameSync,
-  statSync,
-} from 'node:fs';
-import { basename, dirname } from 'node:path';
+import { accessSync, constants, realpathSync, statSync } from 'node:fs';
+import { dirname } from 'node:path';
 import type { Topology } from '../../../client/index.ts';
 import { checkConfig, type ServerConfig } from '../../../server/system/config/config.ts';
 import type { ServerRow } from '../../../server/system/config/servers.ts';
-import { writeAtomicText } from '../../../server/system/files/atomic-file.ts';
-import { syncPath } from '../../../server/system/files/sync-path.ts';
+import { replaceOwned } from '../../../server/system/files/atomic-file.ts';
 import { readJsonFile } from '../../../server/system/text/text-file.ts';
 import { MisuseError } from '../../terminal/exit.ts';
 
@@ -60,13 +51,7 @@ export function rewriteConfig(file: string, config: ServerConfig, id: number, no
   const changes = { server: id, join: true, zones, servers };
   checkConfig({ ...config, ...changes }, file);
   const path = realpathSync(file);
-  const { uid, gid, mode } = statSync(path);
-  const draft = `${path}.new`;
+  const model = statSync(path);
   const text = JSON.stringify({ ...(readJsonFile(path) as object), ...changes }, null, 2);
-  writeAtomicText(dirname(draft), basename(draft), `${text}\n`, 0o600);
-  chownSync(draft, uid, gid);
-  chmodSync(draft, mode);
-  syncPath(draft);
-  renameSync(draft, path);
-  syncPath(dirname(path));
+  replaceOwned(path, `${text}\n`, model, model.mode);
 }
