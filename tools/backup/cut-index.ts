@@ -1,7 +1,6 @@
 import { z } from 'zod';
 import { CutFile } from '../../ledger/backup/cut.ts';
-import { parseJson } from '../../server/core/json-text.ts';
-import { backupChanged, backupForeign } from './errors.ts';
+import { parseVersioned } from './versioned-json.ts';
 
 /**
  * The only plaintext file of an encrypted backup increment. It is written last, and lets the next
@@ -63,20 +62,6 @@ export function encodeIndex(
  * and `backup_changed` if it is malformed.
  */
 export function parseIndex(folder: string, bytes: Buffer): CutIndex {
-  let value: { format?: unknown } | null;
-  try {
-    value = parseJson(bytes.toString(), VALUES_MAX) as typeof value;
-  } catch (error) {
-    throw backupChanged(
-      `${folder}/${INDEX_FILE} can't be read as JSON: ${(error as Error).message}`,
-      error,
-    );
-  }
-  if (typeof value?.format === 'number' && value.format > FORMAT) {
-    const what = `${folder} has format ${value.format}, and this release knows ${FORMAT}`;
-    throw backupForeign(what, 'use a release as new as the one that made it');
-  }
-  const { data, error } = indexSchema.safeParse(value);
-  if (data === undefined) throw backupChanged(`${folder}/${INDEX_FILE} is malformed`, error);
-  return data;
+  const file = { name: INDEX_FILE, schema: indexSchema, formatMax: FORMAT, valuesMax: VALUES_MAX };
+  return parseVersioned(folder, bytes, file);
 }

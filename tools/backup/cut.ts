@@ -14,11 +14,11 @@ import { BackupFormat, bytesMaxOf, CutFile } from '../../ledger/backup/cut.ts';
 import { type CutAbout, cutAboutSchema } from '../../server/audit/export/cut-about.ts';
 import { EPOCHS_LOG } from '../../server/audit/log/store.ts';
 import { bundleName, originOf } from '../../server/audit/signing/keys.ts';
-import { parseJson } from '../../server/core/json-text.ts';
 import type { StoreReader } from '../../server/system/store/store.ts';
-import { backupChanged, backupForeign, backupUnsigned, cutShort } from './errors.ts';
+import { backupChanged, backupUnsigned, cutShort } from './errors.ts';
 import { cutName, type NamedCut } from './folder-names.ts';
 import { isRewritten } from './rewritten-notes.ts';
+import { parseVersioned } from './versioned-json.ts';
 
 /**
  * Limit on the number of JSON values in cut.json. Enough for as many units, ledgers and grants as a
@@ -41,22 +41,8 @@ export function fingerprintOf(bytes: Uint8Array): string {
  * format, and `backup_changed` if it is malformed.
  */
 export function parseCutAbout(folder: string, bytes: Uint8Array): CutAbout {
-  let value: { format?: unknown } | null;
-  try {
-    value = parseJson(Buffer.from(bytes).toString(), ABOUT_VALUES_MAX) as typeof value;
-  } catch (error) {
-    throw backupChanged(
-      `${folder}/${CutFile.about} can't be read as JSON: ${(error as Error).message}`,
-      error,
-    );
-  }
-  if (typeof value?.format === 'number' && value.format > BackupFormat.last) {
-    const what = `${folder} has format ${value.format}, and this release knows ${BackupFormat.last}`;
-    throw backupForeign(what, 'use a release as new as the one that made it');
-  }
-  const { data, error } = cutAboutSchema.safeParse(value);
-  if (data === undefined) throw backupChanged(`${folder}/${CutFile.about} is malformed`, error);
-  return data;
+  const limits = { formatMax: BackupFormat.last, valuesMax: ABOUT_VALUES_MAX };
+  return parseVersioned(folder, bytes, { name: CutFile.about, schema: cutAboutSchema, ...limits });
 }
 
 /**

@@ -4,8 +4,11 @@ import { TILE_HASHES } from '../../ledger/audit/hash-store.ts';
 import { AUDIT_RECORD_WORDS, AuditRecordWord } from '../../ledger/audit-layout.ts';
 import { decodeBlock } from '../../ledger/backup/block.ts';
 import { blockFile } from '../../ledger/backup/cut.ts';
-import { RowKind, TransferFlag, TransferWord } from '../../ledger/layout.ts';
+import { highHalf } from '../../ledger/fields.ts';
+import { RowKind } from '../../ledger/layout.ts';
+import { resolves } from '../../ledger/row-kind.ts';
 import { joinRows } from '../../ledger/state/seals.ts';
+import { DAY_MS, NS_PER_MS } from '../../proto/time.ts';
 import { isRecordOf } from '../../server/audit/export/transfer.ts';
 import { saltedEntries } from '../../server/audit/log/entries.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
@@ -38,13 +41,11 @@ interface FoundEntry extends ArchivedEntry {
   readonly otherUnit: number;
 }
 
-const DAY_MS = 86_400_000;
 /**
  * Earliest plausible time (ms) in an id's high 48 bits. An id below it is assumed to be a counter.
  */
 const ID_MS_MIN = Date.UTC(2020, 0);
 const { body } = AuditRecordWord;
-const RESOLVES = (TransferFlag.postPendingTransfer | TransferFlag.voidPendingTransfer) << 16;
 
 /**
  * Searches a backup for a transfer, and returns its audit-log entries, one for each of its units.
@@ -102,7 +103,7 @@ function likelyCuts(all: readonly NamedCut[], { transfer, from, to }: TransferSe
   const idMs = Number(transfer >> 80n);
   const isTimed = idMs >= ID_MS_MIN && idMs < newestMs + DAY_MS;
   const likelyMs = isTimed ? idMs : newestMs;
-  const msOf = (timeNs: bigint) => Number(timeNs / 1_000_000n);
+  const msOf = (timeNs: bigint) => Number(timeNs / NS_PER_MS);
   const spans = all.flatMap((cut) => {
     const [startMs, endMs] = [endsMs.get(cut.fromEpoch) ?? 0, Date.parse(cut.time)];
     const awayMs = Math.max(0, startMs - likelyMs, likelyMs - endMs);
@@ -151,8 +152,8 @@ async function findInUnit(
   const length = isWhole ? TILE_HASHES : 0;
   const tile = Buffer.concat(Array.from({ length }, (_, i) => leafHash(entryAt(tileOf(leaf) + i))));
   const leg = records[at(leaf) + AuditRecordWord.rowKind]!;
-  const hasOther = (leg & 0xff) !== RowKind.both && !resolves(records, at(leaf));
-  return { unit, leaf, entry: entryAt(leaf), tile, otherUnit: hasOther ? leg >>> 16 : 0 };
+  const hasOther = (leg & 0xff) !== RowKind.both && !resolves(records, at(leaf) + body);
+  return { unit, leaf, entry: entryAt(leaf), tile, otherUnit: hasOther ? highHalf(leg) : 0 };
 }
 
 /**
@@ -162,10 +163,6 @@ async function findInUnit(
 function isOf(transfer: bigint, records: Uint32Array, at: number): boolean {
   const leg = records[at + AuditRecordWord.rowKind]! & 0xff;
   const isFound =
-    leg < RowKind.creditSide || (leg === RowKind.creditSide && !resolves(records, at));
+    leg < RowKind.creditSide || (leg === RowKind.creditSide && !resolves(records, at + body));
   return isFound && isRecordOf(transfer, records, at);
-}
-
-function resolves(records: Uint32Array, at: number): boolean {
-  return (records[at + body + TransferWord.codeAndFlags]! & RESOLVES) !== 0;
 }

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { CutFile } from '../../ledger/backup/cut.ts';
+import { NS_PER_MS } from '../../proto/time.ts';
 import type { CutAbout } from '../../server/audit/export/cut-about.ts';
 import { INDEX_FILE } from './cut-index.ts';
 
@@ -25,7 +26,6 @@ export type CutPoint = { readonly epoch: number } | { readonly timeNs: bigint } 
 
 const FOLDER =
   /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d\.\d{3})Z-epochs-(\d+)-(\d+)(-base)?-[0-9a-f]+(-encrypted)?$/;
-const NS_PER_MS = 1_000_000n;
 export const BASE_FILE = 'base.json';
 
 export function cutName({

@@ -1,10 +1,13 @@
 import { toBase64 } from '../../ledger/audit/base64.ts';
 import { Frontier } from '../../ledger/audit/frontier.ts';
 import type { Hasher } from '../../ledger/audit/hasher.ts';
+import { kindAt } from '../../ledger/audit/log.ts';
 import { bytesOf } from '../../ledger/audit/sum-node.ts';
+import { AUDIT_RECORD_WORDS, AuditRecordWord } from '../../ledger/audit-layout.ts';
 import { type BlockWithNotes, decodeBlock } from '../../ledger/backup/block.ts';
 import { blockFile, erasuresFile, notesFile } from '../../ledger/backup/cut.ts';
 import { erasuresOf, notesOf } from '../../ledger/backup/notes.ts';
+import { NO_WORDS } from '../../ledger/words.ts';
 import type { CutAbout } from '../../server/audit/export/cut-about.ts';
 import type { StoreReader } from '../../server/system/store/store.ts';
 import { type BackupCut, fromBase64 } from './cut.ts';
@@ -58,7 +61,7 @@ export class CutVerifier {
 
   add(files: BlockFiles): BlockWithNotes {
     const name = `a block of ${this.#name}`;
-    const wordsOf = (bytes?: Uint8Array) => (bytes ? decompress(name, bytes) : new Uint32Array(0));
+    const wordsOf = (bytes?: Uint8Array) => (bytes ? decompress(name, bytes) : NO_WORDS);
     const block = decodeBlock(wordsOf(files.block));
     if (block === null) throw backupChanged(`${name} is malformed`);
     const notes = notesOf(block.records, wordsOf(files.notes));
@@ -130,4 +133,13 @@ export class ChainVerifier {
   finish(): void {
     this.#check?.finish();
   }
+}
+
+/** Returns a copy of the body of the first audit-log record of a RECORD_KIND, if there is one. */
+export function firstBodyOf(records: Uint32Array, kind: number): Uint32Array | undefined {
+  for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS) {
+    if (kindAt(records, at) === kind)
+      return records.slice(at + AuditRecordWord.body, at + AUDIT_RECORD_WORDS);
+  }
+  return undefined;
 }

@@ -1,17 +1,11 @@
 import { Hasher } from '../../ledger/audit/hasher.ts';
-import { kindAt } from '../../ledger/audit/log.ts';
-import {
-  AUDIT_RECORD_WORDS,
-  AuditRecordWord,
-  RECORD_KIND,
-  SealBodyWord,
-} from '../../ledger/audit-layout.ts';
+import { RECORD_KIND, SealBodyWord } from '../../ledger/audit-layout.ts';
 import { readSafeU64 } from '../../ledger/words.ts';
 import type { EvenkeelError } from '../../server/core/error.ts';
 import type { StoreReader } from '../../server/system/store/store.ts';
 import type { Backup } from './backup.ts';
 import { BackupCut, verifyRoots } from './cut.ts';
-import { ChainVerifier, partsOfCuts } from './unit-records.ts';
+import { ChainVerifier, firstBodyOf, partsOfCuts } from './unit-records.ts';
 
 /**
  * Checks a backup increment's signatures against the user's policy. Today's policy may not name the
@@ -51,7 +45,7 @@ async function isVouchedFor(backup: Backup, files: StoreReader, cut: BackupCut):
         let seal: Uint32Array | undefined;
         for await (const part of partsOfCuts(files, cut, later, i + 1)) {
           const block = check.add(part);
-          if (block !== null) seal ??= firstSealIn(block.records);
+          if (block !== null) seal ??= firstBodyOf(block.records, RECORD_KIND.seal);
         }
         check.finish();
         // Any prefix of the true records leads to those roots. The next seal says which prefix
@@ -66,15 +60,6 @@ async function isVouchedFor(backup: Backup, files: StoreReader, cut: BackupCut):
     if (code !== 'backup_changed' && code !== 'backup_cut_short') throw error;
   }
   return false;
-}
-
-/** Returns the body of the first seal (balance snapshot) among these audit-log records, if any. */
-function firstSealIn(records: Uint32Array): Uint32Array | undefined {
-  for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS) {
-    if (kindAt(records, at) === RECORD_KIND.seal)
-      return records.slice(at + AuditRecordWord.body, at + AUDIT_RECORD_WORDS);
-  }
-  return undefined;
 }
 
 function isSigned(

@@ -1,8 +1,8 @@
-import { kindAt } from '../../../ledger/audit/log.ts';
-import { AUDIT_RECORD_WORDS, AuditRecordWord, RECORD_KIND } from '../../../ledger/audit-layout.ts';
+import { RECORD_KIND } from '../../../ledger/audit-layout.ts';
 import { KEEP_RULES_MAX, type KeepRule, REMOTE_NOTES } from '../../../ledger/horizon.ts';
 import { AccountWord } from '../../../ledger/layout.ts';
 import { readU64 } from '../../../ledger/words.ts';
+import { DAY_MS, NS_PER_MS } from '../../../proto/time.ts';
 import { SnapshotReader } from '../../../server/books/snapshot/reader.ts';
 import {
   type BooksChunk,
@@ -32,6 +32,7 @@ import type { Recipients } from '../keys.ts';
 import { lastCut } from '../last-cut.ts';
 import { buildUnits, inWorkFolder } from '../replay/threads.ts';
 import type { BuiltUnit } from '../replay/unit.ts';
+import { firstBodyOf } from '../unit-records.ts';
 import { type BaseListeners, BaseWriter } from './write.ts';
 
 /**
@@ -57,8 +58,6 @@ export interface MakeBaseOptions extends BaseListeners {
   readonly recipients?: Recipients | undefined;
 }
 
-const DAY_MS = 86_400_000;
-const NS_PER_MS = 1_000_000n;
 /** Uncompressed size at which a base backup's file is ended. */
 const FILE_BYTES = 8 << 20;
 
@@ -191,12 +190,8 @@ async function planOf(
 async function firstAccountMs(chain: BackupChain, latest: number): Promise<number> {
   const firstIn = async (unit: number): Promise<number> => {
     for await (const { records } of chain.blocksOf(unit)) {
-      for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS) {
-        if (kindAt(records, at) !== RECORD_KIND.account) continue;
-        return Number(
-          readU64(records, at + AuditRecordWord.body + AccountWord.timestamp) / NS_PER_MS,
-        );
-      }
+      const account = firstBodyOf(records, RECORD_KIND.account);
+      if (account !== undefined) return Number(readU64(account, AccountWord.timestamp) / NS_PER_MS);
     }
     return latest;
   };
