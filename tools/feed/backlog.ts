@@ -1,4 +1,5 @@
 import type { EventBatch } from '../../client/index.ts';
+import { NS_PER_MS } from '../../proto/time.ts';
 import { CAUGHT_UP_HOLDS_MS } from './limits.ts';
 import type { EventRun, FedEvent, FeedTarget, TargetPosition } from './target.ts';
 import { Condition } from './waiting.ts';
@@ -183,5 +184,5 @@ function oldestMs({ writingSinceMs, waiting: [first] }: UnitBacklog): number | n
 }
 
 function msOf({ timestamp }: FedEvent): number {
-  return Number(timestamp / 1_000_000n);
+  return Number(timestamp / NS_PER_MS);
 }

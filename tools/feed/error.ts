@@ -32,3 +32,8 @@ export class FeedError extends Error {
     this.code = code;
   }
 }
+
+/** Throws `other_form`: the target exists, but not in the form that the feed would create. */
+export function refuseForm(message: string): never {
+  throw new FeedError('other_form', message);
+}

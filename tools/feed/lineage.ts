@@ -1,4 +1,5 @@
 import type { EvenkeelClient, Topology } from '../../client/index.ts';
+import { NS_PER_MS } from '../../proto/time.ts';
 import { lostEventsOf } from '../../server/core/feed/cursor.ts';
 import { FeedError } from './error.ts';
 import type { TargetPosition } from './target.ts';
@@ -103,7 +104,7 @@ export async function checkPosition(
   if (timestamp === 0n) return;
   for await (const { events } of cluster.watchBatches({ unit, after: timestamp - 1n, signal })) {
     if (events[0]?.timestamp === timestamp) return;
-    const time = new Date(Number(timestamp / 1_000_000n)).toISOString();
+    const time = new Date(Number(timestamp / NS_PER_MS)).toISOString();
     throw new FeedError(
       'other_cluster',
       `the feed has read unit ${unit} up to an event of ${time} that this cluster does not show. Its disks were restored to an earlier state, or the feed's grants are narrower than they were: ${NEW_TARGET_ADVICE}`,

@@ -1,5 +1,5 @@
 import type { LedgerEvent, NoteErasedEvent } from '../../client/index.ts';
-import { FeedError } from './error.ts';
+import { refuseForm } from './error.ts';
 
 /** An event that a feed delivers: a change to the ledger, or the erasure of a transfer note. */
 export type FedEvent = LedgerEvent | NoteErasedEvent;
@@ -67,7 +67,7 @@ export function checkNotes(
 ): void {
   if (notes === true || !hasNotes) return;
   const text = `${target} has notes, and would miss their erasures: run the feed with --notes, or give it a new target`;
-  throw new FeedError('other_form', text);
+  refuseForm(text);
 }
 
 /**

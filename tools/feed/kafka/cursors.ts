@@ -1,5 +1,7 @@
 import { z } from 'zod';
-import { FeedError } from '../error.ts';
+import { parseOrNull } from '../../../server/system/files/atomic-file.ts';
+import { FeedError, refuseForm } from '../error.ts';
+import { decodePositions, encodePositions } from '../positions.ts';
 import type { TargetPosition } from '../target.ts';
 import { FORMATS, type MessageFormat } from './address.ts';
 
@@ -38,7 +40,7 @@ export interface KafkaFeedState {
 }
 
 const Versioned = z.object({ version: z.number() });
-const Time = z.string().regex(/^\d+$/).transform(BigInt);
+const Time = z.string().regex(/^\d+$/);
 const Stored = z.object({
   clusterId: z.string(),
   feedName: z.string(),
@@ -46,17 +48,13 @@ const Stored = z.object({
   format: z.enum(FORMATS),
   topicId: z.string(),
   partitions: z.int().positive(),
-  after: Time,
+  after: Time.transform(BigInt),
   positions: z.array(z.object({ unit: z.int().positive(), cursor: z.base64(), timestamp: Time })),
 });
 
 export function encodeCursors({ notes, ...cursors }: KafkaFeedState): Buffer {
   const version = notes === true ? VERSION_NOTES : VERSION;
-  const positions = [...cursors.positions].map(([unit, { cursor, timestamp }]) => ({
-    unit,
-    cursor: Buffer.from(cursor).toString('base64'),
-    timestamp: `${timestamp}`,
-  }));
+  const positions = encodePositions(cursors.positions);
   return Buffer.from(JSON.stringify({ version, ...cursors, after: `${cursors.after}`, positions }));
 }
 
@@ -64,8 +62,8 @@ export function decodeCursors(
   { key, value }: { readonly key: Buffer | null; readonly value: Buffer | null },
   cursorTopic: string,
 ): KafkaFeedState {
-  const json = key?.toString() === CURSORS_KEY ? parsed(value) : null;
-  const version = Versioned.safeParse(json).data?.version;
+  const json = key?.toString() === CURSORS_KEY ? (value?.toString() ?? '') : '';
+  const version = parseOrNull(Versioned, json)?.version;
   if (version !== undefined && version !== VERSION && version !== VERSION_NOTES) {
     throw new FeedError(
       'other_release',
@@ -73,30 +71,14 @@ export function decodeCursors(
         'Run the release that wrote them, or name another topic',
     );
   }
-  const stored = version === undefined ? undefined : Stored.safeParse(json).data;
-  if (stored === undefined) {
-    throw new FeedError(
-      'other_form',
-      `the last message in ${cursorTopic} holds no cursors of a feed. Name another topic`,
-    );
+  const stored = version === undefined ? null : parseOrNull(Stored, json);
+  if (stored === null) {
+    refuseForm(`the last message in ${cursorTopic} holds no cursors of a feed. Name another topic`);
   }
-  const positions = stored.positions.map(
-    ({ unit, cursor, timestamp }): [number, TargetPosition] => [
-      unit,
-      { cursor: Uint8Array.from(Buffer.from(cursor, 'base64')), timestamp },
-    ],
-  );
+
   return {
     ...stored,
-    positions: new Map(positions),
+    positions: decodePositions(stored.positions),
     ...(version === VERSION_NOTES && { notes: true }),
   };
-}
-
-function parsed(value: Buffer | null): unknown {
-  try {
-    return JSON.parse(value?.toString() ?? '');
-  } catch {
-    return null;
-  }
 }

@@ -1,4 +1,4 @@
-import { FeedError } from '../error.ts';
+import { FeedError, refuseForm } from '../error.ts';
 import { checkNotes, type FeedSource, mayContinue } from '../target.ts';
 import { CURSORS_ENDING, type KafkaAddress } from './address.ts';
 import { decodeCursors, type KafkaFeedState } from './cursors.ts';
@@ -66,7 +66,7 @@ export async function inspectTopics(
   const cursors = last && decodeCursors(last, wanted.topic + CURSORS_ENDING);
   if (cursors !== null) checkCursors(cursors, topic, wanted);
   else if (hasMessages) {
-    otherForm(
+    refuseForm(
       `the topic ${wanted.topic} has messages, but ${wanted.topic}${CURSORS_ENDING} has no ` +
         'cursors for them. Name another topic, or delete this one',
     );
@@ -74,7 +74,7 @@ export async function inspectTopics(
   const warnings = [topic, cursorTopic].flatMap((one) => (one === null ? [] : risksOf(one)));
   // Refuse risky settings only for a new feed: stopping a running one would not make its events
   // safer.
-  if (cursors === null && warnings.length > 0) otherForm(warnings.join('; '));
+  if (cursors === null && warnings.length > 0) refuseForm(warnings.join('; '));
   return { topic, cursorTopic, cursors, warnings };
 }
 
@@ -95,13 +95,13 @@ function risksOf({ name, replicas, inSyncReplicasMin, hasUncleanElections }: Top
 
 function checkTopic({ name, cleanupPolicy, partitions }: Topic, wanted: ExpectedTopic): void {
   if (cleanupPolicy.includes('compact')) {
-    otherForm(
+    refuseForm(
       `the topic ${name} is compacted, and would keep only the last movement of each account. ` +
         'Set cleanup.policy=delete, or name another topic',
     );
   }
   if (wanted.partitions !== null && wanted.partitions !== partitions) {
-    otherForm(
+    refuseForm(
       `the topic ${name} has ${partitions} partitions, not ${wanted.partitions}. ` +
         `Give partitions=${partitions}, or name another topic`,
     );
@@ -110,13 +110,13 @@ function checkTopic({ name, cleanupPolicy, partitions }: Topic, wanted: Expected
 
 function checkCursorTopic({ name, cleanupPolicy, partitions }: Topic): void {
   if (cleanupPolicy !== 'compact') {
-    otherForm(
+    refuseForm(
       `the topic ${name} has cleanup.policy=${cleanupPolicy}, and would lose the cursors with ` +
         'time. Set cleanup.policy=compact',
     );
   }
   if (partitions !== 1) {
-    otherForm(
+    refuseForm(
       `the topic ${name} has ${partitions} partitions, and must have 1. Name another topic`,
     );
   }
@@ -132,7 +132,7 @@ function checkCursors(cursors: KafkaFeedState, topic: Topic | null, wanted: Expe
     );
   }
   if (cursors.feedName !== wanted.feedName) {
-    otherForm(
+    refuseForm(
       `the topic ${name} belongs to the feed "${cursors.feedName}", and this one is ` +
         `"${wanted.feedName}". Give it that name, or name another topic`,
     );
@@ -145,26 +145,22 @@ function checkCursors(cursors: KafkaFeedState, topic: Topic | null, wanted: Expe
   }
   checkNotes(wanted, cursors.notes === true, `the topic ${name}`);
   if (cursors.format !== wanted.format) {
-    otherForm(
+    refuseForm(
       `the topic ${name} has ${cursors.format}, not ${wanted.format}. ` +
         `Give format=${cursors.format}, or name another topic`,
     );
   }
   if (topic?.id !== cursors.topicId) {
-    otherForm(
+    refuseForm(
       `the topic ${name} was deleted, and with it the events that its cursors have passed. ` +
         `Delete ${name}${CURSORS_ENDING} too, to start over`,
     );
   }
   if (topic.partitions !== cursors.partitions && wanted.partitions === null) {
-    otherForm(
+    refuseForm(
       `the topic ${name} had ${cursors.partitions} partitions and now has ${topic.partitions}, so ` +
         'accounts would move to other ones. Let its consumers read to the end, then give ' +
         `partitions=${topic.partitions}`,
     );
   }
-}
-
-function otherForm(message: string): never {
-  throw new FeedError('other_form', message);
 }

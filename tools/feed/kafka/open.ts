@@ -1,11 +1,5 @@
 import type { BaseOptions, ConnectionOptions } from '@platformatic/kafka';
-import {
-  type EventRun,
-  endOf,
-  type FeedSource,
-  type FeedTarget,
-  type TargetPosition,
-} from '../target.ts';
+import { type EventRun, endOf, type FeedSource, type FeedTarget } from '../target.ts';
 import { CURSORS_ENDING, type KafkaAddress, topicOf } from './address.ts';
 import { brokerProbe, findBrokers } from './brokers.ts';
 import { CURSORS_KEY, encodeCursors, type KafkaFeedState } from './cursors.ts';
@@ -17,6 +11,8 @@ import { offsetIn, TransactionalProducer } from './producer.ts';
 import { type Topic, TopicAdmin } from './topics.ts';
 
 const PARTITIONS = 12;
+const BATCH_EVENTS = 8_192;
+const GATHER_MS = 100;
 /**
  * Segment size of the cursor topic. Compaction skips the active segment, which by default grows to
  * 1 GiB.
@@ -111,7 +107,7 @@ async function takeOver(
   if (now.topic?.id !== topic.id || now.cursorTopic?.id !== cursorTopic.id) {
     throw new Error(`the brokers don't agree yet on the topic ${topic.name} and its cursors`);
   }
-  const target = new KafkaTarget(
+  const target = openedTarget(
     { producer, topics, topic, warnings: [...ended, ...warnings], writer: wanted.writer },
     {
       clusterId: wanted.clusterId,
@@ -156,57 +152,47 @@ interface Opened {
   readonly writer: FeedWriter;
 }
 
-class KafkaTarget implements FeedTarget {
-  readonly batchEvents = 8_192;
-  readonly gatherMs = 100;
-  readonly positions: ReadonlyMap<number, TargetPosition>;
-  readonly after: bigint;
-  readonly warnings: readonly string[];
-  readonly #writer: FeedWriter;
-  readonly #producer: TransactionalProducer;
-  readonly #topics: TopicAdmin;
-  readonly #topic: Topic;
-  #cursors: KafkaFeedState;
-
-  constructor({ producer, topics, topic, warnings, writer }: Opened, cursors: KafkaFeedState) {
-    this.positions = cursors.positions;
-    this.after = cursors.after;
-    this.warnings = warnings;
-    this.#writer = writer;
-    this.#producer = producer;
-    this.#topics = topics;
-    this.#topic = topic;
-    this.#cursors = cursors;
-  }
-
-  async write(runs: readonly EventRun[]): Promise<void> {
-    const positions = new Map(this.#cursors.positions);
+/** Returns the target that writes to a topic that the feed has taken over, starting at `initial`. */
+function openedTarget(opened: Opened, initial: KafkaFeedState): FeedTarget {
+  const { producer, topics, topic, warnings, writer } = opened;
+  let stored = initial;
+  const write = async (runs: readonly EventRun[]): Promise<void> => {
+    const positions = new Map(stored.positions);
     for (const run of runs) positions.set(run.unit, endOf(run));
-    const cursors = { ...this.#cursors, positions };
+    const cursors = { ...stored, positions };
     const closing = {
-      topic: this.#topic.name + CURSORS_ENDING,
+      topic: topic.name + CURSORS_ENDING,
       partition: 0,
       key: Buffer.from(CURSORS_KEY),
       value: encodeCursors(cursors),
     };
     // Each commit and each open writes to the cursor topic, so its offsets serve as transaction
     // numbers.
-    const { topicId, offset: number } = this.#writer.lastWrite!;
-    const events = messagesOf(runs, cursors.format, this.#topic);
+    const { topicId, offset: number } = writer.lastWrite!;
+    const events = messagesOf(runs, cursors.format, topic);
     const messages = [...numbered(events, number), ...numbered([closing], number)];
     try {
-      const placed = await this.#producer.commit(messages, this.#topic.batchBytesMax);
-      this.#writer.lastWrite = { topicId, offset: offsetIn(placed, closing.topic) };
+      const placed = await producer.commit(messages, topic.batchBytesMax);
+      writer.lastWrite = { topicId, offset: offsetIn(placed, closing.topic) };
       // Kafka acknowledges a commit before it writes the markers, and only an open ends a hanging
       // transaction.
-      await this.#topics.waitForMarkers(placed);
+      await topics.waitForMarkers(placed);
     } catch (error) {
-      throw failureOf(error, this.#topic.name);
+      throw failureOf(error, topic.name);
     }
-    this.#cursors = cursors;
-  }
-
-  async close(): Promise<void> {
-    await Promise.all([this.#producer.close(), this.#topics.close()]);
-  }
+    stored = cursors;
+  };
+  const close = async (): Promise<void> => {
+    await Promise.all([producer.close(), topics.close()]);
+  };
+  const { positions, after } = initial;
+  return {
+    positions,
+    after,
+    warnings,
+    batchEvents: BATCH_EVENTS,
+    gatherMs: GATHER_MS,
+    write,
+    close,
+  };
 }

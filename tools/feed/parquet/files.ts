@@ -1,6 +1,7 @@
 import { setImmediate as yieldToLoop } from 'node:timers/promises';
 import { constants, zstdCompressSync } from 'node:zlib';
 import { ByteWriter, ParquetWriter, type SchemaElement } from 'hyparquet-writer';
+import { DAY_MS, DAY_NS } from '../../../proto/time.ts';
 import { noteColumnsOf } from '../note-columns.ts';
 import { rowOf } from '../row.ts';
 import type { EventRun, FedEvent, FeedSource } from '../target.ts';
@@ -12,8 +13,6 @@ import { formatOf } from './record.ts';
  * the event loop runs between groups.
  */
 const GROUP_ROWS = 25_000;
-const NS_PER_DAY = 86_400_000_000_000n;
-const MS_PER_DAY = 86_400_000;
 const ZSTD = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
 
 type Origin = Pick<FeedSource, 'clusterId' | 'notes'>;
@@ -49,7 +48,7 @@ export async function filesOf(
 ): Promise<Map<string, Uint8Array>> {
   const files = new Map<string, Uint8Array>();
   for (const partition of partitionsOf(runs)) {
-    const date = new Date(partition.day * MS_PER_DAY).toISOString().slice(0, 10);
+    const date = new Date(partition.day * DAY_MS).toISOString().slice(0, 10);
     files.set(`day=${date}/ledger=${partition.ledger}`, await encode(partition, source));
   }
   return files;
@@ -59,7 +58,7 @@ function partitionsOf(runs: readonly EventRun[]): Iterable<Partition> {
   const partitions = new Map<number, Partition>();
   for (const { unit, events } of runs) {
     for (const event of events) {
-      const [day, ledger] = [Number(event.timestamp / NS_PER_DAY), ledgerOf(event)];
+      const [day, ledger] = [Number(event.timestamp / DAY_NS), ledgerOf(event)];
       const key = day * 2 ** 32 + ledger;
       if (!partitions.has(key)) partitions.set(key, { day, ledger, units: [], events: [] });
       const partition = partitions.get(key)!;

@@ -1,5 +1,5 @@
 import type { SharedStore } from '../../../server/system/store/store.ts';
-import { FeedError } from '../error.ts';
+import { refuseForm } from '../error.ts';
 import { decodeRecord, encodeRecord, type JournalRecord } from './record.ts';
 
 /**
@@ -72,7 +72,7 @@ export class LakeJournal {
     const isNew = await this.#store.create(this.#pathOf(number), encodeRecord(record));
     if (!isNew || (await this.#highest()) > number) return;
     const text = `${this.#store.name} ignores If-None-Match, so two feeds could store an event twice`;
-    throw new FeedError('other_form', `${text}: use a store that has conditional writes`);
+    refuseForm(`${text}: use a store that has conditional writes`);
   }
 
   /** Returns the highest record number, or 0 if there is no record. */
@@ -87,7 +87,7 @@ export class LakeJournal {
       const digits = RECORD_NAME.exec(name)?.[1];
       if (digits !== undefined) return Number(digits);
       const text = `${this.#folder}/${name} in ${this.#store.name} is not a feed's record`;
-      throw new FeedError('other_form', `${text}: take it out of that folder`);
+      refuseForm(`${text}: take it out of that folder`);
     });
   }
 

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import type { SharedStore } from '../../../server/system/store/store.ts';
-import { FeedError } from '../error.ts';
+import { FeedError, refuseForm } from '../error.ts';
 import { checkNotes, type FeedSource, mayContinue, type TargetPosition } from '../target.ts';
 import { createOnce, LakeJournal, META_FOLDER, numberText } from './journal.ts';
 import type { DataFile, JournalRecord } from './record.ts';
@@ -104,10 +104,7 @@ export class Lake {
     const { clusterId, notes = false } = source;
     if ((await this.#store.names(`${META_FOLDER}/journal`)).length > 0) {
       const text = `${this.#store.name} is the folder of a feed, and can't hold another`;
-      throw new FeedError(
-        'other_form',
-        `${text}: name the folder above it, and this one by --name`,
-      );
+      refuseForm(`${text}: name the folder above it, and this one by --name`);
     }
     // List before reading the journal: files come after the first record, so if there is still
     // none, they are foreign.
@@ -115,10 +112,7 @@ export class Lake {
     const last = await this.#journal.last();
     if (last === null && foreign !== undefined) {
       const text = `${this.#name} holds ${foreign}, and no cursor of a feed`;
-      throw new FeedError(
-        'other_form',
-        `${text}: feed into another folder, or give another --name`,
-      );
+      refuseForm(`${text}: feed into another folder, or give another --name`);
     }
     if (last !== null) {
       const { record, number } = last;
@@ -146,7 +140,7 @@ export class Lake {
       if (await createOnce(this.#store, `${this.#feedName}/${path}`, bytes)) return;
       const text = `${this.#name} has another ${path} than its journal says`;
       const todo = `if ${META_FOLDER} was restored from a backup, feed into another folder`;
-      throw new FeedError('other_form', `${text}: ${todo}`);
+      refuseForm(`${text}: ${todo}`);
     };
     for (let from = 0; from < files.length; from += FILES_AT_ONCE) {
       const ends = await Promise.allSettled(files.slice(from, from + FILES_AT_ONCE).map(publish));

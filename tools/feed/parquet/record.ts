@@ -1,5 +1,6 @@
 import { crc32 } from 'node:zlib';
-import { FeedError } from '../error.ts';
+import { FeedError, refuseForm } from '../error.ts';
+import { decodePositions, encodePositions, type StoredPosition } from '../positions.ts';
 import type { FeedSource, TargetPosition } from '../target.ts';
 
 /**
@@ -37,7 +38,7 @@ interface RecordHeader {
   readonly clusterId: string;
   readonly after: string;
   readonly writer: string;
-  readonly positions: readonly { unit: number; cursor: string; timestamp: string }[];
+  readonly positions: readonly StoredPosition[];
   readonly files: readonly { path: string; length: number }[];
 }
 
@@ -57,11 +58,7 @@ export function encodeRecord(record: JournalRecord): Buffer {
     clusterId,
     after: `${after}`,
     writer,
-    positions: [...positions].map(([unit, { cursor, timestamp }]) => ({
-      unit,
-      cursor: Buffer.from(cursor).toString('base64'),
-      timestamp: `${timestamp}`,
-    })),
+    positions: encodePositions(positions),
     files: files.map(({ path, bytes }) => ({ path, length: bytes.length })),
   };
   const parts = [Buffer.from(`${JSON.stringify(header)}\n`), ...files.map(({ bytes }) => bytes)];
@@ -83,7 +80,7 @@ export function decodeRecord(bytes: Buffer, name: string): JournalRecord {
   const rest = bytes.subarray(line.length);
   if (Number.parseInt(check, 16) !== crc32(rest)) {
     const text = `${name} is damaged, or is not a feed's record`;
-    throw new FeedError('other_form', `${text}: feed into another folder, or give another --name`);
+    refuseForm(`${text}: feed into another folder, or give another --name`);
   }
   let end = rest.indexOf('\n') + 1;
   const { clusterId, after, writer, positions, files }: RecordHeader = JSON.parse(
@@ -94,12 +91,7 @@ export function decodeRecord(bytes: Buffer, name: string): JournalRecord {
     after: BigInt(after),
     writer,
     ...(notes && { notes }),
-    positions: new Map(
-      positions.map(({ unit, cursor, timestamp }) => [
-        unit,
-        { cursor: Buffer.from(cursor, 'base64'), timestamp: BigInt(timestamp) },
-      ]),
-    ),
+    positions: decodePositions(positions),
     files: files.map(({ path, length }) => {
       end += length;
       return { path, bytes: rest.subarray(end - length, end) };

@@ -51,7 +51,7 @@ export function postgresTarget(text: string, options: PostgresOptions = {}): Ope
     const name = `evenkeel feed ${source.feedName}`;
     const client = await connectPostgres({ address, name, password: password?.(), onWarning });
     try {
-      return new PostgresTarget(client, source, await takeOver(client, source));
+      return openedTarget(client, source, await takeOver(client, source));
     } catch (error) {
       client.end().catch(() => {});
       throw classifyError(error);
@@ -102,71 +102,48 @@ async function takeOver(client: pg.Client, source: FeedSource): Promise<Takeover
   return { owner, positions, after: BigInt(state.after_timestamp) };
 }
 
-class PostgresTarget implements FeedTarget {
-  readonly batchEvents = BATCH_EVENTS;
-  readonly gatherMs = GATHER_MS;
-  readonly positions: ReadonlyMap<number, TargetPosition>;
-  readonly after: bigint;
-  readonly #client: pg.Client;
-  readonly #name: string;
-  readonly #owner: string;
-  readonly #statement: string;
-  readonly #hasNotes: boolean;
-  #writes = 0;
-
-  constructor(
-    client: pg.Client,
-    { feedName: name, notes = false }: FeedSource,
-    { owner, positions, after }: Takeover,
-  ) {
-    this.positions = positions;
-    this.after = after;
-    this.#client = client;
-    this.#name = name;
-    this.#owner = owner;
-    this.#statement = writeStatement(client.escapeIdentifier(name), notes);
-    this.#hasNotes = notes;
-  }
-
-  async write(runs: readonly EventRun[]): Promise<void> {
+/** Returns the target that writes through `client`, once the feed has taken over its schema. */
+function openedTarget(client: pg.Client, source: FeedSource, takeover: Takeover): FeedTarget {
+  const { feedName, notes = false } = source;
+  const { owner, positions, after } = takeover;
+  const statement = writeStatement(client.escapeIdentifier(feedName), notes);
+  let writes = 0;
+  const write = async (runs: readonly EventRun[]): Promise<void> => {
     const last = runs.map(endOf);
     const values = [
-      this.#owner,
-      this.#writes,
+      owner,
+      writes,
       runs.map(({ unit }) => unit),
       last.map(({ cursor }) => Buffer.from(cursor)),
       last.map(({ timestamp }) => timestamp),
       ...columnArrays(runs),
-      ...(this.#hasNotes ? [notesJson(runs)] : []),
+      ...(notes ? [notesJson(runs)] : []),
     ];
     try {
-      const { rowCount } = await this.#client.query(this.#statement, values);
-      if (rowCount === 0) throw await this.#whyRefused();
+      const { rowCount } = await client.query(statement, values);
+      if (rowCount === 0) throw await whyRefused(client, feedName, owner);
     } catch (error) {
       throw classifyError(error);
     }
-    this.#writes += 1;
-  }
+    writes += 1;
+  };
+  const close = () => client.end();
+  return { positions, after, batchEvents: BATCH_EVENTS, gatherMs: GATHER_MS, write, close };
+}
 
-  close(): Promise<void> {
-    return this.#client.end();
-  }
-
-  /**
-   * Returns the reason why a write's fence didn't match: a later feed has taken over, or the
-   * database has lost writes. A connection pool can hide a failover to a standby that lacks the
-   * last writes.
-   */
-  async #whyRefused(): Promise<Error> {
-    const schema = this.#client.escapeIdentifier(this.#name);
-    const [state] = (await this.#client.query(`select owner from ${schema}.feed_state`)).rows;
-    if (state === undefined || state.owner === this.#owner)
-      return new Error('the database lacks writes that it had confirmed');
-    return new FeedError(
-      'superseded',
-      `a later feed has taken over schema ${this.#name}: run one feed of a name at a time`,
-    );
-  }
+/**
+ * Returns the reason why a write's fence didn't match: a later feed has taken over, or the database
+ * has lost writes. A connection pool can hide a failover to a standby that lacks the last writes.
+ */
+async function whyRefused(client: pg.Client, feedName: string, owner: string): Promise<Error> {
+  const schema = client.escapeIdentifier(feedName);
+  const [state] = (await client.query(`select owner from ${schema}.feed_state`)).rows;
+  if (state === undefined || state.owner === owner)
+    return new Error('the database lacks writes that it had confirmed');
+  return new FeedError(
+    'superseded',
+    `a later feed has taken over schema ${feedName}: run one feed of a name at a time`,
+  );
 }
 
 /**
