@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { GrpcStatus } from '../../client/connection/call-end.ts';
+import type { ClusterServer } from '../../client/index.ts';
 import { cosignerName } from '../../server/audit/signing/keys.ts';
 import type { ServerKeys } from '../../server/audit/signing/signatures.ts';
 import { writeAtomicText } from '../../server/system/files/atomic-file.ts';
@@ -18,11 +19,7 @@ const HEADER = `# Whose signatures make a checkpoint of this cluster's audit log
  */
 const ZONES_MIN = 2;
 
-interface Member {
-  readonly id: number;
-  readonly zone: string;
-  readonly address: string;
-}
+type Member = Pick<ClusterServer, 'id' | 'zone' | 'address'>;
 
 export interface ClusterPolicy {
   readonly policy: string;

@@ -10,8 +10,9 @@ interface Replica extends TopologyUnit {
  * far as these servers know.
  */
 export function standstillTexts(servers: readonly Topology[]): string[] {
+  const all = servers.flatMap(({ serverId, units }) => units.map((one) => ({ ...one, serverId })));
   const byCause = new Map<string, number[]>();
-  for (const [id, replicas] of replicasByUnit(servers)) {
+  for (const [id, replicas] of Map.groupBy(all, (replica) => replica.id)) {
     const cause = causeOf(replicas);
     if (cause !== null) byCause.set(cause, [...(byCause.get(cause) ?? []), id]);
   }
@@ -20,15 +21,6 @@ export function standstillTexts(servers: readonly Topology[]): string[] {
       ? `unit ${ids[0]} books nothing: ${cause}`
       : `units ${ids.join(', ')} book nothing: ${cause}`,
   );
-}
-
-function replicasByUnit(servers: readonly Topology[]): Map<number, Replica[]> {
-  const byUnit = new Map<number, Replica[]>();
-  for (const { serverId, units } of servers) {
-    for (const unit of units)
-      byUnit.set(unit.id, [...(byUnit.get(unit.id) ?? []), { ...unit, serverId }]);
-  }
-  return byUnit;
 }
 
 function causeOf(replicas: readonly Replica[]): string | null {

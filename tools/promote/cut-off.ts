@@ -1,5 +1,6 @@
 import { EntryKind } from '../../consensus/types.ts';
 import { notesOf, readEntry, type SubBatch } from '../../ledger/entry.ts';
+import { codeOf, flagsOf } from '../../ledger/fields.ts';
 import {
   RECORD_WORDS,
   SubBatchFlag,
@@ -16,6 +17,7 @@ import {
   noteEnd,
 } from '../../ledger/note.ts';
 import { EntryUnpacker } from '../../ledger/packed-entry.ts';
+import { toBigInt } from '../../ledger/u128.ts';
 import { readU64 } from '../../ledger/words.ts';
 import type { Log } from '../../server/core/log/log.ts';
 import { unpackNote } from './packed-note.ts';
@@ -74,7 +76,7 @@ function transfersAt(words: Uint32Array, offsets: readonly number[], subBatch: S
     if ((subBatch.flags & SubBatchFlag.notes) === 0 || !isNoted(words, at)) return { transfer };
     const note = unpackNote(words, next);
     next = noteEnd(words, next);
-    const flags = (words[at + TransferWord.codeAndFlags]! >>> 16) & ~TransferFlag.noted;
+    const flags = flagsOf(words, at) & ~TransferFlag.noted;
     return { transfer: { ...transfer, flags, note } };
   });
 }
@@ -92,12 +94,11 @@ function transferAt(words: Uint32Array, at: number): object {
 
 /** Decodes the fields that accounts and transfers have at the same offsets. */
 function commonAt(words: Uint32Array, at: number): object {
-  const codeAndFlags = words[at + TransferWord.codeAndFlags]!;
   return {
     id: u128At(words, at + TransferWord.id),
     ledger: words[at + TransferWord.ledger],
-    code: codeAndFlags & 0xffff,
-    flags: codeAndFlags >>> 16,
+    code: codeOf(words, at),
+    flags: flagsOf(words, at),
     userData128: u128At(words, at + TransferWord.userData128),
     userData64: `${readU64(words, at + TransferWord.userData64)}`,
     userData32: words[at + TransferWord.userData32],
@@ -106,5 +107,5 @@ function commonAt(words: Uint32Array, at: number): object {
 }
 
 function u128At(words: Uint32Array, at: number): string {
-  return `${readU64(words, at) | (readU64(words, at + 2) << 64n)}`;
+  return `${toBigInt(words, at)}`;
 }

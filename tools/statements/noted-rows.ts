@@ -5,6 +5,7 @@ import {
   ClientError,
   TransferFlag,
 } from '../../client/index.ts';
+import { RESOLVING } from '../../ledger/fields.ts';
 
 // Transfers are first read without their notes, and read again only if some may have one. A list
 // without notes thus needs neither a newer server nor another unit.
@@ -16,7 +17,6 @@ type Range = { readonly from: bigint; readonly to: bigint; readonly notes: true 
  * may be in a unit that is down. The list then continues without them.
  */
 const HOLDS_WAIT_MS = 2_000;
-const RESOLVES = TransferFlag.postPendingTransfer | TransferFlag.voidPendingTransfer;
 
 /**
  * Adds their notes (remittance information) to a stream of transfers. `read` must repeat the query
@@ -30,7 +30,7 @@ export async function* withNotes<Row extends BookedTransfer>(
   let asksForHolds = true;
   for await (const chunk of inChunks(rows)) {
     const isNeeded = chunk.some(({ flags }) => (flags & TransferFlag.noted) !== 0);
-    const mask = TransferFlag.noted | (isNeeded || asksForHolds ? RESOLVES : 0);
+    const mask = TransferFlag.noted | (isNeeded || asksForHolds ? RESOLVING : 0);
     const wanted = chunk.filter(({ flags }) => (flags & mask) !== 0);
     const notes = new Map<string, BookedTransfer['note']>();
     if (wanted.length > 0) {

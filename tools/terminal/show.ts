@@ -2,6 +2,7 @@ import { availableOf, currencyOf } from '../../client/amount.ts';
 import type { Balances, Ledger } from '../../client/index.ts';
 import { jsonReplacer } from '../../client/json.ts';
 import { AccountFlag } from '../../client/types.ts';
+import { NS_PER_SECOND } from '../../proto/time.ts';
 import { formatMoney } from './money.ts';
 
 /** Serializes a value as one line of JSON, with ids in the form that the command line accepts. */
@@ -96,6 +97,6 @@ export function ageText(ageMs: number): string {
  * millisecond. The text can be used to query for the transfer.
  */
 export function timeText(timestampNs: bigint): string {
-  const second = new Date(Number(timestampNs / 1_000_000_000n) * 1_000).toISOString().slice(0, 19);
-  return `${second}.${(timestampNs % 1_000_000_000n).toString().padStart(9, '0')}Z`;
+  const second = new Date(Number(timestampNs / NS_PER_SECOND) * 1_000).toISOString().slice(0, 19);
+  return `${second}.${(timestampNs % NS_PER_SECOND).toString().padStart(9, '0')}Z`;
 }

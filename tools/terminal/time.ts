@@ -1,7 +1,7 @@
+import { NS_PER_MS, NS_PER_SECOND } from '../../proto/time.ts';
 import { MisuseError } from './exit.ts';
 
 const TIMESTAMP_MAX = 2n ** 63n - 1n;
-const NS_PER_SECOND = 1_000_000_000n;
 
 /**
  * Smallest bare number that is accepted as a timestamp in ns. Seconds, milliseconds and dates
@@ -60,7 +60,7 @@ function rangeOf(text: string): TimeRange | null {
   const aheadS = offsetSeconds(offset ?? 'Z');
   if (aheadS === null) return null;
   const startNs =
-    BigInt(ms) * 1_000_000n -
+    BigInt(ms) * NS_PER_MS -
     BigInt(aheadS) * NS_PER_SECOND +
     BigInt((decimals ?? '').padEnd(9, '0'));
   if (decimals !== undefined) return { startNs, lengthNs: 10n ** BigInt(9 - decimals.length) };

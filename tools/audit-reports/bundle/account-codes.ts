@@ -1,4 +1,5 @@
 import { SealedAccountWord } from '../../../ledger/audit-layout.ts';
+import { lowHalf } from '../../../ledger/fields.ts';
 import { IdIndex } from '../../../ledger/ids/index.ts';
 import { equal } from '../../../ledger/u128.ts';
 import { copyWords, WordBuffer } from '../../../ledger/words.ts';
@@ -28,7 +29,7 @@ export class AccountCodes {
     if (this.codeOf(words, id) !== null) return;
     const row = this.#rows.addRow(ROW_WORDS);
     copyWords(words, id, this.#rows.words, row, CODE);
-    this.#rows.words[row + CODE] = words[at + SealedAccountWord.codeAndUnit]! & 0xffff;
+    this.#rows.words[row + CODE] = lowHalf(words[at + SealedAccountWord.codeAndUnit]!);
     this.#index.add(this.#index.hashOf(words, id), row + 1);
   }
 

@@ -1,5 +1,6 @@
 import type { Balances } from '../../../client/index.ts';
 import { SEALED_ACCOUNT_WORDS, SealedAccountWord } from '../../../ledger/audit-layout.ts';
+import { highHalf } from '../../../ledger/fields.ts';
 import { isSpreadId } from '../../../ledger/spread.ts';
 import { equal } from '../../../ledger/u128.ts';
 import { u128At } from '../../../server/books/verify/words.ts';
@@ -77,7 +78,7 @@ export function* statesOf({
 
 function accountAt(from: RowFile | null, { words, at }: RowFile): BundleAccount {
   const codeAndUnit = words[at + SealedAccountWord.codeAndUnit]!;
-  const isClearing = codeAndUnit >>> 16 !== 0;
+  const isClearing = highHalf(codeAndUnit) !== 0;
   return {
     id: isClearing ? 0n : u128At(words, at + SealedAccountWord.id),
     ledger: words[at + SealedAccountWord.ledger]!,

@@ -7,7 +7,7 @@ import { currencyCodesIn } from '../../../ledger/audit/bundle/files.ts';
 import { parseJson } from '../../../server/core/json-text.ts';
 import { ledgerProblem } from '../../../server/core/registry/ledger-definition.ts';
 import { readSmallFile } from '../../../server/system/text/text-file.ts';
-import { MisuseError } from '../../terminal/exit.ts';
+import { MisuseError, misuseOnError } from '../../terminal/exit.ts';
 
 const U32 = z.int().min(0).max(0xffff_ffff);
 
@@ -47,6 +47,7 @@ const BUNDLE_SCHEMA = z.object({
 
 /** The scopes of audit bundle that contain a period's transfers, and so can be reported on. */
 const SCOPES = ['all', 'ledger', 'account'];
+const NO_BUNDLE = 'this is not a bundle from `evenkeel audit export`';
 
 /** The files and period of one unit in an audit bundle. */
 export interface BundleUnit {
@@ -146,30 +147,14 @@ export function ledgerOf({ ledgers }: Bundle, number: number): Ledger {
 }
 
 function readText(path: string): string {
-  try {
-    return readSmallFile(path).toString();
-  } catch (error) {
-    throw noBundle(error);
-  }
+  return misuseOnError(NO_BUNDLE, () => readSmallFile(path).toString());
 }
 
 function parseBundleJson(folder: string, text: string): z.infer<typeof BUNDLE_SCHEMA> {
-  let json: unknown;
-  try {
-    json = parseJson(text);
-  } catch (error) {
-    throw noBundle(error);
-  }
+  const json = misuseOnError(NO_BUNDLE, () => parseJson(text));
   const parsed = BUNDLE_SCHEMA.safeParse(json);
   if (parsed.success) return parsed.data;
   throw new MisuseError(
     `${join(folder, 'bundle.json')} is not in a format that this release can read:\n${z.prettifyError(parsed.error)}`,
   );
-}
-
-function noBundle(cause: unknown): MisuseError {
-  const reason = (cause as Error).message;
-  return new MisuseError(`this is not a bundle from \`evenkeel audit export\`: ${reason}`, {
-    cause,
-  });
 }

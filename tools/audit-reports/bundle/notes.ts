@@ -8,19 +8,20 @@ import {
   RECORD_KIND,
   SALT_BYTES,
 } from '../../../ledger/audit-layout.ts';
-import { TransferFlag, TransferWord, WORD_BYTES } from '../../../ledger/layout.ts';
+import { isPending } from '../../../ledger/fields.ts';
+import { TransferWord, WORD_BYTES } from '../../../ledger/layout.ts';
 import { isNoted, NONCE_BYTES, NoteWord, noteKey } from '../../../ledger/note.ts';
 import { resolves } from '../../../ledger/row-kind.ts';
 import { MisuseError } from '../../terminal/exit.ts';
 import { storedNote } from '../../terminal/note.ts';
 import type { Bundle } from './bundle.ts';
+import { idKey, textOf } from './record-key.ts';
 import { RowFile } from './row-file.ts';
 import { legsByTime, type TransferCursor } from './transfer-cursor.ts';
 
 /** Size of a row of entries.bin in 32-bit words: an 8-byte leaf index, then the audit-log entry. */
 const ROW_WORDS = (8 + ENTRY_BYTES) / WORD_BYTES;
 const RECORD = (8 + SALT_BYTES) / WORD_BYTES;
-const PENDING = TransferFlag.pending << 16;
 
 /**
  * Where a transfer note is stored: at byte `at` of `contents` (its folder's contents.bin), prefixed
@@ -58,7 +59,7 @@ export class BundleNotes {
     let key: string | undefined;
     if (isNoted(words, body)) key = keyOfTransfer(words, body);
     else if (resolves(words, body))
-      key = this.#holds.get(holdKey(words, body, TransferWord.pendingId));
+      key = this.#holds.get(idKey(words, body, TransferWord.pendingId));
     const location = key === undefined ? undefined : this.#notes.get(key);
     if (location === undefined) return null;
     const { contents, at, valueDay } = location;
@@ -93,8 +94,8 @@ export class BundleNotes {
   }
 
   #addHold(words: Uint32Array, body: number): void {
-    if (!isNoted(words, body) || (words[body + TransferWord.codeAndFlags]! & PENDING) === 0) return;
-    this.#holds.set(holdKey(words, body, TransferWord.id), keyOfTransfer(words, body));
+    if (!isNoted(words, body) || !isPending(words, body)) return;
+    this.#holds.set(idKey(words, body), keyOfTransfer(words, body));
   }
 }
 
@@ -102,17 +103,4 @@ const VERIFY = "check the bundle with 'evenkeel audit verify'";
 
 function keyOfTransfer(words: Uint32Array, body: number): string {
   return textOf(words, body + TransferWord.id, 4) + textOf(words, body + TransferWord.timestamp, 2);
-}
-
-/**
- * Returns a map key made of the id at field offset `id` and the debit account. Two transfers may
- * share an id, but not both.
- */
-function holdKey(words: Uint32Array, body: number, id: number): string {
-  return textOf(words, body + id, 4) + textOf(words, body + TransferWord.debitAccountId, 4);
-}
-
-function textOf(words: Uint32Array, at: number, count: number): string {
-  const from = words.byteOffset + at * WORD_BYTES;
-  return Buffer.from(words.buffer, from, count * WORD_BYTES).toString('latin1');
 }

@@ -32,7 +32,7 @@ export class RowFile {
   constructor(path: string, rowWords: number, chunkBytes = CHUNK_BYTES) {
     this.#path = path;
     this.#rowWords = rowWords;
-    this.#fd = open(path);
+    this.#fd = misuseOnError('the bundle lacks a file', () => openSync(path, 'r'));
     const rowBytes = rowWords * WORD_BYTES;
     const { size } = fstatSync(this.#fd);
     if (size % rowBytes !== 0) {
@@ -69,8 +69,4 @@ export class RowFile {
     this.#firstRow = row;
     this.#buffered = Math.floor(read / rowBytes);
   }
-}
-
-function open(path: string): number {
-  return misuseOnError('the bundle lacks a file', () => openSync(path, 'r'));
 }

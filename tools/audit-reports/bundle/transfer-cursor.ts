@@ -1,10 +1,12 @@
+import { kindAt } from '../../../ledger/audit/log.ts';
 import {
   AUDIT_RECORD_WORDS,
   AuditRecordWord,
   RECORD_KIND,
   SALT_BYTES,
 } from '../../../ledger/audit-layout.ts';
-import { RowKind, TransferFlag, TransferWord, WORD_BYTES } from '../../../ledger/layout.ts';
+import { hasFlag, highHalf } from '../../../ledger/fields.ts';
+import { RowKind, TransferFlag, WORD_BYTES } from '../../../ledger/layout.ts';
 import { readU64 } from '../../../ledger/words.ts';
 import type { Bundle, BundleUnit } from './bundle.ts';
 import { RowFile } from './row-file.ts';
@@ -18,11 +20,8 @@ const ENTRY_WORDS = SALT_WORDS + AUDIT_RECORD_WORDS;
  */
 export const LEGS_PER_PAUSE = 1 << 16;
 
-/**
- * Flags of transfers that change no posted balance (pending and void), shifted to match
- * `codeAndFlags`.
- */
-const NOT_POSTED = (TransferFlag.pending | TransferFlag.voidPendingTransfer) << 16;
+/** Flags of transfers that change no posted balance. */
+const NOT_POSTED = TransferFlag.pending | TransferFlag.voidPendingTransfer;
 
 /** A cursor over one unit's transfer records in an audit bundle, in order of booking. */
 export class TransferCursor {
@@ -38,7 +37,7 @@ export class TransferCursor {
   /** Moves to the next transfer. Returns false at the end. */
   next(): boolean {
     while (this.#file.next()) {
-      const kind = (this.words[this.#record + AuditRecordWord.head]! >>> 8) & 0xff;
+      const kind = kindAt(this.words, this.#record);
       // Row kinds after `creditSide` only move pending amounts, and are not transfers.
       if (kind === RECORD_KIND.transfer && this.rowKind <= RowKind.creditSide) return true;
     }
@@ -69,12 +68,12 @@ export class TransferCursor {
   }
 
   get otherUnit(): number {
-    return this.words[this.#record + AuditRecordWord.rowKind]! >>> 16;
+    return highHalf(this.words[this.#record + AuditRecordWord.rowKind]!);
   }
 
   /** Whether the transfer changes posted balances, and not only pending ones. */
   get isPosted(): boolean {
-    return (this.words[this.body + TransferWord.codeAndFlags]! & NOT_POSTED) === 0;
+    return !hasFlag(this.words, this.body, NOT_POSTED);
   }
 
   /** The time in ns at which this unit booked the transfer. */

@@ -1,12 +1,7 @@
-import { RowKind, TransferWord, WORD_BYTES } from '../../../ledger/layout.ts';
+import { RowKind } from '../../../ledger/layout.ts';
 import type { Bundle } from './bundle.ts';
+import { idKey } from './record-key.ts';
 import { LEGS_PER_PAUSE, legsByTime, type TransferCursor } from './transfer-cursor.ts';
-
-/**
- * Size of the key that identifies a transfer: its id and its debit account's id, which are adjacent
- * in a record.
- */
-const KEY_BYTES = 32;
 
 /** What a first pass over an audit bundle finds out about its transfers. */
 export interface BundleSurvey {
@@ -33,8 +28,8 @@ export async function surveyBundle(
   let transfers = 0;
   let legs = 0;
   for (const leg of legsByTime(bundle)) {
-    if (!hasOtherLeg(leg, units) || !halves.delete(keyOf(leg))) {
-      if (hasOtherLeg(leg, units)) halves.add(keyOf(leg));
+    if (!hasOtherLeg(leg, units) || !halves.delete(idKey(leg.words, leg.body))) {
+      if (hasOtherLeg(leg, units)) halves.add(idKey(leg.words, leg.body));
       transfers += 1;
     }
     legs += 1;
@@ -69,7 +64,7 @@ export function* transfersOf(
   const units = unitsOf(bundle);
   const waiting = new Set<string>();
   for (const leg of legsByTime(bundle)) {
-    const key = hasOtherLeg(leg, units) ? keyOf(leg) : null;
+    const key = hasOtherLeg(leg, units) ? idKey(leg.words, leg.body) : null;
     if (key !== null && waiting.delete(key)) continue;
     const isWhole = leg.rowKind === RowKind.both || (key !== null && !halves.has(key));
     if (key !== null && isWhole) waiting.add(key);
@@ -88,9 +83,4 @@ function unitsOf({ units }: Bundle): ReadonlySet<number> {
 /** Whether this is one leg of a cross-unit transfer whose other unit is also in the bundle. */
 function hasOtherLeg(leg: TransferCursor, units: ReadonlySet<number>): boolean {
   return leg.rowKind !== RowKind.both && units.has(leg.otherUnit);
-}
-
-function keyOf({ words, body }: TransferCursor): string {
-  const from = words.byteOffset + (body + TransferWord.id) * WORD_BYTES;
-  return Buffer.from(words.buffer, from, KEY_BYTES).toString('latin1');
 }

@@ -4,6 +4,7 @@ import { Institution } from '../../../bank/institution/institution.ts';
 import { allNames, claimId, isClaim, nameIn } from '../../../bank/names/claims.ts';
 import type { Booking } from '../../../bank/statements/line.ts';
 import type { EvenkeelClient } from '../../../client/index.ts';
+import { codeOf } from '../../../ledger/fields.ts';
 import { TransferWord } from '../../../ledger/layout.ts';
 import { readU64 } from '../../../ledger/words.ts';
 import { isLimitId, limitAccountId } from '../../../proto/statement.ts';
@@ -68,7 +69,7 @@ export async function recordsFromBundle(bundle: Bundle, pause: Pause): Promise<B
     legs += 1;
     if (legs % LEGS_PER_PAUSE === 0) await pause(legs);
     const { words, body } = leg;
-    const code = words[body + TransferWord.codeAndFlags]! & 0xffff;
+    const code = codeOf(words, body);
     if (code !== TransferCode.name && !DAY_CODES.includes(code)) continue;
     const row = bookingOf(leg, notes);
     if (code !== TransferCode.name) onControlAccounts.push(row);

@@ -1,6 +1,8 @@
 import { type Day, formatDay } from '../../../bank/basics/dates.ts';
+import { balanceOf } from '../../../bank/statements/rows.ts';
 import { REVERSAL_CODES } from '../../../bank/statements/transaction-code.ts';
 import { type Ledger, limitAccountId } from '../../../client/index.ts';
+import { codeOf } from '../../../ledger/fields.ts';
 import { RowKind, TransferWord, WORD_BYTES } from '../../../ledger/layout.ts';
 import { isoScale } from '../../../proto/iso-4217.ts';
 import { isLimitId } from '../../../proto/statement.ts';
@@ -107,7 +109,7 @@ function refusal(what: string): MisuseError {
 function largestOf({ opening, closing }: BundleAccount): bigint {
   const turnover =
     closing.creditsPosted - opening.creditsPosted + closing.debitsPosted - opening.debitsPosted;
-  const balances = [opening, closing].map((at) => at.creditsPosted - at.debitsPosted);
+  const balances = [opening, closing].map(balanceOf);
   return [turnover, ...balances, ...balances.map((minor) => -minor)].reduce((a, b) =>
     b > a ? b : a,
   );
@@ -187,7 +189,7 @@ export async function indexPostings(
     if (only !== null && !only.equals(id)) return;
     const minor = u128At(words, body + TransferWord.amount);
     if (minor > MINOR_MAX) throw balanceMismatch(u128At(words, body + at));
-    const code = words[body + TransferWord.codeAndFlags]! & 0xffff;
+    const code = codeOf(words, body);
     if (minor === 0n && REVERSAL_CODES.includes(code)) postings.reversals.add(u128At(words, body));
     if (minor > 0n) postings.add(id, { unit, entry, isCredit }, minor, kindOf(leg, at, isCredit));
   };

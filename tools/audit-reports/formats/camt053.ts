@@ -1,6 +1,7 @@
 import { formatDay } from '../../../bank/basics/dates.ts';
 import { datesOfLine, utcDayOf } from '../../../bank/statements/line.ts';
-import { type Balances, limitAccountId } from '../../../client/index.ts';
+import { balanceOf } from '../../../bank/statements/rows.ts';
+import { limitAccountId } from '../../../client/index.ts';
 import { timeText } from '../../terminal/show.ts';
 import { type Bundle, ledgerOf } from '../bundle/bundle.ts';
 import { periodStart, TransferCursor } from '../bundle/transfer-cursor.ts';
@@ -95,8 +96,4 @@ export function* camt053(
     for (const unit of units.values()) unit.close();
     postings.close();
   }
-}
-
-function balanceOf({ creditsPosted, debitsPosted }: Balances): bigint {
-  return creditsPosted - debitsPosted;
 }

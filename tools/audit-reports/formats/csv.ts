@@ -1,4 +1,5 @@
 import { currencyOf, type Note } from '../../../client/index.ts';
+import { codeOf, flagsOf } from '../../../ledger/fields.ts';
 import { TransferFlag, TransferWord } from '../../../ledger/layout.ts';
 import { readU64 } from '../../../ledger/words.ts';
 import { u128At } from '../../../server/books/verify/words.ts';
@@ -70,11 +71,11 @@ function row(
   const { words, body } = leg;
   const id = (at: number) => idText(u128At(words, body + at));
   const ledger = ledgerOf(bundle, words[body + TransferWord.ledger]!);
-  const codeAndFlags = words[body + TransferWord.codeAndFlags]!;
+  const flags = flagsOf(words, body);
   const amount = u128At(words, body + TransferWord.amount);
   const cells = [
     id(TransferWord.id),
-    kindOf(codeAndFlags >>> 16),
+    kindOf(flags),
     times.text(readU64(words, body + TransferWord.timestamp)),
     times.text(leg.booked),
     id(TransferWord.debitAccountId),
@@ -85,12 +86,12 @@ function row(
     ledger.scale,
     amount,
     leg.isPosted ? amount : 0,
-    codeAndFlags & 0xffff,
+    codeOf(words, body),
     id(TransferWord.pendingId),
     id(TransferWord.userData128),
     readU64(words, body + TransferWord.userData64),
     words[body + TransferWord.userData32]!,
-    codeAndFlags >>> 16,
+    flags,
   ];
   return cells.join(',');
 }

@@ -1,5 +1,7 @@
-import type { Balances, Note } from '../../../client/index.ts';
+import { debitBalance } from '../../../bank/basics/chart.ts';
+import type { Note } from '../../../client/index.ts';
 import { formatAmount } from '../../../client/index.ts';
+import { codeOf } from '../../../ledger/fields.ts';
 import { TransferWord } from '../../../ledger/layout.ts';
 import { u128At } from '../../../server/books/verify/words.ts';
 import { formatId } from '../../terminal/parse.ts';
@@ -76,7 +78,7 @@ decimal-mark .
     yield `\n${this.#times.day(periodStart(this.#bundle))} opening balances\n`;
     for (const account of accountsOf(this.#bundle)) {
       const { ledger } = account;
-      const posted = postedOf(account.opening);
+      const posted = debitBalance(account.opening);
       if (posted === 0n) continue;
       sums.set(ledger, (sums.get(ledger) ?? 0n) + posted);
       yield this.#posting(ledger, this.#chart.of(account), posted);
@@ -92,7 +94,7 @@ decimal-mark .
   transaction({ leg, movesDebit, movesCredit }: BundleTransfer): string {
     const { words, body } = leg;
     const ledger = words[body + TransferWord.ledger]!;
-    const code = words[body + TransferWord.codeAndFlags]! & 0xffff;
+    const code = codeOf(words, body);
     const amount = u128At(words, body + TransferWord.amount);
     const account = (moves: boolean, at: number) =>
       moves ? this.#chart.ofId(ledger, words, body + at) : this.#chart.rest(ledger);
@@ -113,7 +115,7 @@ decimal-mark .
         debitsPending + creditsPending === 0n
           ? ''
           : `  ; pending: debits ${amount(debitsPending)}, credits ${amount(creditsPending)}`;
-      const asserted = `${amount(0n)} = ${amount(postedOf(closing))}`;
+      const asserted = `${amount(0n)} = ${amount(debitBalance(closing))}`;
       yield `    ${this.#chart.of(account)}  ${asserted}${pending}\n`;
     }
   }
@@ -148,8 +150,4 @@ export function noteComments(note: Note): string {
   ];
   const escaped = (text: string) => validText(text).replace(/,(?=.*:)/g, '\\u002c');
   return tags.map(([tag, text]) => (text ? `    ; ${tag}: ${escaped(text)}\n` : '')).join('');
-}
-
-function postedOf({ debitsPosted, creditsPosted }: Balances): bigint {
-  return debitsPosted - creditsPosted;
 }

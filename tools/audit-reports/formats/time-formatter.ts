@@ -1,6 +1,5 @@
+import { NS_PER_SECOND } from '../../../proto/time.ts';
 import { timeText } from '../../terminal/show.ts';
-
-const SECOND_NS = 1_000_000_000n;
 
 /**
  * Formats timestamps as ISO 8601 text. The costly part, up to the second, is cached for the next
@@ -13,7 +12,7 @@ export class TimeFormatter {
   /** Formats a time in ns as ISO 8601 in UTC, with 9 decimals. */
   text(ns: bigint): string {
     this.#cache(ns);
-    return `${this.#text}.${(ns % SECOND_NS).toString().padStart(9, '0')}Z`;
+    return `${this.#text}.${(ns % NS_PER_SECOND).toString().padStart(9, '0')}Z`;
   }
 
   /** Returns the UTC date of a time in ns, such as 2026-01-31. */
@@ -23,7 +22,7 @@ export class TimeFormatter {
   }
 
   #cache(ns: bigint): void {
-    const second = ns / SECOND_NS;
+    const second = ns / NS_PER_SECOND;
     if (second === this.#second) return;
     this.#second = second;
     this.#text = timeText(ns).slice(0, 19);
