@@ -32,8 +32,9 @@ import { GuardedCluster } from '../server/api/access/testing/cluster.ts';
 import { StoppedFolder } from '../tools/promote/stopped-folder.ts';
 import { loadOldCluster } from '../tools/salvage/old-cluster.ts';
 import { diskOf } from '../tools/salvage/old-folders.ts';
-import { needsPerson, type SalvageLine, salvage } from '../tools/salvage/salvage.ts';
+import { salvage } from '../tools/salvage/salvage.ts';
 import { lineFields } from '../tools/salvage/text.ts';
+import { needsPerson, type SalvageLine } from '../tools/salvage/verdict.ts';
 import { toJson } from '../tools/terminal/show.ts';
 import { chargesOf, FIRST, newBank, SAVINGS, TERMS } from './bank-setup.ts';
 

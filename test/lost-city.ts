@@ -22,7 +22,9 @@ import { statusesOf } from '../sim/testing/three-units.ts';
 import { foundSuccessor } from '../sim/world/successor.ts';
 import { World } from '../sim/world/world.ts';
 import { loadOldCluster, type PromotionBounds } from '../tools/salvage/old-cluster.ts';
-import { type SalvageLine, type Successor, salvage } from '../tools/salvage/salvage.ts';
+import { salvage } from '../tools/salvage/salvage.ts';
+import type { Successor } from '../tools/salvage/successor.ts';
+import type { SalvageLine } from '../tools/salvage/verdict.ts';
 
 export const EUR = 978;
 export const UNITS = [1, 2, 3, 4];

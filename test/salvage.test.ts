@@ -13,7 +13,7 @@ import {
 } from '../client/index.ts';
 import { Random } from '../ledger/testing/random.ts';
 import { SEED } from '../sim/testing/three-units.ts';
-import { needsPerson, type SalvageLine } from '../tools/salvage/salvage.ts';
+import { needsPerson, type SalvageLine } from '../tools/salvage/verdict.ts';
 import { EUR, LostCity, UNITS } from './lost-city.ts';
 
 const { balancingDebit, balancingCredit, closingDebit, imported } = TransferFlag;

@@ -17,8 +17,6 @@ import { isBalancing } from '../row-kind.ts';
 import { copy } from '../u128.ts';
 import { readSafeU64 } from '../words.ts';
 
-export { isLinked };
-
 /**
  * The OpenFlag bits that a chain member carries to the next unit. The other bits are local to each
  * unit.

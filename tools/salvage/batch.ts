@@ -1,6 +1,6 @@
 import { isChainDone, chain as linkAll, TransferFlag } from '../../client/index.ts';
 import type { ChainMember, LostAccount, LostChain, LostTransfer } from './chain.ts';
-import type { SalvageVerdict, SkipReason } from './salvage.ts';
+import type { SalvageVerdict, SkipReason } from './verdict.ts';
 
 /** Maximum number of ids in a lookup that also returns transfer notes. */
 const IDS_AT_ONCE = 2_000;

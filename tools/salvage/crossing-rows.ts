@@ -1,5 +1,5 @@
 import Sqlite, { type Statement } from 'better-sqlite3';
-import { isLinked } from '../../ledger/crossings/members.ts';
+import { isLinked } from '../../ledger/fields.ts';
 import { EVENTS_PER_REQUEST_MAX, TransferWord } from '../../ledger/layout.ts';
 import { resolves } from '../../ledger/row-kind.ts';
 import { sameId } from '../../server/core/books/row.ts';

@@ -6,8 +6,8 @@ import {
 } from '../../client/index.ts';
 import { loanKeyOf } from './bank-chains.ts';
 import type { LostChain, LostTransfer } from './chain.ts';
-import { lookUpUnarchived } from './look-up.ts';
-import type { SalvageLine } from './salvage.ts';
+import { lookUpUnarchived } from './successor.ts';
+import type { SalvageLine } from './verdict.ts';
 
 /** Maximum number of ids in one call of `eraseNotes`. */
 const IDS_AT_ONCE = 256;

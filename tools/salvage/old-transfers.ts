@@ -1,5 +1,6 @@
 import { crossingKindOf, openFlagsOf } from '../../ledger/crossing-kind.ts';
-import { isLinked, sequenceOf } from '../../ledger/crossings/members.ts';
+import { sequenceOf } from '../../ledger/crossings/members.ts';
+import { isLinked } from '../../ledger/fields.ts';
 import {
   CrossingKind,
   EVENTS_PER_REQUEST_MAX,

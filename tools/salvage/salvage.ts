@@ -1,4 +1,4 @@
-import { AccountFlag, type EvenkeelClient, type Ledger, TransferFlag } from '../../client/index.ts';
+import { AccountFlag, TransferFlag } from '../../client/index.ts';
 import { BLOCKED } from '../../ledger/block.ts';
 import {
   differingFields,
@@ -8,89 +8,21 @@ import {
   SalvageBatch,
   SHARED_FIELDS,
 } from './batch.ts';
-import type { ChainMember, LostAccount, LostChain, LostTransfer } from './chain.ts';
+import type { LostAccount, LostChain } from './chain.ts';
 import { salvageErasures } from './erasures.ts';
 import { oldAccounts } from './old-accounts.ts';
 import type { OldCluster, OldLedger, Pause } from './old-cluster.ts';
 import { OldNotes } from './old-notes.ts';
 import { oldTransfers } from './old-transfers.ts';
+import type { Successor } from './successor.ts';
 import { TransferSalvager } from './transfers.ts';
+import type { SalvageLine } from './verdict.ts';
 
 /**
  * Number of events up to which chains are batched into one request. An event with a note counts
  * twice, to stay below 1 MiB.
  */
 const EVENTS_AT_ONCE = 1_000;
-
-/** The client methods with which salvage reads and books in the successor cluster. */
-export type Successor = Pick<
-  EvenkeelClient,
-  | 'ledgers'
-  | 'createLedger'
-  | 'lookupAccounts'
-  | 'createAccounts'
-  | 'lookupTransfers'
-  | 'queryTransfers'
-  | 'createTransfers'
-  | 'eraseNotes'
->;
-
-/** Why salvage does not send something that the successor cluster is missing. */
-export type SkipReason =
-  | 'only_logged'
-  | 'chain_incomplete'
-  | 'chain_partly_present'
-  | 'expired'
-  | 'needs_ledger'
-  | 'needs_account'
-  | 'needs_pending_transfer'
-  | 'needs_compliance'
-  | 'needs_overdrawer'
-  | 'note_missing'
-  | 'account_blocked'
-  | 'loan_changed'
-  | 'day_not_closed';
-
-/**
- * What salvage found in the successor cluster for one item of the lost cluster, and what it did.
- */
-export interface SalvageVerdict {
-  /**
-   * Whether the successor cluster had the item before this run. `replaced` means that it belongs to
-   * a loan order or end-of-day work that the bank books anew there, with other ids or amounts.
-   */
-  readonly state: 'present' | 'missing' | 'different' | 'replaced';
-  readonly committed: boolean;
-  /** Names of the fields in which the successor cluster's version differs. */
-  readonly differences?: readonly string[];
-  /** The amount that the successor cluster booked, if it differs from the lost cluster's. */
-  readonly successorAmount?: bigint;
-  readonly notSent?: SkipReason;
-  readonly outcome?: 'booked' | 'booked_other_amount' | 'refused';
-  /** The successor cluster's reason for a refusal. */
-  readonly status?: string;
-}
-
-/**
- * One line of salvage's report: a ledger, account, transfer or note erasure of the lost cluster,
- * and its fate in the successor.
- */
-export type SalvageLine = SalvageVerdict &
-  (
-    | { readonly kind: 'ledger'; readonly event: Ledger }
-    | { readonly kind: 'erasure'; readonly event: { readonly id: bigint } }
-    | ({ readonly kind: 'account' } & ChainMember<LostAccount>)
-    | ({ readonly kind: 'transfer' } & ChainMember<LostTransfer>)
-  );
-
-/**
- * Whether a line needs an operator's decision: the item is missing or different in the successor
- * cluster, and resending does not fix that.
- */
-export function needsPerson({ state, notSent, outcome }: SalvageLine): boolean {
-  if (notSent !== undefined) return notSent !== 'expired';
-  return state === 'different' || (outcome !== undefined && outcome !== 'booked');
-}
 
 /**
  * Compares the lost cluster's ledgers, accounts, transfers and note erasures with the successor
@@ -108,7 +40,7 @@ export async function* salvage(
   mayOverdraw = true,
 ): AsyncGenerator<SalvageLine> {
   const usable = new Set<number>();
-  for await (const line of salvageLedgers(old.ledgers, successor, book, usable)) yield line;
+  yield* salvageLedgers(old.ledgers, successor, book, usable);
   const accounts = accountOps(successor, usable);
   for await (const chains of requestsOf(
     oldAccounts(old, (ids) => lookUpAll(accounts, ids), pause),
@@ -166,24 +98,20 @@ async function* salvageLedgers(
       continue;
     }
     const differences = differingFields(event, found, ['number', 'currency', 'scale']);
-    if (differences.length === 0) {
-      if (
-        !isCommitted ||
-        event.currencyCode === undefined ||
-        found.currencyCode === event.currencyCode
-      )
-        continue;
-      // A ledger's currency code is set only once, possibly later than its name.
-      if (found.currencyCode !== undefined)
-        yield { ...line, state: 'different', differences: ['currencyCode'] };
-      else {
-        if (book) await successor.createLedger(event);
-        yield { ...line, state: 'missing', ...(book && { outcome: 'booked' }) };
-      }
+    if (differences.length > 0) {
+      usable.delete(event.number);
+      yield { ...line, state: 'different', differences };
       continue;
     }
-    usable.delete(event.number);
-    yield { ...line, state: 'different', differences };
+    const { currencyCode } = event;
+    if (!isCommitted || currencyCode === undefined || found.currencyCode === currencyCode) continue;
+    // A ledger's currency code is set only once, possibly later than its name.
+    if (found.currencyCode !== undefined)
+      yield { ...line, state: 'different', differences: ['currencyCode'] };
+    else {
+      if (book) await successor.createLedger(event);
+      yield { ...line, state: 'missing', ...(book && { outcome: 'booked' }) };
+    }
   }
 }
 

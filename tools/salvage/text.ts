@@ -2,27 +2,8 @@ import { formatId } from '../../client/id.ts';
 import { type Ledger, TransferFlag } from '../../client/index.ts';
 import { amountText, timeText } from '../terminal/show.ts';
 import { isBlock, setsOrLiftsBlock } from './blocks.ts';
-import { needsPerson, type SalvageLine, type SkipReason } from './salvage.ts';
+import { needsPerson, type SalvageLine, SKIP_TEXTS } from './verdict.ts';
 
-const SKIP_TEXTS: Readonly<Record<SkipReason, string>> = {
-  only_logged: 'these disks do not show that it was committed',
-  chain_incomplete: 'these disks do not show its whole chain',
-  chain_partly_present:
-    'the successor has other members of its chain, which may have been sent again with other ids',
-  expired: 'it has expired, so it moves nothing',
-  needs_ledger: 'the successor lacks its ledger, or has another one under that number or name',
-  needs_account: 'the successor lacks one of its accounts, or has another one under that id',
-  needs_pending_transfer:
-    'the successor lacks its pending transfer, or has another one under that id',
-  needs_compliance: 'it needs the role compliance for all ledgers',
-  needs_overdrawer: 'it needs the role overdrawer for all ledgers and codes',
-  note_missing: 'its note lies in a unit that these disks lack',
-  account_blocked: 'the successor has blocked one of its accounts',
-  loan_changed:
-    'its loan has changed since; send the order to the bank again with the same id, and book none of its transfers by hand',
-  day_not_closed:
-    "the successor must close the day itself; run 'evenkeel day close', and then salvage again",
-};
 const VERBS = [
   [TransferFlag.postPendingTransfer, 'posts '],
   [TransferFlag.voidPendingTransfer, 'voids '],

@@ -4,9 +4,9 @@ import { differingFields, type EventOps, SalvageBatch, SHARED_FIELDS } from './b
 import { setsOrLiftsBlock } from './blocks.ts';
 import type { ChainMember, LostChain, LostTransfer } from './chain.ts';
 import { withOrderErased } from './erasures.ts';
-import { lookUpUnarchived } from './look-up.ts';
-import type { SalvageVerdict, SkipReason, Successor } from './salvage.ts';
+import { lookUpUnarchived, type Successor } from './successor.ts';
 import { firstRefusal, type TrialRefusal, unusableIds } from './trial.ts';
+import type { SalvageVerdict, SkipReason } from './verdict.ts';
 
 type Lost = LostChain<LostTransfer>;
 interface Options {

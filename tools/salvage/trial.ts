@@ -6,7 +6,7 @@ import { id, type NewTransfer, TransferFlag } from '../../client/index.ts';
 import { EVENTS_PER_REQUEST_MAX } from '../../ledger/layout.ts';
 import { isBlock } from './blocks.ts';
 import type { LostTransfer } from './chain.ts';
-import type { Successor } from './salvage.ts';
+import type { Successor } from './successor.ts';
 
 type Sender = Pick<Successor, 'createTransfers'>;
 export interface TrialRefusal {

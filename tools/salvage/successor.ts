@@ -1,5 +1,18 @@
 import { ArchivedError, type EvenkeelClient, type Transfer } from '../../client/index.ts';
 
+/** The client methods with which salvage reads and books in the successor cluster. */
+export type Successor = Pick<
+  EvenkeelClient,
+  | 'ledgers'
+  | 'createLedger'
+  | 'lookupAccounts'
+  | 'createAccounts'
+  | 'lookupTransfers'
+  | 'queryTransfers'
+  | 'createTransfers'
+  | 'eraseNotes'
+>;
+
 /**
  * Looks up transfers, and leaves out archived ones instead of failing. That is safe for salvage:
  * the ledger refuses to book an archived id again.
