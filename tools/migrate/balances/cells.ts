@@ -1,6 +1,7 @@
 import {
   bareDay,
   DASH,
+  MONTHS,
   spelledDay,
   spelledSide,
   spelledWhole,
@@ -40,7 +41,6 @@ export interface WrittenAmount {
 }
 
 const U128_END = 2n ** 128n;
-const MONTHS = 'jan feb mar apr may jun jul aug sep oct nov dec'.split(' ');
 /**
  * Number patterns by decimal mark. With a decimal point, Indian digit grouping (12,34,567) is
  * accepted too.

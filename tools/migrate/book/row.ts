@@ -12,7 +12,6 @@ import { DASH, spelledDay, spelledSide, spelledWhole, withoutSide } from './spel
 
 const WHOLE = /^(?:0|[1-9]\d*)$/;
 const WHOLE_OR_NEGATIVE = /^(?:0|-?[1-9]\d*)$/;
-const DATE = /^(\d{4})-(\d{2})-(\d{2})$/;
 const PARTNER_BANK = /^[A-Z]{2}$/;
 const PARTNER_ACCOUNT = /^\d{1,20}$/;
 
@@ -29,14 +28,11 @@ const COLUMN_OF: Readonly<Record<Exclude<keyof BookRow, 'line'>, BookColumn>> = 
   partnerAccount: 'partner_account',
 };
 
+/** Whether a text of the form YYYY-MM-DD is a day that exists, in the year 1 or later. */
 function isCalendarDay(text: string): boolean {
-  const parts = DATE.exec(text);
-  if (parts === null) return false;
-  const [year, month, day] = [Number(parts[1]), Number(parts[2]), Number(parts[3])];
-  if (year === 0 || month < 1 || month > 12 || day < 1) return false;
-  const leap = year % 4 === 0 && (year % 100 !== 0 || year % 400 === 0);
-  const days = month === 2 ? (leap ? 29 : 28) : [4, 6, 9, 11].includes(month) ? 30 : 31;
-  return day <= days;
+  // `Date` rolls a day such as 30 February over into the next month. `toJSON` is null if invalid.
+  const midnight = `${text}T00:00:00.000Z`;
+  return !text.startsWith('0000') && new Date(midnight).toJSON() === midnight;
 }
 
 /**

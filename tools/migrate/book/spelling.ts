@@ -13,7 +13,8 @@ const EXPONENT = /^([-+]?\d)(?:[.,](\d+))?E\+?(\d\d?)$/i;
 const YEAR_FIRST = /^(\d{4})([-/.])(\d\d?)\2(\d\d?)$/;
 const YEAR_LAST = /^(\d\d?)([-/.]) ?(\d\d?)\2 ?(\d{4})$/;
 const MONTH_NAMED = /^(\d\d?)[-. ]+([a-z]{3})[a-z]*[-. ]+(\d{4})$/i;
-const MONTHS = 'jan feb mar apr may jun jul aug sep oct nov dec'.split(' ');
+/** The first three letters of the months' English names, from January on. */
+export const MONTHS = 'jan feb mar apr may jun jul aug sep oct nov dec'.split(' ');
 /**
  * Patterns for times that mean the first or last moment of a day. Db2 and Oracle write times with
  * dots.

@@ -13,12 +13,7 @@ const HEADER_LINE_MAX = 1_000;
  * A line split by one candidate delimiter, with the index of each wanted column, or -1 if it is
  * missing.
  */
-interface SplitLine {
-  readonly line: number;
-  readonly delimiter: string;
-  readonly cells: readonly string[];
-  readonly indexes: readonly number[];
-}
+type SplitLine = Pick<CsvHeader, 'line' | 'delimiter' | 'cells' | 'indexes'>;
 
 /**
  * Detects a CSV file's encoding, delimiter and header line from its first bytes, and locates the

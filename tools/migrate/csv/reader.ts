@@ -1,7 +1,7 @@
 import { CsvError } from 'csv-parse/sync';
 import type { CsvDecoder } from './decoder.ts';
 import { FileError } from './file-error.ts';
-import { parseRows, withoutOpenQuote } from './quotes.ts';
+import { cellsOf, parseRows, withoutOpenQuote } from './quotes.ts';
 import type { CsvHeader, CsvRow, CsvSpec } from './types.ts';
 
 const CHUNK_BYTES = 65_536;
@@ -82,10 +82,7 @@ export class CsvReader {
     this.#line += lines.splice(0, headerLine + 1 - this.#line).length;
     // Fast path: csv-parse takes several times as long, and is only needed for quotes.
     if (!lines.some((line) => line.includes('"'))) {
-      for (const line of lines) {
-        const cells = line.split(delimiter).map((cell) => cell.trim());
-        this.#takeRow(cells, 1, isEnded);
-      }
+      for (const line of lines) this.#takeRow(cellsOf(line, delimiter, true), 1, isEnded);
       return [];
     }
     const first = this.#line;

@@ -56,9 +56,9 @@ function* writeBook(random: Random, rows: number, accounts: number): Generator<s
   );
   let chunk = `${COLUMNS.join(',')}\n`;
   let written = 0;
-  for (const { date, customer, movement } of bookings(customers, random)) {
+  for (const booking of bookings(customers, random)) {
     written += 1;
-    chunk += line(written, date, customer, movement);
+    chunk += line(written, booking);
     if (written === rows) break;
     if (chunk.length >= CHUNK_CHARACTERS) {
       yield chunk;
@@ -103,7 +103,7 @@ function* bookings(customers: readonly Customer[], random: Random): Generator<Bo
 }
 
 function* settleAll(
-  wanted: { customer: Customer; movement: CustomerPayment }[],
+  wanted: Omit<Booking, 'date'>[],
   date: string,
   random: Random,
 ): Generator<Booking> {
@@ -117,12 +117,7 @@ function isoDay(dayMs: number): string {
   return new Date(dayMs).toISOString().slice(0, 10);
 }
 
-function line(
-  transactionId: number,
-  date: string,
-  customer: Customer,
-  movement: CustomerPayment,
-): string {
+function line(transactionId: number, { date, customer, movement }: Booking): string {
   const { side, operation, purpose, amount, partnerBank = '', partnerAccount = '' } = movement;
   const { accountNumber, balance } = customer;
   const fields = [transactionId, date, accountNumber, side, operation, purpose, amount, balance];

@@ -1,3 +1,4 @@
+import type { Account } from '../../../client/index.ts';
 import { CZK } from '../../terminal/money.ts';
 
 /** The ledger (CZK) of all accounts and transfers that `evenkeel replay` creates. */
@@ -19,12 +20,7 @@ export const AccountCode = {
 export type BankAccountKind = Exclude<keyof typeof AccountCode, 'customer'>;
 
 /** An account to create before a transaction file is replayed. */
-export interface PlannedAccount {
-  readonly id: bigint;
-  readonly ledger: number;
-  readonly code: number;
-  readonly flags: number;
-}
+export type PlannedAccount = Pick<Account, 'id' | 'ledger' | 'code' | 'flags'>;
 
 const U64_MAX = 2n ** 64n - 1n;
 /**

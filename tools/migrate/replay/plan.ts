@@ -84,20 +84,20 @@ export function planAccounts(rows: Iterable<BookRow>): PlannedAccount[] {
     const bankKey = `${kind} ${partnerBank}`;
     if (!seen.has(bankKey)) {
       seen.add(bankKey);
-      accounts.push(account(bankAccountId(kind, partnerBank), AccountCode[kind], 0));
+      accounts.push(account(bankAccountId(kind, partnerBank), AccountCode[kind]));
     }
     if (!seen.has(row.accountId)) {
       seen.add(row.accountId);
       // Customers may be overdrawn, so their accounts get no balance limit.
       const id = customerAccountId(row.accountId);
-      accounts.push(account(id, AccountCode.customer, 0));
+      accounts.push(account(id, AccountCode.customer));
     }
   }
   return accounts;
 }
 
-function account(id: bigint, code: number, flags: number): PlannedAccount {
-  return { id, ledger: BOOK_LEDGER, code, flags };
+function account(id: bigint, code: number): PlannedAccount {
+  return { id, ledger: BOOK_LEDGER, code, flags: 0 };
 }
 
 export function planTransfer(row: BookRow): PlannedTransfer {
