@@ -40,7 +40,7 @@ import { until } from '../live/until.ts';
 import { misfitsOf } from '../server/api/http/testing/document.ts';
 import type { ClusterHorizon } from '../server/core/registry/horizon.ts';
 import { salvageErasures } from '../tools/salvage/erasures.ts';
-import { lookUpUnarchived } from '../tools/salvage/look-up.ts';
+import { lookUpUnarchived } from '../tools/salvage/successor.ts';
 import { FIRST, SAVINGS, startBanks, TERMS } from './bank-setup.ts';
 
 const httpListen = `127.0.0.1:${(await freePorts(1))[0]}`;

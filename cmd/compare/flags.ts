@@ -1,8 +1,8 @@
-import { isAmbiguousZone } from '../../bank/basics/dates.ts';
+import { type Day, isAmbiguousZone } from '../../bank/basics/dates.ts';
 import type { Ledger } from '../../client/index.ts';
 import type { DateOrder, DecimalMark } from '../../tools/migrate/balances/cells.ts';
 import type { CompareOptions } from '../../tools/migrate/compare/compare.ts';
-import { type Day, DayEnds, dayOfNumber } from '../../tools/migrate/compare/days.ts';
+import { DayEnds, dayOfNumber } from '../../tools/migrate/compare/days.ts';
 import { MisuseError, misuseOnError } from '../../tools/terminal/exit.ts';
 import { parseAmount, parseId, parseWhole } from '../../tools/terminal/parse.ts';
 import type { ConnectionFlags } from '../cluster/connect.ts';

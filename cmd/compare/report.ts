@@ -1,6 +1,7 @@
+import { type Day, formatDay } from '../../bank/basics/dates.ts';
 import type { Ledger } from '../../client/index.ts';
 import type { CompareSummary, Discrepancy } from '../../tools/migrate/compare/compare.ts';
-import { type Day, type DayEnds, dayText } from '../../tools/migrate/compare/days.ts';
+import type { DayEnds } from '../../tools/migrate/compare/days.ts';
 import type {
   BalanceDifference,
   SuspectTransfer,
@@ -32,7 +33,7 @@ export function findingText(finding: Discrepancy, context: ReportContext): strin
     case 'not_in_ledger': {
       const { old } = finding;
       const code = context.code === undefined ? '' : ` of code ${context.code}`;
-      const listed = `the old core has ${money(old.balance, context)} on ${dayText(old.day)}`;
+      const listed = `the old core has ${money(old.balance, context)} on ${formatDay(old.day)}`;
       const none = `no account${code} has ${has}`;
       return `${account} is not in the ledger: ${none}; ${listed} (${locationOf(old, context)})`;
     }
@@ -41,11 +42,11 @@ export function findingText(finding: Discrepancy, context: ReportContext): strin
       return `${account} was not compared: ${ids} all have ${has}; choose by --code`;
     }
     case 'not_in_file': {
-      const held = `${money(finding.ledgerBalance, context)} on ${dayText(finding.day)}`;
+      const held = `${money(finding.ledgerBalance, context)} on ${formatDay(finding.day)}`;
       return `${account}${idText(finding)} is not in the files, and the ledger has ${held}`;
     }
     case 'differs': {
-      const head = `${account}${idText(finding)} differs from ${dayText(finding.old.day)} on`;
+      const head = `${account}${idText(finding)} differs from ${formatDay(finding.old.day)} on`;
       return [head, ...differenceLines(finding, context)].join('\n  ');
     }
   }
@@ -63,11 +64,11 @@ function differenceLines(difference: BalanceDifference, context: ReportContext):
     `ledger    ${money(ledgerBalance, context)}, a difference of ${gap}`,
     agreedOn === null
       ? 'before    no earlier day was compared, so the difference may be older'
-      : `before    they agreed on ${dayText(agreedOn)}`,
+      : `before    they agreed on ${formatDay(agreedOn)}`,
     ...transferLines(difference, context),
     agreesAgainOn === null
       ? `after     they differ by ${money(lastDifference, context)} on the account's last day`
-      : `after     they agree again on ${dayText(agreesAgainOn)}`,
+      : `after     they agree again on ${formatDay(agreesAgainOn)}`,
   ];
 }
 
@@ -99,7 +100,7 @@ export function summaryText(
   { ends, positive, dayBy }: ReportContext,
 ): string {
   const { firstDay, lastDay, balances, agree, differ, agreeAgain, endEarly } = summary;
-  const days = [...new Set([firstDay, lastDay])].map(dayText).join(' to ');
+  const days = [...new Set([firstDay, lastDay])].map(formatDay).join(' to ');
   const counts = [
     [differ, `differ${agreeAgain > 0 ? ` (${agreeAgain} only for a time)` : ''}`],
     [summary.notInLedger, 'not in the ledger'],
@@ -112,7 +113,9 @@ export function summaryText(
   return [
     `compared ${balances} balances of ${days}${dayBy === 'time' ? `, up to ${end}` : ''}`,
     ...(endEarly > 0
-      ? [`${endEarly} accounts have no row for ${dayText(lastDay)}: each counts up to its last row`]
+      ? [
+          `${endEarly} accounts have no row for ${formatDay(lastDay)}: each counts up to its last row`,
+        ]
       : []),
     ...(summary.oppositeSign * 2 > differ
       ? [`${summary.oppositeSign} accounts differ by their sign: is it --positive ${otherSide}?`]
@@ -135,7 +138,7 @@ function locationOf({ file, line }: OldBalance, { files }: ReportContext): strin
 export function findingJson(finding: Discrepancy, { files }: ReportContext): string {
   const head = { kind: finding.kind, account: formatId(finding.account) };
   const oldJson = ({ day, balance, file, line }: OldBalance) => ({
-    day: dayText(day),
+    day: formatDay(day),
     oldBalance: balance,
     file: files[file],
     line,
@@ -146,7 +149,7 @@ export function findingJson(finding: Discrepancy, { files }: ReportContext): str
     case 'ambiguous':
       return toJson({ ...head, ids: finding.ids.map(formatId) });
     case 'not_in_file':
-      return toJson({ ...finding, ...head, day: dayText(finding.day) });
+      return toJson({ ...finding, ...head, day: formatDay(finding.day) });
     case 'differs': {
       const { id, old, ledgerBalance, lastDifference, transfers, suspect } = finding;
       return toJson({
@@ -164,14 +167,14 @@ export function findingJson(finding: Discrepancy, { files }: ReportContext): str
 }
 
 export function summaryJson(summary: CompareSummary, { ledger }: ReportContext): string {
-  const days = { firstDay: dayText(summary.firstDay), lastDay: dayText(summary.lastDay) };
+  const days = { firstDay: formatDay(summary.firstDay), lastDay: formatDay(summary.lastDay) };
   return toJson({ kind: 'summary', ledger: ledger.number, ...summary, ...days });
 }
 
 function dayJson(day: Day | null): string | null {
-  return day === null ? null : dayText(day);
+  return day === null ? null : formatDay(day);
 }
 
 function movementJson(movement: PostedChange | null) {
-  return movement && { ...movement, day: dayText(movement.day) };
+  return movement && { ...movement, day: formatDay(movement.day) };
 }

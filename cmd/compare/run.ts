@@ -1,6 +1,7 @@
+import { formatDay } from '../../bank/basics/dates.ts';
 import { type BalanceFileFormat, readBalances } from '../../tools/migrate/balances/balances.ts';
 import { reconcile } from '../../tools/migrate/compare/compare.ts';
-import { type DayEnds, dayText } from '../../tools/migrate/compare/days.ts';
+import type { DayEnds } from '../../tools/migrate/compare/days.ts';
 import { Worksheet } from '../../tools/migrate/compare/worksheet.ts';
 import { parseEncoding } from '../../tools/migrate/csv/encodings.ts';
 import { FileError } from '../../tools/migrate/csv/file-error.ts';
@@ -99,7 +100,7 @@ async function fill(
     // Only when days are cut by time. If transfers carry their day, the old system may close it
     // early.
     if (old.day >= today && isByTime) {
-      const problem = `the day ${dayText(old.day)} lasts until ${timeText(ends.endOf(old.day))}`;
+      const problem = `the day ${formatDay(old.day)} lasts until ${timeText(ends.endOf(old.day))}`;
       const todo = 'compare it afterwards, or check --day-ends and --time-zone';
       throw new FileError(files[old.file]!, old.line, `${problem}: ${todo}`);
     }
@@ -117,7 +118,7 @@ async function fill(
   if (sheet.span() === null) throw new MisuseError('--accounts: the files have none of these');
   const [one, other] = sheet.contradiction() ?? [];
   if (one === undefined || other === undefined) return;
-  const what = `account ${formatId(one.account)} has another balance for ${dayText(one.day)}`;
+  const what = `account ${formatId(one.account)} has another balance for ${formatDay(one.day)}`;
   const todo = 'keep one row for an account and day, or give --currency-column';
   const problem = `${what} in ${files[one.file]}:${one.line}: ${todo}`;
   throw new FileError(files[other.file]!, other.line, problem);

@@ -94,7 +94,7 @@ export class UserCalls implements GrpcCalls {
     const late = AbortSignal.timeout(Math.ceil(withinMs));
     try {
       const [response] = await Array.fromAsync(
-        this.#responses(address, method, request, late, withinMs),
+        this.stream(address, method, request, late, withinMs),
       );
       if (response !== undefined) return response;
     } catch (error) {
@@ -103,25 +103,17 @@ export class UserCalls implements GrpcCalls {
     throw new CallError(address, unavailable(`no answer within ${withinMs} ms`));
   }
 
-  stream<Input extends DescMessage, Output extends DescMessage>(
-    address: string,
-    method: TypedMethod<Input, Output>,
-    request: MessageInitShape<Input>,
-    signal: AbortSignal,
-  ): AsyncGenerator<MessageShape<Output>> {
-    return this.#responses(address, method, request, signal, OPEN_MS);
-  }
-
   close(): void {
     this.#servers.close();
   }
 
-  async *#responses<Input extends DescMessage, Output extends DescMessage>(
+  /** Yields the responses of a call. `openMs` limits the wait for the connection to open. */
+  async *stream<Input extends DescMessage, Output extends DescMessage>(
     address: string,
     method: TypedMethod<Input, Output>,
     request: MessageInitShape<Input>,
     signal: AbortSignal,
-    openMs: number,
+    openMs = OPEN_MS,
   ): AsyncGenerator<MessageShape<Output>> {
     signal.throwIfAborted();
     const message = frame(encodeMessage(method.input, request));

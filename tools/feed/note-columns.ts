@@ -1,31 +1,28 @@
 import { type Note, TransferFlag } from '../../client/index.ts';
 import type { FedEvent } from './target.ts';
 
-/**
- * Columns for a transfer's note (remittance information). A feed with `--notes` adds them to the
- * rows of transfers that have a note, and of note erasures.
- */
-export interface NoteColumns {
-  /** The transfer's own timestamp, which together with the row's `id` identifies the note. */
-  readonly note_timestamp: bigint;
-  readonly note_erased: boolean;
-  readonly note_reference: string | null;
-  readonly note_text: string | null;
-  readonly note_party_name: string | null;
-  readonly note_party_account: string | null;
-  /** The note's metadata pairs as a JSON object in text form, or null if it has none. */
-  readonly note_metadata: string | null;
-  readonly note_value_day: string | null;
-}
-
+/** The text columns for a transfer's note. Each is null if the note doesn't have that field. */
 export const NOTE_TEXT_COLUMNS = [
   'note_reference',
   'note_text',
   'note_party_name',
   'note_party_account',
+  // The note's metadata pairs as a JSON object in text form.
   'note_metadata',
   'note_value_day',
 ] as const;
+
+type NoteTextColumn = (typeof NOTE_TEXT_COLUMNS)[number];
+
+/**
+ * Columns for a transfer's note (remittance information). A feed with `--notes` adds them to the
+ * rows of transfers that have a note, and of note erasures.
+ */
+export interface NoteColumns extends Readonly<Record<NoteTextColumn, string | null>> {
+  /** The transfer's own timestamp, which together with the row's `id` identifies the note. */
+  readonly note_timestamp: bigint;
+  readonly note_erased: boolean;
+}
 
 /**
  * Returns the columns for an event's transfer note or note erasure, or null if it has neither. A

@@ -3,6 +3,7 @@ import type { Membership } from '../../../consensus/types.ts';
 import { crossingsForBooks } from '../../../ledger/backup/crossings.ts';
 import type { BackupChain } from '../chain.ts';
 import { buildUnits } from '../replay/threads.ts';
+import type { BuiltUnit } from '../replay/unit.ts';
 
 export interface RestoreOptions {
   /** The folder in which the units' SQLite books are created. */
@@ -14,14 +15,11 @@ export interface RestoreOptions {
   readonly onWarning: (text: string) => void;
 }
 
-/** One unit's restored SQLite books, ready to be copied to each server of the new cluster. */
-export interface RestoredBooks {
-  readonly unit: number;
-  readonly file: string;
-  /** The Raft log index that the books have applied. The unit's new log must begin after it. */
-  readonly index: number;
-  readonly keyGeneration: number;
-}
+/**
+ * One unit's restored SQLite books, ready to be copied to each server of the new cluster. The
+ * unit's new Raft log must begin after `index`, which the books have applied.
+ */
+export type RestoredBooks = Pick<BuiltUnit, 'unit' | 'file' | 'index' | 'keyGeneration'>;
 
 /**
  * Builds every unit's SQLite books as of the backup chain's last increment, and verifies each as

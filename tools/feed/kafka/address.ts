@@ -1,4 +1,5 @@
 import { FeedError } from '../error.ts';
+import { percentDecoded } from '../percent-decode.ts';
 
 export const FORMATS = ['json', 'protobuf'] as const;
 export type MessageFormat = (typeof FORMATS)[number];
@@ -60,7 +61,7 @@ export function parseAddress(text: string): KafkaAddress {
     partitions: countOf(options, 'partitions', PARTITIONS_MAX),
     replicas: countOf(options, 'replicas', REPLICAS_MAX),
     tls,
-    sasl: saslOf(options, decoded(user), tls !== null),
+    sasl: saslOf(options, percentDecoded(user, refuseAddress), tls !== null),
   };
 }
 
@@ -78,7 +79,7 @@ function optionsOf(query: string): Options {
   const options = new Map<string, string>();
   for (const pair of query === '' ? [] : query.split('&')) {
     const [name = '', ...rest] = pair.split('=');
-    const value = decoded(rest.join('='));
+    const value = percentDecoded(rest.join('='), refuseAddress);
     if (!OPTIONS.includes(name))
       refuseAddress(`"${name}" is not an option. The options are ${OPTIONS.join(', ')}`);
     if (options.has(name)) refuseAddress(`it has ${name} twice`);
@@ -143,12 +144,4 @@ function countOf(options: Options, name: string, max: number): number | null {
   if (value === undefined) return null;
   if (/^[1-9]\d*$/.test(value) && Number(value) <= max) return Number(value);
   return refuseAddress(`${name} is "${value}", and must be a whole number from 1 to ${max}`);
-}
-
-function decoded(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return refuseAddress('it has a "%" that begins no escape. Write it as %25');
-  }
 }

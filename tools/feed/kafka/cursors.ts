@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { parseOrNull } from '../../../server/system/files/atomic-file.ts';
 import { FeedError, refuseForm } from '../error.ts';
 import { decodePositions, encodePositions } from '../positions.ts';
-import type { TargetPosition } from '../target.ts';
+import type { FeedSource, TargetPosition } from '../target.ts';
 import { FORMATS, type MessageFormat } from './address.ts';
 
 /** Key of every state message in the cursor topic, so that log compaction keeps only the latest. */
@@ -22,16 +22,14 @@ const VERSION_NOTES = 2;
  * The state that a Kafka feed needs to resume. Each of its transactions ends by writing this state
  * to the cursor topic.
  */
-export interface KafkaFeedState {
-  readonly clusterId: string;
-  readonly feedName: string;
+export interface KafkaFeedState extends Pick<FeedSource, 'clusterId' | 'feedName' | 'notes'> {
   /**
    * Random id of the feed process that wrote this state. An earlier process that sees another id
    * knows that it is superseded.
    */
   readonly writerId: string;
   readonly format: MessageFormat;
-  readonly notes?: boolean;
+
   readonly topicId: string;
   readonly partitions: number;
   /** Timestamp in ns after which a unit without a position begins. */

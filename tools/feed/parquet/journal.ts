@@ -87,7 +87,7 @@ export class LakeJournal {
       const digits = RECORD_NAME.exec(name)?.[1];
       if (digits !== undefined) return Number(digits);
       const text = `${this.#folder}/${name} in ${this.#store.name} is not a feed's record`;
-      refuseForm(`${text}: take it out of that folder`);
+      return refuseForm(`${text}: take it out of that folder`);
     });
   }
 

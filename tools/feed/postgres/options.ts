@@ -1,4 +1,5 @@
 import { FeedError } from '../error.ts';
+import { percentDecoded } from '../percent-decode.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -173,9 +174,5 @@ function pairsOf(address: string): [name: string, value: string][] {
 
 function decoded(text: string): string {
   if (text.includes('%00')) refuseUri('it has %00, which no name or password may have');
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return refuseUri('it has a "%" that begins no escape. Write it as %25');
-  }
+  return percentDecoded(text, refuseUri);
 }

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { afterAll, describe, expect, test } from 'vitest';
-import { dayText } from '../compare/days.ts';
+import { formatDay } from '../../../bank/basics/dates.ts';
 import { type BalanceFileFormat, readBalances } from './balances.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'evenkeel-compare-'));
@@ -26,7 +26,7 @@ async function read(content: string | Buffer, form: Form = {}): Promise<string[]
     ...{ isMinorUnits: false, positive: 'credit', ...form },
   };
   return readBalances([path], whole, ({ line, account, day, balance }) => {
-    rows.push(`${line} ${account} ${dayText(day)} ${balance}`);
+    rows.push(`${line} ${account} ${formatDay(day)} ${balance}`);
   }).then(
     (told) => {
       notes = told.map((note) => note.replace(`${folder}/`, ''));

@@ -1,5 +1,5 @@
+import type { Day } from '../../../bank/basics/dates.ts';
 import { currencyOf, type Ledger } from '../../../client/index.ts';
-import type { Day } from '../compare/days.ts';
 import type { OldBalance } from '../compare/worksheet.ts';
 import { openBytes } from '../csv/bytes.ts';
 import { FileError, shown } from '../csv/file-error.ts';

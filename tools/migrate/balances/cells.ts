@@ -1,3 +1,4 @@
+import type { Day } from '../../../bank/basics/dates.ts';
 import {
   bareDay,
   DASH,
@@ -8,7 +9,7 @@ import {
   withoutSide,
   withoutTextMark,
 } from '../book/spelling.ts';
-import { type Day, dayOf } from '../compare/days.ts';
+import { dayOf } from '../compare/days.ts';
 
 /**
  * A CSV cell can't be parsed. The message says why, or is empty if the text is simply not a value

@@ -1,7 +1,7 @@
+import type { Day } from '../../../bank/basics/dates.ts';
 import { BankError, parseRate } from '../../../bank/index.ts';
 import type { Ledger } from '../../../client/index.ts';
 import { DASH } from '../book/spelling.ts';
-import type { Day } from '../compare/days.ts';
 import { FileError, shown } from '../csv/file-error.ts';
 import { comparable } from '../csv/header.ts';
 import type { CsvRow } from '../csv/types.ts';

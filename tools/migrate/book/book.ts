@@ -4,18 +4,21 @@
  * spreadsheets turn it into.
  */
 
-export const COLUMNS = [
-  'transaction_id',
-  'date',
-  'account_id',
-  'side',
-  'operation',
-  'purpose',
-  'amount_haler',
-  'recorded_balance_haler',
-  'partner_bank',
-  'partner_account',
-] as const;
+/** The column that holds each field of a row, in the order of the file. */
+export const COLUMN_OF = {
+  transactionId: 'transaction_id',
+  date: 'date',
+  accountId: 'account_id',
+  side: 'side',
+  operation: 'operation',
+  purpose: 'purpose',
+  amount: 'amount_haler',
+  recordedBalance: 'recorded_balance_haler',
+  partnerBank: 'partner_bank',
+  partnerAccount: 'partner_account',
+} as const satisfies Record<Exclude<keyof BookRow, 'line'>, string>;
+
+export const COLUMNS = Object.values(COLUMN_OF);
 
 /** Sides from the customer's point of view: a credit raises the balance, and a debit lowers it. */
 export const SIDES = ['credit', 'debit'] as const;

@@ -4,6 +4,7 @@ import {
   type BookColumn,
   type BookRow,
   type BookSide,
+  COLUMN_OF,
   OPERATIONS,
   PURPOSES,
   SIDES,
@@ -14,19 +15,6 @@ const WHOLE = /^(?:0|[1-9]\d*)$/;
 const WHOLE_OR_NEGATIVE = /^(?:0|-?[1-9]\d*)$/;
 const PARTNER_BANK = /^[A-Z]{2}$/;
 const PARTNER_ACCOUNT = /^\d{1,20}$/;
-
-const COLUMN_OF: Readonly<Record<Exclude<keyof BookRow, 'line'>, BookColumn>> = {
-  transactionId: 'transaction_id',
-  date: 'date',
-  accountId: 'account_id',
-  side: 'side',
-  operation: 'operation',
-  purpose: 'purpose',
-  amount: 'amount_haler',
-  recordedBalance: 'recorded_balance_haler',
-  partnerBank: 'partner_bank',
-  partnerAccount: 'partner_account',
-};
 
 /** Whether a text of the form YYYY-MM-DD is a day that exists, in the year 1 or later. */
 function isCalendarDay(text: string): boolean {

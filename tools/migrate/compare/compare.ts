@@ -1,5 +1,5 @@
+import type { Day } from '../../../bank/basics/dates.ts';
 import type { Account, EvenkeelClient } from '../../../client/index.ts';
-import type { Day } from './days.ts';
 import { type BalanceDifference, differencesOf } from './differences.ts';
 import { ACCOUNTS_AT_ONCE, type CoreConvention, readHistories } from './histories.ts';
 import type { OldBalance, Worksheet } from './worksheet.ts';

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { DayEnds, dayOfNumber, dayText } from './days.ts';
+import { formatDay } from '../../../bank/basics/dates.ts';
+import { DayEnds, dayOfNumber } from './days.ts';
 
 test.each([
   ['UTC', 1_440, 20260131, '2026-02-01T00:00:00Z'],
@@ -30,7 +31,7 @@ test("a day's last nanosecond is in it, and the next one is in the next day", ()
 });
 
 test('only a date of the calendar is a day', () => {
-  expect(dayText(dayOfNumber(20240229)!)).toBe('2024-02-29');
+  expect(formatDay(dayOfNumber(20240229)!)).toBe('2024-02-29');
   expect([0, 7, 20250229, 20261301, 20260100, 4_000_000_000].map(dayOfNumber)).toEqual(
     Array(6).fill(null),
   );

@@ -1,7 +1,5 @@
-/** A date, as the number of days since 1970-01-01. */
-export type Day = number;
+import { DAY_MS, type Day } from '../../../bank/basics/dates.ts';
 
-const MS_PER_DAY = 86_400_000;
 const MS_PER_MINUTE = 60_000;
 const NS_PER_MS = 1_000_000n;
 /** The whole years that the ledger's timestamps, from 1970 into 2262, can represent. */
@@ -12,16 +10,12 @@ export function dayOf(year: number, month: number, date: number): Day | null {
   if (year < YEAR_MIN || year > YEAR_MAX) return null;
   const time = new Date(Date.UTC(year, month - 1, date));
   const isSame = time.getUTCMonth() === month - 1 && time.getUTCDate() === date;
-  return isSame ? time.getTime() / MS_PER_DAY : null;
+  return isSame ? time.getTime() / DAY_MS : null;
 }
 
 /** Parses a date written as a number such as 20260131. Returns null if it is not a valid date. */
 export function dayOfNumber(digits: number): Day | null {
   return dayOf(Math.floor(digits / 10_000), Math.floor(digits / 100) % 100, digits % 100);
-}
-
-export function dayText(day: Day): string {
-  return new Date(day * MS_PER_DAY).toISOString().slice(0, 10);
 }
 
 /**
@@ -50,14 +44,14 @@ export class DayEnds {
   endOf(day: Day): bigint {
     let end = this.#ends.get(day);
     if (end === undefined) {
-      end = BigInt(this.#whenClocksShow(day * MS_PER_DAY + this.#endMs)) * NS_PER_MS - 1n;
+      end = BigInt(this.#whenClocksShow(day * DAY_MS + this.#endMs)) * NS_PER_MS - 1n;
       this.#ends.set(day, end);
     }
     return end;
   }
 
   dayAt(timestamp: bigint): Day {
-    let day = Math.floor(Number(timestamp / NS_PER_MS) / MS_PER_DAY);
+    let day = Math.floor(Number(timestamp / NS_PER_MS) / DAY_MS);
     while (this.endOf(day) < timestamp) day += 1;
     while (this.endOf(day - 1) >= timestamp) day -= 1;
     return day;
@@ -68,8 +62,8 @@ export class DayEnds {
    * means the first. A skipped time uses the offset from before the change.
    */
   #whenClocksShow(wallMs: number): number {
-    const before = wallMs - this.#offsetMs(wallMs - MS_PER_DAY);
-    const after = wallMs - this.#offsetMs(wallMs + MS_PER_DAY);
+    const before = wallMs - this.#offsetMs(wallMs - DAY_MS);
+    const after = wallMs - this.#offsetMs(wallMs + DAY_MS);
     return [before, after].find((ms) => ms + this.#offsetMs(ms) === wallMs) ?? before;
   }
 

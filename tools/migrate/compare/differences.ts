@@ -1,4 +1,4 @@
-import type { Day } from './days.ts';
+import type { Day } from '../../../bank/basics/dates.ts';
 import type { PostedChange, PostedHistory } from './histories.ts';
 import type { OldBalance } from './worksheet.ts';
 

@@ -1,3 +1,4 @@
+import type { Day } from '../../../bank/basics/dates.ts';
 import {
   type AccountTransfer,
   type AccountTransfers,
@@ -6,7 +7,7 @@ import {
   spreadAccountId,
   TransferFlag,
 } from '../../../client/index.ts';
-import { type Day, type DayEnds, dayOfNumber } from './days.ts';
+import { type DayEnds, dayOfNumber } from './days.ts';
 
 /** A transfer that changed an account's posted balance. */
 export interface PostedChange {

@@ -1,5 +1,5 @@
 import Database from 'better-sqlite3';
-import type { Day } from './days.ts';
+import type { Day } from '../../../bank/basics/dates.ts';
 
 /** An account's end-of-day balance, as exported from the old core banking system. */
 export interface OldBalance {

@@ -1,3 +1,4 @@
+import { DAY_MS, formatDay } from '../../../bank/basics/dates.ts';
 import { COLUMNS } from '../book/book.ts';
 import {
   attempts,
@@ -17,7 +18,6 @@ const ROWS_MAX = 10_000_000;
 /** Limit on rows per account. That many span about 1,000 years, so the year still has 4 digits. */
 const ROWS_PER_ACCOUNT_MAX = 100_000;
 const CHUNK_CHARACTERS = 65_536;
-const DAY_MS = 86_400_000;
 const FIRST_DAY_MS = Date.UTC(2024, 0, 1);
 
 export interface GenerateOptions {
@@ -80,11 +80,11 @@ interface Booking {
  */
 function* bookings(customers: readonly Customer[], random: Random): Generator<Booking> {
   const opening = customers.map((customer) => ({ customer, movement: cashDeposit(random) }));
-  yield* settleAll(opening, isoDay(FIRST_DAY_MS), random);
+  yield* settleAll(opening, formatDay(FIRST_DAY_MS / DAY_MS), random);
   let bankDay = 0;
   for (let dayMs = FIRST_DAY_MS + DAY_MS; ; dayMs += DAY_MS) {
     const day = new Date(dayMs);
-    const date = isoDay(dayMs);
+    const date = formatDay(dayMs / DAY_MS);
     if (day.getUTCDate() === 1) bankDay = 0;
     if (day.getUTCDay() % 6 !== 0) {
       bankDay += 1;
@@ -111,10 +111,6 @@ function* settleAll(
   for (const { customer, movement } of wanted) {
     if (settle(customer, movement, random)) yield { date, customer, movement };
   }
-}
-
-function isoDay(dayMs: number): string {
-  return new Date(dayMs).toISOString().slice(0, 10);
 }
 
 function line(transactionId: number, { date, customer, movement }: Booking): string {
