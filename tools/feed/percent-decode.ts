@@ -1,4 +1,4 @@
-/** Decodes the percent escapes in a part of a target's address. Calls `refuse` if one is invalid. */
+/** Decodes the percent escapes in a part of an address. Calls `refuse` if one is invalid. */
 export function percentDecoded(text: string, refuse: (problem: string) => never): string {
   try {
     return decodeURIComponent(text);

@@ -126,7 +126,7 @@ class RowQueue {
   constructor(unit: OldUnit, crossings: CrossingRows) {
     this.unit = unit;
     this.#crossings = crossings;
-    this.#rows = pagesOf(unit).flatMap((page) => page);
+    this.#rows = rowsOf(unit);
     this.#advance();
   }
 
@@ -172,6 +172,10 @@ class RowQueue {
       after,
     };
   }
+}
+
+function* rowsOf(unit: OldUnit): Generator<TransferPart, undefined> {
+  for (const page of pagesOf(unit)) yield* page;
 }
 
 function* pagesOf(unit: OldUnit): Generator<TransferPart[], undefined> {

@@ -29,7 +29,6 @@ export interface KafkaFeedState extends Pick<FeedSource, 'clusterId' | 'feedName
    */
   readonly writerId: string;
   readonly format: MessageFormat;
-
   readonly topicId: string;
   readonly partitions: number;
   /** Timestamp in ns after which a unit without a position begins. */
@@ -73,7 +72,6 @@ export function decodeCursors(
   if (stored === null) {
     refuseForm(`the last message in ${cursorTopic} holds no cursors of a feed. Name another topic`);
   }
-
   return {
     ...stored,
     positions: decodePositions(stored.positions),

@@ -152,7 +152,7 @@ interface Opened {
   readonly writer: FeedWriter;
 }
 
-/** Returns the target that writes to a topic that the feed has taken over, starting at `initial`. */
+/** Returns the target for a topic that the feed has taken over, starting at `initial`. */
 function openedTarget(opened: Opened, initial: KafkaFeedState): FeedTarget {
   const { producer, topics, topic, warnings, writer } = opened;
   let stored = initial;

@@ -199,7 +199,7 @@ test('files that the user has removed are not published again, and only one reco
 test('the folder keeps its start time, and the positions of units that a write omits', async () => {
   const store = new Bucket().store();
   const lake = await Lake.open(store, { ...SOURCE, after: 2n ** 62n + 1n });
-  const position = { cursor: Buffer.of(0, 255), timestamp: 2n ** 62n + 3n };
+  const position = { cursor: Uint8Array.of(0, 255), timestamp: 2n ** 62n + 3n };
   await lake.write(new Map(), new Map([[7, position]]));
   await write(lake, 1, 1);
   const { after, positions } = (await Lake.open(store, { ...SOURCE, after: 5n })).stored;

@@ -8,6 +8,7 @@ import { EvenkeelError } from '../../../server/core/error.ts';
 import type { LogIdentity } from '../../../server/core/log/log.ts';
 import { recoverLog } from '../../../server/core/log/recovery.ts';
 import {
+  type DataFolder,
   FORMER_PREFIX,
   IDENTITY_FILE,
   identityOf,
@@ -66,20 +67,19 @@ async function whileBlank(folder: string, use: (identity: LogIdentity) => void):
     if (name !== undefined) throw dataPresent(`${folder} holds ${name}`);
     return;
   }
-  const release = await lock(folder, identity);
+  const held = await lock(folder, identity);
   try {
     assertNoEntries(folder, identity);
     use(identity);
   } finally {
-    release();
+    held.release();
   }
 }
 
-async function lock(folder: string, identity: LogIdentity): Promise<() => void> {
+async function lock(folder: string, identity: LogIdentity): Promise<DataFolder> {
   for (let tries = 1; ; tries += 1) {
     try {
-      const held = openDataFolder(folder, identity, []);
-      return () => held.release();
+      return openDataFolder(folder, identity, []);
     } catch (error) {
       if ((error as EvenkeelError).code !== 'data_folder_locked' || tries === LOCK_TRIES)
         throw error;

@@ -179,7 +179,5 @@ export class CsvDecoder {
 }
 
 function barsIn(text: string): number {
-  let bars = 0;
-  for (let at = text.indexOf('|'); at >= 0; at = text.indexOf('|', at + 1)) bars += 1;
-  return bars;
+  return text.split('|').length - 1;
 }

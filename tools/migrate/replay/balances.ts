@@ -3,6 +3,7 @@ import type { BookRow } from '../book/book.ts';
 /** How well the balances after each row match those recorded in the transaction file. */
 export interface BalanceStatistics {
   readonly rows: number;
+  /** Number of rows after which the balance equals the one recorded in the file. */
   readonly balancesExact: number;
   /** The largest absolute difference from a recorded balance, in minor units. */
   readonly balanceOffMax: bigint;

@@ -1,5 +1,5 @@
 import type { BookRow } from '../book/book.ts';
-import { changeOf, compareBalances, expectedBalances } from './balances.ts';
+import { type BalanceStatistics, changeOf, compareBalances, expectedBalances } from './balances.ts';
 import { customerOf } from './booked-row.ts';
 import type { PriorState } from './prior-state.ts';
 
@@ -7,13 +7,10 @@ import type { PriorState } from './prior-state.ts';
  * The result of checking a replayed transaction file against the ledger. Amounts are in minor
  * units.
  */
-export interface ReplayVerdict {
+export interface ReplayVerdict extends Omit<BalanceStatistics, 'rows'> {
   /** Number of booked rows, including those that were booked before this run. */
   readonly booked: number;
   readonly existed: number;
-  /** Number of booked rows after which the balance equals the one recorded in the file. */
-  readonly balancesExact: number;
-  readonly balanceOffMax: bigint;
   /**
    * The first row after which the ledger's balance differs from the running sum of the rows, or
    * null if there is none.
