@@ -77,8 +77,8 @@ export const TransferFlag = {
   closingCredit: 1 << 7,
   imported: 1 << 8,
   /**
-   * The transfer has remittance information (a note), which is stored separately. Set by the
-   * server, not the client.
+   * The transfer has remittance information (a note), which is stored separately. Set by the server
+   * that takes the request.
    */
   noted: 1 << 9,
   /** Freezes the debits of the transfer's debit account while the transfer is pending. */

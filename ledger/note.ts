@@ -1,7 +1,7 @@
 /**
- * Word offsets in a note, which is a transfer's remittance information. A note is stored once, by
- * the unit that gave the transfer its timestamp (state/notes.ts). The transfer itself carries only
- * the flag `noted`, so readers find a note by the transfer's id and timestamp.
+ * A note is a transfer's remittance information. It is stored once, by the unit that gave the
+ * transfer its timestamp (state/notes.ts). The transfer itself carries only the flag `noted`, so
+ * readers find a note by the transfer's id and timestamp.
  *
  * The audit log gets only the note's header, with a hash over a random nonce and the content.
  * Erasure deletes nonce and content. Every proof still holds then, and no guess at the content can
