@@ -1,15 +1,16 @@
 /**
- * The amounts of balancing transfers in chains that span units. Such a member moves the minimum of
- * its requested amount and the headroom of each side that it balances. Later members may spend that
- * amount in any unit, so every unit must know it when it checks the chain.
+ * The amounts of balancing transfers in linked chains that span units. Such a transfer moves the
+ * minimum of its requested amount and the available balance of each account that caps it. Later
+ * transfers of the chain may spend that amount in any unit, so every unit must know it when it
+ * checks the chain.
  *
- * The first unit with a side of the member fixes the amount: exactly if it has all balanced sides,
- * and otherwise from the gateway's guess. The unit of the other side verifies it. If it is wrong,
- * the chain is aborted and retried with the right amount as its guess.
+ * The first unit with one of its accounts fixes the amount: exactly if it has all accounts that cap
+ * it, and otherwise from a guess that comes with the request. The other account's unit verifies it.
+ * If it is wrong, the chain is aborted and retried with the right amount as its guess.
  *
- * So a chain that starts in the unit of its balanced accounts needs one attempt. Others need one
+ * So a chain that starts in the unit of its capping accounts needs one attempt. Others need one
  * more for each unit that corrects guesses, and a few for each amount that depends on another
- * unit's. An exclusive account priority holds a busy account still meanwhile.
+ * unit's. Meanwhile a busy account is reserved for the chain, so that its balance stays the same.
  */
 import { hasAny, hasFlag } from '../fields.ts';
 import { type AccountHandle, NO_ACCOUNT } from '../handle.ts';
@@ -25,9 +26,10 @@ import type { ChainMembers } from './members.ts';
 const W = TransferWord;
 
 /**
- * Determines the amount of the balancing chain member in `state.stored`, and writes it there and to
- * `members.amounts`. `isSecond`: the unit of the member's other side has checked it already.
- * Returns false if that unit assumed a wrong amount.
+ * Determines the amount of a linked transfer (in `state.draft`) that is capped at its accounts'
+ * balances, in a chain that spans units. Writes it to the draft and to `members.amounts`.
+ * `isSecond`: the other account's unit has already assumed an amount. Returns false if that amount
+ * was wrong.
  */
 export function fixAmount(
   state: LedgerState,
@@ -57,8 +59,8 @@ export function fixAmount(
 }
 
 /**
- * Requests exclusive priority on the local accounts that the chain member in `state.stored`
- * balances, so that they don't change before the retry with a corrected amount.
+ * Asks the leader to reserve, for this request alone, the local accounts whose balances cap the
+ * transfer in `state.draft`. Then they don't change before its retry with a corrected amount.
  */
 export function claimBalanced(state: LedgerState): void {
   for (const handle of [balancedOf(state, true), balancedOf(state, false)]) {
@@ -67,9 +69,9 @@ export function claimBalanced(state: LedgerState): void {
 }
 
 /**
- * Returns the booked amount (u128) to store with the decision on a chain member, or null unless the
- * member was booked and balances both sides. Auditors read such a transfer's amount from the
- * decision.
+ * Returns the booked amount (u128) to store with the commit decision on a linked transfer that
+ * spans units. Null unless it was booked and is capped at both accounts' balances, in which case
+ * auditors read its amount from the decision.
  */
 export function amountToReport(
   kind: number,
@@ -84,8 +86,8 @@ export function amountToReport(
 }
 
 /**
- * Returns the debit or credit account of the member in `state.stored`, if the member balances that
- * side and the account is in this unit. Otherwise NO_ACCOUNT.
+ * Returns the debit or credit account of the transfer in `state.draft`, if its balance caps the
+ * amount and it is in this unit. Otherwise NO_ACCOUNT.
  */
 function balancedOf(state: LedgerState, isDebit: boolean): AccountHandle {
   if (!isBalanced(state, isDebit)) return NO_ACCOUNT;

@@ -1,5 +1,6 @@
-// One unit's handling of a transfer in a linked chain that spans units. The unit may own both of
-// its accounts, one or none. Records have the timestamp that the chain's first unit gave them.
+// One unit's handling of one transfer (member) of an atomic linked chain that spans units. The unit
+// may own both of its accounts, one or none. Records have the timestamp that the chain's first unit
+// gave them.
 
 import { isBlocking } from '../block.ts';
 import { openFlagsOf } from '../crossing-kind.ts';
@@ -35,12 +36,13 @@ import { settleResolution } from './resolve-in-chain.ts';
 const W = TransferWord;
 
 /**
- * What is known about a chain member's account in another unit: not checked yet, checked and in the
- * record's ledger, or in another ledger, which that unit wrote into the record.
+ * What this unit knows about the ledger of a linked transfer's account in another unit: that unit
+ * has not checked it yet, has found it to be the transfer's, or has found another and written that
+ * into the record.
  */
 export type OtherSide = 'untested' | 'tested' | 'other ledger';
 
-/** Whether this unit owns a side of the transfer record at `at`. */
+/** Whether this unit books the debit or the credit of the transfer at `at`. */
 export function touchesUnit(state: LedgerState, record: Uint32Array, at: number): boolean {
   return (
     state.debitUnitOf(record, at) === state.unit || state.creditUnitOf(record, at) === state.unit
@@ -48,9 +50,9 @@ export function touchesUnit(state: LedgerState, record: Uint32Array, at: number)
 }
 
 /**
- * Returns the status of a chain member whose id this unit already knows, or OK if the id is new
- * here. Applies even if the member's accounts are in other units. `event` is its index in the log
- * entry.
+ * The duplicate check for a transfer of a linked chain that spans units: returns its status if this
+ * unit already knows its id, or else OK. Applies even if its accounts are in other units. `event`
+ * is its index in the log entry.
  */
 export function statusOfId(
   state: LedgerState,
@@ -78,9 +80,9 @@ export function statusOfId(
 }
 
 /**
- * Compares a repeated chain member with the stored row at `s`, and returns `exists` or the first
- * difference. Fields that a post or void omits are taken from its pending transfer, if that is in
- * this unit.
+ * Compares a retried linked transfer with the stored one at `s` that has its id, and returns
+ * `exists` or the first difference. Fields that a post or void omits are taken from its pending
+ * transfer, if that is in this unit.
  */
 function statusOfExisting(
   state: LedgerState,
@@ -93,7 +95,8 @@ function statusOfExisting(
   const { ids } = state;
   let pending: IdStatus = IdStatus.none;
   if (resolves(record, at)) {
-    // A placeholder row, of an earlier member with no side here, has resolved nothing in this unit.
+    // If the match has no account here, it is only a placeholder for an earlier transfer of this
+    // chain, and has resolved nothing in this unit.
     pending = touchesUnit(state, stored, s)
       ? ids.locateResolved(record, at + W.pendingId, event, stored, s)
       : ids.locatePending(record, at + W.pendingId, event);
@@ -108,9 +111,9 @@ function statusOfExisting(
 }
 
 /**
- * Returns the number of the clearing account for a chain member's side in another unit, and creates
- * the account if needed. Returns 0 if both sides are in one unit. The chain's undo log must be
- * open.
+ * Chooses the clearing account for the remote side of a linked transfer, creates it if needed, and
+ * returns its number. Returns 0 if both sides are in one unit. The caller must have opened the undo
+ * log.
  */
 export function chooseMemberClearing(state: LedgerState, record: Uint32Array, at: number): number {
   const debitUnit = state.debitUnitOf(record, at);
@@ -124,9 +127,10 @@ export function chooseMemberClearing(state: LedgerState, record: Uint32Array, at
 }
 
 /**
- * Checks a chain member against this unit's accounts, books it if the rules pass, and returns its
- * status. The chain's undo log must be open. `clearing` comes from `chooseMemberClearing`. For a
- * balancing member, `state.wanted` must hold the requested amount.
+ * Checks one transfer of a linked chain that spans units against this unit's accounts, books it
+ * tentatively, and returns its status. The caller must have opened the undo log. `clearing` is the
+ * number of the clearing account for a remote side. If the amount is capped at a balance,
+ * `state.wanted` must hold the requested amount.
  */
 export function tryMember(
   state: LedgerState,
@@ -153,8 +157,9 @@ export function tryMember(
 }
 
 /**
- * Checks that a chain member and both its accounts have the same ledger. A clearing account always
- * has the record's ledger, so `other` says what is known of the real account in the other unit.
+ * Checks that a linked transfer and both its accounts have the same ledger. An account in another
+ * unit is represented by a clearing account, which always has the transfer's ledger, so `other`
+ * says what that unit has found.
  */
 function statusOfLedgers(
   { accounts }: LedgerState,
@@ -174,8 +179,9 @@ function statusOfLedgers(
 }
 
 /**
- * Applies a multi-unit chain's decision to the open member at `slot`: books its local sides if
- * `decided` is CREATED, or records its id as failed after a transient refusal.
+ * Commits or aborts the prepared transfer at `slot`, whose linked chain spans units. Books this
+ * unit's sides if `decided` is CREATED. After a transient refusal, such as insufficient funds,
+ * records its id as failed.
  */
 export function settleMember(
   state: LedgerState,

@@ -1,10 +1,14 @@
-// The order in which a linked chain visits its units. It starts in the unit of its first debit
-// account, and then visits the other units that it touches in ascending order. An attempt that
-// confirms a provisional refusal (provisional-refusal.ts) ascends through the units that check anything before
-// the failure, and ends in the unit that found it.
+// The order in which a chain of linked transfers visits its units. It starts in the unit of its
+// first debit account, and then visits the other units that it touches in ascending order. A chain
+// that one unit has refused may be sent again, to check for a refusal of higher precedence
+// (provisional-refusal.ts). It then ascends through the units that check anything before the
+// failure, and ends in the unit that refused it.
 
 import { CrossingKind, TransferWord } from '../layout.ts';
-/** Not a unit: the position before the first and after the last unit on a chain's route. */
+/**
+ * Means "no unit", before the first and after the last of the units that a chain of linked
+ * transfers visits.
+ */
 import {
   isSearch,
   RuleRank,
@@ -34,7 +38,8 @@ interface Owners {
 }
 
 /**
- * Returns the unit after this one on a multi-unit chain's route, or NO_UNIT if this is the last.
+ * A chain of linked transfers or accounts visits its units in turn. Returns the unit to forward it
+ * to, or NO_UNIT if this is the last.
  */
 export function nextUnit(state: LedgerState, members: ChainMembers): number {
   const { kind, words, stride, count, provisional } = members;
@@ -58,14 +63,16 @@ export function nextUnit(state: LedgerState, members: ChainMembers): number {
       touch(state.creditUnitOf(words, at));
     }
   }
-  // A spread account has a part in every unit. The slot table is long, so scan it only once.
+  // An account sharded over all units involves every unit. The table of hash slots is long, so scan
+  // it only once.
   if (isEverywhere) state.slots?.forEach(touch);
   return next;
 }
 
 /**
- * Returns the unit after `after` on the route of an attempt that confirms a provisional refusal.
- * Pass NO_UNIT to get the first. The route ends in the unit that found the refusal.
+ * A refusal (packed in `provisional`) is final only once the linked chain's other units have
+ * checked their rules of higher precedence. Returns the unit that checks next after `after`, or the
+ * first for NO_UNIT. The unit that refused comes last.
  */
 export function confirmingUnitAfter(
   after: number,
@@ -86,8 +93,8 @@ export function confirmingUnitAfter(
 }
 
 /**
- * Whether this unit's refusal of a chain member is final: every unit that could find a refusal of
- * higher precedence has already checked the chain.
+ * Whether this unit's refusal of transfer number `member` of a linked chain is final: every unit
+ * that could find a refusal of higher precedence has already checked the chain.
  */
 export function isFirstFailure(
   state: LedgerState,
@@ -99,7 +106,10 @@ export function isFirstFailure(
   return units.every((unit) => hasTested(state, members, unit));
 }
 
-/** Whether `unit` is this unit, or precedes it on the chain's route. */
+/**
+ * Whether `unit` has already checked this linked chain, which visits its units in turn, or is this
+ * unit.
+ */
 export function hasTested(state: LedgerState, members: ChainMembers, unit: number): boolean {
   if (unit === state.unit) return true;
   if (members.provisional !== 0) {
@@ -113,8 +123,9 @@ export function hasTested(state: LedgerState, members: ChainMembers, unit: numbe
 }
 
 /**
- * Returns the units that have rules to check before the rule by which unit `finder` refuses chain
- * member `member` with `status`.
+ * Unit `finder` refuses transfer number `member` of a linked chain with `status`. Returns the units
+ * that could find a refusal of higher precedence, and so must check the chain before that one is
+ * final.
  */
 function unitsBefore(
   { words, at, stride }: Records,

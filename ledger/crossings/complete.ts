@@ -40,13 +40,13 @@ const W = TransferWord;
 const F = TransferFlag;
 
 /**
- * The last step of the two-phase commit: applies the deciding unit's `farStatus` in the unit where
- * a cross-unit transfer started, by booking it or dropping its reservation. Idempotent: a repeat
+ * The last step of the two-phase commit, in the unit that prepared a cross-unit transfer: books it
+ * or frees its reserved amount, as the other unit has decided (`farStatus`). Idempotent: a repeat
  * returns `already_complete`.
  *
  * The result has the timestamp at which the transfer was prepared. An expiry, or an imported post
- * or void, is booked here already, so only its crossing is closed. `amount` is what the deciding
- * unit booked of a transfer that balances both sides.
+ * or void, is booked here already, and is only marked as finished. `amount` is what the other unit
+ * booked of a transfer that is capped at both accounts' balances.
  */
 export function completeCrossing(
   state: LedgerState,
@@ -142,8 +142,9 @@ function bookEarmarked(state: LedgerState, slot: OpenSlot, amount: Uint32Array |
 }
 
 /**
- * Finishes a cross-unit transfer that a `reservation` row holds as pending (old rule versions
- * only): books it, or releases the amount. A booked pending transfer keeps the amount pending.
+ * Commits or aborts a cross-unit transfer whose amount was booked as pending when it was prepared,
+ * as only old rules do. Posts the amount or releases it. If the transfer itself is a pending one
+ * and commits, the amount stays pending.
  */
 function settleReservation(
   state: LedgerState,

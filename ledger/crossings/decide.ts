@@ -25,12 +25,12 @@ const S = TransferStatus;
 const NOTHING = new Uint32Array(4);
 
 /**
- * The commit point of the two-phase commit: checks a cross-unit transfer against this unit's side,
- * and books it against a clearing account or refuses it. A post, void or expiry that the other unit
- * has booked is applied without checks.
+ * The commit point of the two-phase commit: checks a transfer that another unit has prepared
+ * against this unit's account, and books it against a clearing account or refuses it. A post, void
+ * or expiry that the other unit has already booked is applied without checks.
  *
- * Idempotent: a repeated `sequence` gets the recorded answer, until the originating unit
- * acknowledges it. The result has the decision's timestamp.
+ * Idempotent: a repeated `sequence` gets the recorded answer, until the other unit acknowledges it.
+ * The result has the decision's timestamp.
  */
 export function decideCrossing(
   state: LedgerState,
@@ -61,7 +61,7 @@ export function decideCrossing(
   const isBooked = status === S.created;
   outcome.reset(isBooked ? state.lastRowLo : time.lo, isBooked ? state.lastRowHi : time.hi);
   outcome.crossing(otherUnit, sequence);
-  // Record no decision: the originating unit will ask again.
+  // The transfer must wait. Record no decision, because the other unit will ask again.
   if (status === InternalStatus.in_flight) {
     state.untracedIndex = state.index;
     return status;
@@ -116,8 +116,7 @@ function outcomeOf(
 ): number {
   const isDebit = startsAtCredit(record, at);
   const localAt = at + (isDebit ? W.debitAccountId : W.creditAccountId);
-  // Another unit owns the account. The originating unit drops its reservation, and the gateway
-  // retries.
+  // Another unit owns the account. The sending unit aborts the transfer, and it is routed again.
   if (!state.owns(record, localAt)) return InternalStatus.wrong_unit;
   const { ids } = state;
   const idAt = at + W.id;
@@ -125,13 +124,13 @@ function outcomeOf(
   if (idStatus === IdStatus.failed || idStatus >= IdStatus.archived)
     return statusWithoutRow(idStatus);
   if (idStatus === IdStatus.open && state.isSerializable) return InternalStatus.undecided;
-  // Under old rules a chain never waits in this unit, so waiting for it can't deadlock.
+  // A linked chain has locked the id. Under old rules a chain never waits in this unit, so waiting
+  // for it can't deadlock.
   if (idStatus === IdStatus.open && isOfChain(ids.foundWords, ids.foundAt)) {
     return InternalStatus.in_flight;
   }
-  // The id belongs to a row or to an open crossing of this unit, so a client has used it for two
-  // transfers. Refuse rather than wait for an open one, because two units could wait for each
-  // other.
+  // The id belongs to a booked or in-flight transfer of this unit, so a client has used it twice.
+  // Refuse rather than wait for an in-flight one, because two units could wait for each other.
   if (idStatus !== IdStatus.none) return statusOfExisting(state, record, at);
   const local = state.accounts.find(record, localAt);
   if (local === NO_ACCOUNT) return statusOfMissing(state, record, at, isDebit);
@@ -187,8 +186,8 @@ export function bookSide(
 }
 
 /**
- * Whether the record at `record`, which must be inside an open crossing's row, is a transfer of a
- * multi-unit chain.
+ * Whether the in-flight cross-unit transfer whose record is at `record` belongs to a linked chain.
+ * The record must be inside its in-flight row, which has the kind.
  */
 function isOfChain(words: Uint32Array, record: number): boolean {
   return crossingKindOf(words, record - OpenRowWord.record) === CrossingKind.chain;
@@ -196,8 +195,8 @@ function isOfChain(words: Uint32Array, record: number): boolean {
 
 function statusOfExisting(state: LedgerState, record: Uint32Array, at: number): number {
   const status = existingTransferStatus(record, at, state.ids.foundWords, state.ids.foundAt);
-  // A refusal makes the originating unit release the amount, which would create money if it was
-  // credited here already. `repeatDecision` answers the repeats of a booked attempt.
+  // An identical transfer can't be booked here already, because repeated requests get the recorded
+  // decision. Refusing it would make the other unit release the amount, and so create money.
   invariant(status !== S.exists, 'a transfer crossed twice');
   return status;
 }

@@ -40,13 +40,15 @@ const W = TransferWord;
 const Hot = HotWord;
 const E = EarmarkWord;
 const CLOSED_OR_BLOCKED = AccountFlag.closed | BLOCKED;
-/** The transfer flags that rule out the fast path: all except `noted`. */
+/**
+ * The transfer flags that rule out the fast path: all except the one for remittance information.
+ */
 const SPECIAL = ~TransferFlag.noted;
 
 /**
- * Fast path of the prepare step: earmarks (reserves) the amount of a transfer whose credit account
- * is in another unit, and opens its crossing. Returns false if the general path must handle it.
- * `hash` is that of the transfer's id.
+ * Fast path of the prepare step of a cross-unit transfer: checks the debit account, reserves the
+ * amount, and queues the transfer for the credit account's unit. Returns false if the general path
+ * must handle it. `hash` is that of the transfer's id.
  */
 export function tryFastPrepare(
   state: LedgerState,
@@ -84,8 +86,8 @@ export function tryFastPrepare(
 }
 
 /**
- * Fast path of the decide step: books the credit side of the cross-unit transfer at `at`, and
- * records the decision. Returns false if the general path must handle it.
+ * Fast path for committing the transfer at `at`, which another unit has prepared: books its credit
+ * side, and records the decision. Returns false if the general path must handle it.
  */
 export function tryFastDecide(
   state: LedgerState,
@@ -126,9 +128,9 @@ export function tryFastDecide(
 }
 
 /**
- * Fast path of the complete step: books the debit side of a cross-unit transfer that the other unit
- * has booked. Returns false if the general path must handle it. `hash` is that of the transfer's
- * id.
+ * Fast path of the last step of a cross-unit transfer: books the reserved debit, after the other
+ * unit has booked the credit. Returns false if the general path must handle it. `hash` is that of
+ * the transfer's id.
  */
 export function tryFastComplete(
   state: LedgerState,
@@ -164,9 +166,9 @@ export function tryFastComplete(
 
 /**
  * Returns the clearing account for a cross-unit transfer on the fast path, or NO_ACCOUNT if it does
- * not qualify. `local` must be an open, unblocked, ordinary account of the record's ledger, that
- * ledger must have exactly one clearing account for the other unit, and amount and balances must be
- * below 2^96.
+ * not qualify. The account `local` must be in the transfer's ledger, and neither closed, frozen nor
+ * sharded. That ledger must have exactly one clearing account for the other unit, and amount and
+ * balances must be below 2^96.
  */
 function fastClearing(
   state: LedgerState,
@@ -213,8 +215,8 @@ function highWords(page: Uint32Array, row: number): number {
 }
 
 /**
- * Adds (`sign` 1) or removes (-1) the earmarks (reservations) of a fast-path cross-unit transfer.
- * Must match what transfers/earmark.ts computes for it.
+ * Reserves (`sign` 1) or frees (-1) the amount of an in-flight cross-unit transfer on its debit and
+ * clearing accounts. A fast path, which must match what transfers/earmark.ts computes.
  */
 function changeEarmarks(
   { earmarks, timeouts }: LedgerState,

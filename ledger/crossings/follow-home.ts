@@ -17,9 +17,9 @@ import { addToColumn, bookMovement, recordResolved, rowTime } from '../transfers
 import { isPinned } from '../transfers/undecided.ts';
 
 /**
- * Applies, on the credit side of a cross-unit pending transfer, the post, void or expiry that the
- * debit (home) unit has booked. It can't be refused. Returns CREATED, or `in_flight` if it must be
- * retried later.
+ * Posts, voids or expires the credit side of a cross-unit pending transfer, after the debit
+ * account's unit (`homeUnit`) has done so. It can't be refused. Returns CREATED, or `in_flight` if
+ * it must be retried later.
  */
 export function followHome(
   state: LedgerState,
@@ -31,7 +31,8 @@ export function followHome(
 ): number {
   const { ids } = state;
   const idStatus = ids.locatePending(record, at + claimedWordOf(kind), event);
-  // The pending transfer started here, and the other unit's decision has not arrived yet.
+  // The pending transfer was prepared here, and the other unit's decision to commit it has not
+  // arrived yet.
   if (idStatus === IdStatus.open) return InternalStatus.in_flight;
   const pending = ids.foundWords;
   const p = ids.foundAt;
@@ -42,7 +43,8 @@ export function followHome(
   invariant(ids.stateOf(pending, p) === PendingState.pending, 'a pending transfer has ended twice');
   const credit = state.accounts.find(pending, p + TransferWord.creditAccountId);
   invariant(credit !== NO_ACCOUNT, 'a pending transfer lost its credit account');
-  // The open crossing that pins the account never waits for anything, so this can't deadlock.
+  // Wait for the in-flight transfer that needs this account unchanged. It never waits itself, so
+  // this can't deadlock.
   if (isPinned(state, credit)) {
     state.priorities.claim(credit, ticketOf(state));
     return InternalStatus.in_flight;

@@ -18,15 +18,15 @@ import { copy } from '../u128.ts';
 import { readSafeU64 } from '../words.ts';
 
 /**
- * The OpenFlag bits that a chain member carries to the next unit. The other bits are local to each
- * unit.
+ * The flags of an in-flight linked transfer that are forwarded with it to the next unit. Its other
+ * flags are local to each unit.
  */
 const PASSED_ON = OpenFlag.confirming | OpenFlag.otherLedger | OpenFlag.guessed;
 const NO_AMOUNTS = new Uint32Array(0);
 
 /**
- * The members of one linked chain that spans units: records in a log entry, `stride` words apart,
- * and this unit's working state for each.
+ * The transfers or accounts (members) of one atomic linked chain that spans units: their records in
+ * a log entry, `stride` words apart, and this unit's working state for each.
  */
 export interface ChainMembers {
   /** CrossingKind.chain for transfers, or CrossingKind.account for new accounts. */
@@ -36,41 +36,48 @@ export interface ChainMembers {
   readonly at: number;
   readonly stride: number;
   readonly count: number;
-  /** Index of the first member among the events of its log entry. */
+  /** Index of the chain's first transfer or account among all operations of its log entry. */
   readonly event: number;
   /**
-   * The request's priority ticket: a 16-bit time at which a unit first saw it. 0: the request is
-   * new.
+   * The request's age: a 16-bit time at which a unit first saw it. Older requests go first on
+   * contended accounts. 0: the request is new.
    */
   readonly ticket: number;
-  /** The provisional refusal that this attempt is to confirm, or 0 for an ordinary attempt. */
+  /**
+   * Nonzero if one unit has already refused the chain, which is now only checked for a refusal of
+   * higher precedence. Packs that first refusal's status, unit and index in the chain.
+   */
   readonly provisional: number;
   /**
-   * Each member's bounds on what earlier, unfinished events of the request may do to its accounts.
+   * For each transfer of the chain, packed bounds on what the request's earlier, unfinished
+   * transfers may still debit or credit to its accounts.
    */
   readonly dependencies: Int32Array;
-  /** Each member's OpenFlag bits. */
+  /**
+   * For each transfer of the chain, the flags (OpenFlag) that are stored with it while it is in
+   * flight.
+   */
   readonly flags: Uint8Array;
   /**
-   * For each member, the number of the local clearing account that represents its side in another
-   * unit.
+   * For each transfer of the chain, the number of the local clearing account that takes its side in
+   * another unit.
    */
   readonly clearings: Uint8Array;
   /**
-   * For each balancing member, the amount (u128) that it is currently assumed to move. Empty if no
-   * member balances.
+   * For each transfer that is capped at an account's balance, the amount (u128) that it is
+   * currently assumed to move. Indexed like the chain, and empty if it has no such transfer.
    */
   readonly amounts: Uint32Array;
   /**
-   * For each balancing member, the amount (u128) that the client requested. Empty if no member
-   * balances.
+   * For each transfer that is capped at an account's balance, the amount (u128) that the client
+   * requested. Indexed like the chain, and empty if it has no such transfer.
    */
   readonly requested: Uint32Array;
 }
 
 /**
- * Reads the multi-unit chain that starts at event `first` of a gateway's sub-batch. `event` is the
- * index in the log entry of the sub-batch's first event.
+ * Parses the linked chain that starts at record `first` of a client's batch, and spans units.
+ * `event` is the index of the batch's first record among all operations of the log entry.
  */
 export function requestedMembers(
   subBatch: SubBatch,
@@ -104,8 +111,8 @@ export function requestedMembers(
 }
 
 /**
- * Reads the multi-unit chain that starts at item `first` of another unit's `decide` sub-batch.
- * `event` is the index in the log entry of the sub-batch's first item.
+ * Parses the linked chain that starts at item `first` of a batch that another unit has forwarded.
+ * `event` is the index of the batch's first item among all operations of the log entry.
  */
 export function forwardedMembers(
   subBatch: SubBatch,
@@ -137,8 +144,8 @@ export function forwardedMembers(
 }
 
 /**
- * Returns the sequence number under which another unit sent chain member `member`. Only for chains
- * read from a `decide` sub-batch.
+ * Returns the sequence number under which the previous unit forwarded item `member` of a linked
+ * chain, and expects its decision. Only for chains that came from another unit.
  */
 export function sequenceOf({ words, at, stride }: ChainMembers, member: number): number {
   return readSafeU64(words, at + member * stride - DecideItemWord.record + DecideItemWord.sequence);

@@ -47,8 +47,9 @@ const F = TransferFlag;
 
 /**
  * The prepare step of the two-phase commit: checks the rules for `local`, this unit's account of a
- * cross-unit transfer, reserves the amount and opens the crossing to `otherUnit`. Returns
- * `crossing_opened`, a refusal, or an internal status that makes the gateway retry.
+ * cross-unit transfer, reserves the amount and queues the transfer for `otherUnit` to decide.
+ * Returns `crossing_opened` on success, or else a refusal or an internal status that causes a
+ * retry.
  */
 export function prepareCrossing(
   state: LedgerState,

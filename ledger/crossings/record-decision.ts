@@ -5,9 +5,10 @@ import type { LedgerState } from '../state/state.ts';
 import { CREATED } from '../status.ts';
 
 /**
- * Records this unit's final answer to a cross-unit request, so that a repeat gets the same one. A
- * booked single transfer gets its row's timestamp, and all else the current time. `amount` is what
- * a transfer that balances both sides booked.
+ * Records this unit's decision to commit or refuse another unit's transfer, so that a repeated
+ * request gets the same answer. A committed single transfer is recorded with its booking time, and
+ * all else with the current time. `amount` is what was booked of a transfer that is capped at both
+ * accounts' balances.
  */
 export function recordDecision(
   state: LedgerState,

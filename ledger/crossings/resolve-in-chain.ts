@@ -23,13 +23,14 @@ import { copyRecord } from '../words.ts';
 
 const W = TransferWord;
 
-// Posts and voids in chains that span units. Until the chain is decided, the pending transfer is
-// unchanged and locked against other resolutions (`LedgerState.resolving`). The reserved amount
-// covers what is posted, so such a member can only add headroom.
+// Posts and voids in linked chains that span units. Until the chain commits or aborts, the pending
+// transfer is unchanged and locked against other posts and voids. The pending amount covers what is
+// posted, so a post or void can never reduce an available balance.
 
 /**
- * Checks a post or void in a multi-unit chain, books it if the rules pass, and returns its status.
- * The chain's undo log must be open, and `state.outcome` must have the member's timestamp.
+ * Checks a post or void in a linked chain that spans units, books it tentatively, and returns its
+ * status. The caller must have opened the undo log, and put the transfer's timestamp into
+ * `state.outcome`.
  */
 export function tryResolve(
   state: LedgerState,
@@ -54,9 +55,10 @@ export function tryResolve(
 }
 
 /**
- * Prepares a single post or void of the cross-unit pending transfer that `state.ids` has just
- * found, after this unit's rules have passed. It is sent as a chain of one, so that the credit unit
- * can refuse it if its account is closed.
+ * Prepares the two-phase commit of a single post or void whose pending transfer spans two units.
+ * The caller has checked this unit's rules, and its last look-up in `state.ids` found the pending
+ * transfer. It is sent as a linked chain of one, so that the credit unit can refuse it if its
+ * account is closed.
  */
 export function openResolution(
   state: LedgerState,
@@ -81,9 +83,9 @@ export function openResolution(
 }
 
 /**
- * Copies the pending transfer's amount and ledger into the open post or void at `slot`, because an
- * epoch seal (snapshot) can't look them up. A pending transfer that the same chain creates is read
- * from its own open crossing.
+ * Copies the pending transfer's amount and ledger into the in-flight post or void at `slot`.
+ * Balance snapshots list what is in flight, and can't look these up. The pending transfer may
+ * itself still be in flight, in the same linked chain.
  */
 export function describeResolution(
   { ids, channels }: LedgerState,
@@ -101,8 +103,8 @@ export function describeResolution(
 }
 
 /**
- * Applies a multi-unit chain's decision to the open post or void at `slot`: resumes the pending
- * transfer's timeout, and books the member if `decided` is CREATED.
+ * Commits or aborts the prepared cross-unit post or void at `slot`: restarts the pending transfer's
+ * paused expiry timer, and books the post or void if `decided` is CREATED.
  */
 export function settleResolution(
   state: LedgerState,

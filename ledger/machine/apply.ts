@@ -49,8 +49,8 @@ import { decideChain, prepareChain } from './chain-over-units.ts';
 import { createTransfer } from './create-transfers.ts';
 
 /**
- * Applies all sub-batches of a log entry in order. Each event gets its own timestamp, and one
- * result in `results`.
+ * Applies all commands (sub-batches) of a log entry in order. Each account, transfer or other item
+ * in them gets its own timestamp, and one result in `results`.
  */
 export function applyEntry(
   state: LedgerState,
@@ -154,8 +154,9 @@ function compare({ comparison }: LedgerState, words: Uint32Array, at: number): v
 }
 
 /**
- * Adopts a new archive horizon. Ignores a repeated or outdated one, which a new leader may propose,
- * and one for an epoch that is not sealed yet.
+ * Advances the limit up to which transfers are archived and deleted (horizon). Ignores a repeated
+ * or outdated one, which a new leader may propose, and one at a cluster-wide snapshot that this
+ * unit has not taken yet.
  */
 function adoptHorizon({ ids, seals, digest }: LedgerState, horizon: Horizon): void {
   if (horizon.epoch > seals.epoch || !horizon.follows(ids.horizon)) return;
@@ -164,8 +165,8 @@ function adoptHorizon({ ids, seals, digest }: LedgerState, horizon: Horizon): vo
 }
 
 /**
- * Stores the owners of the hash slots. Ignores a second `unitInit`, from a leader that did not know
- * of the first.
+ * Stores the table of which unit owns each hash slot. Ignores a second one, from a leader that did
+ * not know of the first.
  */
 function initUnit(state: LedgerState, unit: number, words: Uint32Array, at: number): void {
   invariant(unit === state.unit, 'a unitInit is for another unit');
@@ -217,19 +218,21 @@ function createAll(
       const hash = lookAhead.hashes[inBlock]!;
       if (hintsAt !== 0) state.dependencies = words[hintsAt + HintWord.dependencies + i]! | 0;
       state.prepares = false;
-      // The fast path does not save accounts to the undo log, which a chain needs.
+      // The fast path does not save accounts to the undo log, which an atomic chain of linked
+      // transfers needs.
       const isOrdinary = !chain.open && !state.isImport && deferred.isEmpty;
       if (isOrdinary && tryFastBook(state, words, at, event, debit, credit, hash)) status = CREATED;
       else if (isOrdinary && credit < 0 && tryFastPrepare(state, words, at, event, debit, hash)) {
         status = InternalStatus.crossing_opened;
       }
-      // Rows must ascend in time, so an import may not overtake one that will be retried.
+      // Stored transfers must ascend in time, so an import may not overtake one that will be
+      // retried.
       else if (state.isImport && !deferred.isEmpty) status = InternalStatus.in_flight;
       else status = createTransfer(state, words, at, event, debit, credit, hash);
     } else status = createAccount(state, words, at, firstEvent + i);
     if (status !== CREATED) {
       if (chain.open && !chain.broken) chain.break(state, results);
-      // After the rollback, so that the failed id is all that remains of the chain.
+      // Record the id as failed after the chain's rollback, which would otherwise undo that.
       if (isTransfers) markFailedIfTransient(state, status, words, at);
       isDeferred ||= isTransfers && state.isSerializable && needsRetry(status);
     }
@@ -243,7 +246,10 @@ function createAll(
   }
 }
 
-/** Prepares each of a request's linked chains that also touch other units. */
+/**
+ * Runs the prepare step of the two-phase commit for each linked chain of a client's batch, all of
+ * which span units.
+ */
 function prepareAll(
   state: LedgerState,
   subBatch: SubBatch,
@@ -259,7 +265,10 @@ function prepareAll(
   }
 }
 
-/** Decides the cross-unit transfers and chains that another unit has prepared. */
+/**
+ * Commits or refuses each cross-unit transfer in another unit's request. A linked chain may instead
+ * be prepared here, and forwarded to a further unit.
+ */
 function decideAll(
   state: LedgerState,
   subBatch: SubBatch,
@@ -314,7 +323,8 @@ function completeAll(
 ): void {
   invariant(unit !== state.unit, 'a unit completes its own crossing');
   const channel = state.channels.get(unit);
-  // Seal once, for the latest epoch of all items, so that no seal includes only part of a chain.
+  // Take the latest cluster-wide snapshot that any decision mentions before applying them all, so
+  // that no snapshot includes only part of a linked chain.
   let epoch = 0;
   for (let i = 0, at = bodyAt + COMPLETE_EPOCH_WORD; i < count; i += 1, at += COMPLETE_ITEM_WORDS) {
     epoch = Math.max(epoch, words[at]!);

@@ -40,13 +40,13 @@ import { type ChainFailure, tryChain } from './try-chain.ts';
 const W = TransferWord;
 
 /**
- * Runs this unit's step of a linked chain that spans units, a two-phase commit along a route. Each
- * unit checks its own accounts in a dry run, earmarks (reserves) what the chain will move, and
- * forwards it. The last unit books it, or any unit refuses it. That decision travels back, and each
- * unit books or drops its earmarks. So an abort never reaches a unit before its prepare, and nobody
- * can see or spend what may still fail.
+ * Runs this unit's step of the two-phase commit of a linked chain that spans units. The chain
+ * visits its units in turn. Each checks its own accounts in a dry run, reserves what the chain will
+ * move, and forwards it. The last unit books it, or any unit refuses it. That decision travels
+ * back, and each unit books or frees what it reserved. So an abort never reaches a unit before its
+ * prepare, and nobody can see or spend what may still fail.
  *
- * `requester` is the channel to the previous unit, or null if this is the first.
+ * `requester` is the connection state for the previous unit, or null if this is the first.
  */
 export function prepareChain(
   state: LedgerState,
@@ -91,8 +91,8 @@ export function prepareChain(
 }
 
 /**
- * Puts a balancing member's amount, as computed here, into the result of a failed multi-unit chain.
- * The gateway retries with it as its guess.
+ * If a linked chain that spans units must be retried, and transfer number `member` is capped at a
+ * balance, puts the amount computed here into its result. The retry starts from that amount.
  */
 function reportGuess(
   state: LedgerState,
@@ -103,7 +103,8 @@ function reportGuess(
   const { status } = failure;
   const learns = status === InternalStatus.amount_differs || status === InternalStatus.refusal_gone;
   if (!learns && !isProvisional(status)) return;
-  // An amount would overlay the existing transfer's timestamp, which this result must keep.
+  // The amount shares its words in the result with the timestamp, which a duplicate (`exists`) must
+  // report.
   const exists = isProvisional(status) && refusedStatus(status) === TransferStatus.exists;
   if (exists && member === failure.member) return;
   if (!isBalancing(members.words, members.at + member * members.stride)) return;
@@ -111,8 +112,9 @@ function reportGuess(
 }
 
 /**
- * Handles a linked chain that the previous unit on its route has forwarded. Idempotent: a repeat
- * gets the recorded answer, or `crossing_opened` while this unit still waits for the next one.
+ * Handles a linked chain that another unit has prepared and forwarded: books it, refuses it, or
+ * prepares it and forwards it further. Idempotent: a repeat gets the recorded answer, or
+ * `crossing_opened` while this unit still waits for the next one.
  */
 export function decideChain(
   state: LedgerState,
@@ -156,8 +158,9 @@ function repeatDecision(
 }
 
 /**
- * Returns the status of one member of a multi-unit chain that ends in this unit, and records its id
- * as failed after a transient refusal. `failure` is null if the chain was booked.
+ * Returns the status of item `member` of a linked chain that this unit has booked (`failure` is
+ * null) or failed, rather than forwarded. After a transient refusal, such as insufficient funds,
+ * records the transfer's id as failed.
  */
 function outcomeOf(
   state: LedgerState,
@@ -175,8 +178,8 @@ function outcomeOf(
 }
 
 /**
- * Opens the crossing that forwards a chain member to the unit `next`, and earmarks (reserves) what
- * the member moves here.
+ * Prepares item `member` of a linked chain that spans units: locks its id, reserves what it moves
+ * in this unit, and queues it for the unit `next`.
  */
 function openMember(
   state: LedgerState,
@@ -208,8 +211,8 @@ function openMember(
     claimAccount(state, slot);
     return InternalStatus.crossing_opened;
   }
-  // The next unit finds the chain's end by this flag, so clear it even if the client left the chain
-  // open.
+  // The next unit finds the chain's end by the flag `linked`, so clear it on the last transfer even
+  // if the client wrongly set it.
   if (member === members.count - 1) clearFlags(page, record, TransferFlag.linked);
   if (isBalancing(words, at)) {
     copy(members.amounts, member * 4, page, record + W.amount);

@@ -27,12 +27,13 @@ const W = TransferWord;
 const F = TransferFlag;
 
 /**
- * The general path for one new transfer, post or void: checks the rules in order, books or prepares
- * it, and returns its status. Idempotent: a repeated id gets `exists`, or names the field that
- * differs.
+ * The general path for one new transfer, post or void: checks the rules in order, books it or
+ * prepares it for another unit, and returns its status. Idempotent: a repeated id gets `exists`, or
+ * names the field that differs.
  *
  * `event` is its index in the log entry, `debit` and `credit` are its local accounts or NO_ACCOUNT,
- * and `hash` is that of its id. After a transient refusal the caller must record the id as failed.
+ * and `hash` is that of its id. After a transient refusal, such as insufficient funds, the caller
+ * must record the id as failed.
  */
 export function createTransfer(
   state: LedgerState,
@@ -47,8 +48,9 @@ export function createTransfer(
   invariant(!state.chain.broken, 'a transfer is applied in a chain that has failed');
   invariant(debit < accounts.count && credit < accounts.count, 'a prefetched account is gone');
   const flags = flagsOf(words, at);
-  // A debit account that was found here proves that this is the right unit, unless it is a clearing
-  // or spread account, or the transfer starts at its credit side.
+  // A debit account that was found here proves that this is the right unit, unless any unit may
+  // have it (a clearing or sharded account), or the transfer must start in its credit account's
+  // unit.
   const mayBeOthers =
     debit === NO_ACCOUNT ||
     mayBeInAnyUnit(words, at + W.debitAccountId) ||
@@ -69,7 +71,8 @@ export function createTransfer(
   }
   const fields = statusOfFields(words, at, flags);
   if (fields !== OK) {
-    // A refusal for the id takes precedence, and the debit account's unit may know the id.
+    // A duplicate id takes precedence over invalid fields, and the debit account's unit may know
+    // the id. So the refusal is not final until that unit has checked.
     const isAway = !state.chain.open && state.debitUnitOf(words, at) !== state.unit;
     const mustConfirm = isAway && state.isSerializable && !state.isImport;
     return mustConfirm ? provisionalStatus(state.unit, fields) : fields;
@@ -82,8 +85,8 @@ export function createTransfer(
 
 /**
  * Whether this unit is where the transfer starts: it owns the debit account, or the credit account
- * with `balancingCredit`. A post or void without a debit account may start in any unit. Within a
- * chain, the unit also takes invalid account ids, in order to refuse them.
+ * if that one's balance caps the amount. A post or void without a debit account may start in any
+ * unit. Within a linked chain, the unit also takes invalid account ids, in order to refuse them.
  */
 function ownsStart(state: LedgerState, words: Uint32Array, at: number, flags: number): boolean {
   const debit = debitHome(words, at);
@@ -94,8 +97,8 @@ function ownsStart(state: LedgerState, words: Uint32Array, at: number, flags: nu
 }
 
 /**
- * Whether another unit may have the pending transfer of this post or void, created since the
- * gateway searched for it.
+ * Whether the pending transfer of this post or void, which was not found here, may be in another
+ * unit. It may have been created there since the request was routed.
  */
 function mayBeElsewhere(state: LedgerState, words: Uint32Array, at: number): boolean {
   if (state.chain.open || !state.isSerializable || state.isImport) return false;
@@ -130,10 +133,10 @@ function withoutAccount(
   else if (!hasAny(flags, F.balancingCredit)) {
     status = prepareCrossing(state, words, at, debit, creditOwner);
   }
-  // The gateway routed the event by a different slot table.
+  // The sender routed the transfer by a different map of hash slots to units.
   else if (credit === NO_ACCOUNT) status = InternalStatus.wrong_unit;
   else status = prepareCrossing(state, words, at, credit, debitOwner);
-  // The refusal is provisional, because the other unit may have one of higher precedence.
+  // The refusal is not final, because the other unit may have one of higher precedence.
   const mustConfirm = isRefusal(status) && state.isSerializable && !state.isImport;
   return mustConfirm ? provisionalStatus(unit, status) : status;
 }
@@ -168,8 +171,8 @@ function statusOfExisting(
 }
 
 /**
- * Whether the stored row is a post or void that the pending transfer's credit unit may not have
- * applied yet.
+ * Whether the stored transfer at `at` is a cross-unit post or void that is booked here, but that
+ * the credit account's unit may not have applied yet.
  */
 function isUndelivered({ resolving }: LedgerState, stored: Uint32Array, at: number): boolean {
   if (rowKindOf(stored, at) !== RowKind.debitSide || !resolvesPending(stored, at)) return false;

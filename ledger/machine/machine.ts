@@ -44,11 +44,11 @@ const ALL_ROWS: RowBounds = { from: 0n, to: 2n ** 64n - 1n, reversed: true, limi
 
 /**
  * The deterministic double-entry state machine of one unit. It applies committed log entries in
- * order, and serves reads between them. The caller must:
- *
- * 1. `load` it once;
- * 2. for each log index either `skip` it, or look up what `missing` lists and `apply` it;
- * 3. store what `takeWriteBatch` returns, and report that with `writtenBack`.
+ * order, and serves reads between them. It does no I/O, so the caller must:
+ * 1. `load` it once from the unit's database;
+ * 2. for each log entry, either `skip` it, or read from the database what `missing` lists and pass
+ *    that to `apply`;
+ * 3. write the changes from `takeWriteBatch` to the database, and report that with `writtenBack`.
  *
  * After any exception its memory can't be trusted, and the process must stop.
  */
@@ -61,7 +61,10 @@ export class Machine {
   #index: number;
   #term: number;
   #lastTimestamp: bigint;
-  /** The payload that `missing` has parsed and `apply` must get next, or null. */
+  /**
+   * The log entry that was parsed ahead to find the disk reads it needs, and that must be applied
+   * next. Null if there is none.
+   */
   #readPayload: Uint32Array | null = null;
   #readEntry: LedgerEntry | null = null;
 
@@ -93,7 +96,10 @@ export class Machine {
     return this.#term;
   }
 
-  /** The last timestamp (ns) assigned to an event. The next entry's must be greater. */
+  /**
+   * The last timestamp (ns) assigned to a transfer or other operation. The next log entry's must be
+   * greater.
+   */
   get lastTimestamp(): bigint {
     return this.#lastTimestamp;
   }
@@ -106,47 +112,50 @@ export class Machine {
     return this.#state.digest.toString();
   }
 
-  /** The RuleVersion of the last applied entry. The next entry's may be newer, but never older. */
+  /**
+   * The version of the ledger's rules that the last applied log entry used. The next entry's may be
+   * newer, but never older.
+   */
   get ruleVersion(): number {
     return this.#state.ruleVersion;
   }
 
   /**
-   * The latest periodic sample of the execution digest, which a leader sends to its replicas with
-   * `compareSubBatch`.
+   * The latest periodic sample of the running hash of all results. A leader puts it into the log,
+   * so that replicas can detect divergence.
    */
   get digestSample(): DigestSample {
     return this.#state.comparison.sample;
   }
 
   /**
-   * Log index at which this replica's execution digest was last compared with the leader's. 0: not
-   * since loading.
+   * Log index at which this replica's running hash of results was last compared with the leader's.
+   * 0: not since startup.
    */
   get comparedIndex(): number {
     return this.#state.comparison.comparedIndex;
   }
 
   /**
-   * Log index at which this replica's execution digest first differed from the leader's. 0: it has
-   * not.
+   * Log index at which this replica's running hash of results first differed from the leader's, so
+   * that one of them has diverged. 0: it has not.
    */
   get differsIndex(): number {
     return this.#state.comparison.differsIndex;
   }
 
   /**
-   * Reports that all voters had the same fingerprint at `index`, which clears a digest mismatch
-   * recorded at or before it.
+   * Reports that all voting replicas had the same state hash at `index`. That clears a suspected
+   * divergence from the leader at or before that index.
    */
   confirmed(index: number): void {
     if (index >= this.differsIndex) this.#state.comparison.differsIndex = 0;
   }
 
   /**
-   * A 52-bit hash that is equal on all healthy replicas after the same entry. Besides the execution
-   * digest it covers counts and sums of the state loaded at startup, so that a lost account or open
-   * cross-unit transfer shows before it affects a result.
+   * A 52-bit hash of the state, which is equal on all healthy replicas after the same log entry.
+   * Besides all results it covers counts and sums of what was loaded at startup, so that a lost
+   * account or in-flight cross-unit transfer shows before it affects a result.
    */
   get fingerprint(): number {
     const { digest, accounts, channels, events } = this.#state;
@@ -156,7 +165,8 @@ export class Machine {
     all.mix(events.last);
     all.mix(channels.openSum);
     for (const { lastSequence, forgottenThrough } of channels.all) {
-      // An unused channel may exist in memory on one replica and not on another.
+      // Skip counters that are 0, because an unused entry for another unit may exist on one replica
+      // and not on another.
       if (lastSequence > 0) all.mix(lastSequence);
       if (forgottenThrough > 0) all.mix(forgottenThrough);
     }
@@ -164,9 +174,9 @@ export class Machine {
   }
 
   /**
-   * Returns the transfer ids and rows that applying `payload` needs and that may only be on disk:
-   * nearly always none. Call it right before `apply` of the same payload, and look them up in the
-   * unit's database.
+   * Returns the keys of the stored transfers that applying the log entry `payload` needs, and that
+   * may only be on disk: nearly always none. The caller must read them from the unit's database,
+   * and pass them to `apply` for the same payload next.
    */
   missing(payload: Uint32Array): MissingKeys {
     const entry = readEntry(payload);
@@ -176,8 +186,9 @@ export class Machine {
   }
 
   /**
-   * Applies one committed log entry. `found` and `rows` answer, in order, the ids and row
-   * timestamps that `missing` listed. The results are valid until the next call.
+   * Applies one committed log entry. The caller must first have called `missing` for it, which
+   * lists transfers to read from disk, by id and by booking time. `found` and `rows` are what those
+   * two lists yielded, in order. The results are valid until the next call.
    */
   apply(
     index: number,
@@ -225,7 +236,7 @@ export class Machine {
     return this.#state.accounts.count;
   }
 
-  /** Returns the handle of the account whose id is at `offset`, or NO_ACCOUNT. */
+  /** Returns the index (handle) of the account whose id is at `offset`, or NO_ACCOUNT. */
   findAccount(words: Uint32Array, offset: number): number {
     return this.#state.accounts.find(words, offset);
   }
@@ -234,7 +245,10 @@ export class Machine {
     return this.#state.accounts.ledgerOf(handle as AccountHandle);
   }
 
-  /** Returns the handles of a ledger's accounts, ascending. Valid until the next `apply`. */
+  /**
+   * Returns the indexes (handles) of a ledger's accounts, ascending. Valid until the next log entry
+   * is applied.
+   */
   accountsOfLedger(ledger: number): Uint32Array {
     return this.#state.accounts.ofLedger(ledger);
   }
@@ -244,8 +258,8 @@ export class Machine {
   }
 
   /**
-   * Returns copies of the transfer rows of the blocks (freezes) in force on the account, in any
-   * order.
+   * Returns the freezes (blocks) in force on the account, in any order, each as a copy of the
+   * pending transfer that represents it.
    */
   blocksOf(handle: number): Uint32Array[] {
     const rows = this.#state.blocks.of(handle as AccountHandle);
@@ -259,8 +273,8 @@ export class Machine {
   }
 
   /**
-   * Returns the handle of the first account created at or after `timestamp` (ns), or `accountCount`
-   * if there is none.
+   * Returns the index of the first account created at or after `timestamp` (ns), or `accountCount`
+   * if there is none. Accounts are indexed in order of creation.
    */
   firstAccountFrom(timestamp: bigint): number {
     const [lo, hi] = [Number(timestamp & 0xffff_ffffn), Number(timestamp >> 32n)];
@@ -268,7 +282,7 @@ export class Machine {
   }
 
   /**
-   * Returns the row timestamp of the account's newest transfer row in this unit, or 0n if it has
+   * Returns the booking time (ns) of the account's newest transfer in this unit, or 0n if it has
    * none.
    */
   accountLatestTransfer(account: number): bigint {
@@ -278,8 +292,9 @@ export class Machine {
   }
 
   /**
-   * Looks up a transfer id in memory only. Returns a copy of its row with its PendingState, 'burnt'
-   * for a failed id, 'open' for an undecided cross-unit transfer, or null if it is not in memory.
+   * Looks up a transfer id in memory only. Returns a copy of the booked transfer with its current
+   * PendingState, 'burnt' if a transfer with this id has failed for good, 'open' if it is in flight
+   * between units, or null if it is not in memory.
    */
   findResidentTransfer(words: Uint32Array, offset: number): Uint32Array | 'burnt' | 'open' | null {
     const { ids } = this.#state;
@@ -299,47 +314,47 @@ export class Machine {
   }
 
   /**
-   * Returns the current state of the transfer in `row`, including resolutions that are not written
-   * back yet. PendingState.none if it is not a pending transfer.
+   * Returns whether the stored transfer `row` is now pending, posted, voided or expired, including
+   * changes that are not on disk yet. PendingState.none if it never was pending.
    */
   pendingStateOf(row: Uint32Array): PendingState {
     return pendingStateOf(this.#state, row);
   }
 
-  /** Row timestamp of the newest transfer row of any kind, or 0n if there is none. */
+  /** Booking time (ns) of the unit's newest transfer or expiry, or 0n if there is none. */
   get lastRowTimestamp(): bigint {
     const { lastRowLo, lastRowHi } = this.#state;
     return (BigInt(lastRowHi) << 32n) | BigInt(lastRowLo >>> 0);
   }
 
   /**
-   * Returns copies of the transfer rows that are not written back yet, with row timestamps from
-   * `from` to `to` inclusive, each with its PendingState. All other rows are older, and in the
-   * database.
+   * Returns copies of the transfers that are booked but not yet written to the database, with
+   * booking times from `from` to `to` inclusive, each with its current PendingState. All other
+   * transfers are older, and in the database.
    */
   dirtyRows(from: bigint, to: bigint, reversed: boolean, limit: number): Uint32Array[] {
     return dirtyRows(this.#state, this.#writeBack.firstDirty, from, to, reversed, limit);
   }
 
   /**
-   * Returns the amount (u128) that the client requested for a transfer row that is not written back
-   * yet, or null if the row has that amount.
+   * For the transfer booked at `rowTimestamp`, which is not yet written to the database, returns
+   * the amount (u128) that the client requested. Null if that amount was booked.
    */
   dirtyRequested(rowTimestamp: bigint): Uint32Array | null {
     return dirtyRequested(this.#state, rowTimestamp);
   }
 
   /**
-   * Returns the transfer notes and erasures that may not be written back yet, oldest first.
-   * Read-only, and valid until the next `apply`.
+   * Returns the transfers' remittance information (notes) and its erasures that may not be in the
+   * database yet, oldest first. Read-only, and valid until the next log entry is applied.
    */
   dirtyNotes(): Uint32Array[] {
     return this.#writeBack.dirtyNotes();
   }
 
   /**
-   * Returns copies of the account's transfer rows that are not written back yet and are within
-   * `bounds`, each with its PendingState. By default all, newest first.
+   * Returns copies of the account's transfers that are not yet written to the database and are
+   * within `bounds`, each with its current PendingState. By default all, newest first.
    */
   dirtyAccountTransfers(accountId: Uint32Array, bounds = ALL_ROWS): Uint32Array[] {
     const first = this.#writeBack.firstDirty;
@@ -348,16 +363,16 @@ export class Machine {
   }
 
   /**
-   * Calls `visit` for the account's transfer rows that are not written back yet, newest first,
-   * until it returns false. The rows are not copied, so it must not keep or change them.
+   * Calls `visit` for the account's transfers that are not yet written to the database, newest
+   * first, until it returns false. They are not copied, so it must not keep or change them.
    */
   visitDirty(accountId: Uint32Array, visit: RowVisitor): void {
     visitAccountRows(this.#state, accountId, this.#writeBack.firstDirty, visit);
   }
 
   /**
-   * Returns the row timestamp of the account's newest transfer row that is written back, or 0n if
-   * there is none.
+   * Returns the booking time (ns) of the account's newest transfer that is already in the database,
+   * or 0n if there is none.
    */
   newestStoredRow(accountId: Uint32Array): bigint {
     const first = this.#writeBack.firstDirty;
@@ -370,8 +385,8 @@ export class Machine {
   }
 
   /**
-   * Returns the items for an `expire` sub-batch: up to `max` pending transfers that are due at
-   * `now` (ns), earliest first.
+   * Returns the keys of up to `max` pending transfers that are due to expire at `now` (ns),
+   * earliest first. They are packed for the log command by which the leader expires them.
    */
   dueTimeouts(now: bigint, max: number): Uint32Array {
     return this.#state.timeouts.due(Number(now & 0xffff_ffffn), Number(now >> 32n), max);
@@ -382,9 +397,10 @@ export class Machine {
   }
 
   /**
-   * Index of the last entry since loading that depends on another unit in a way that the channels'
-   * sequence numbers don't show: it created parts of spread (sharded) accounts, or postponed a
-   * decision. 0: none. A disaster promotion needs it to find a consistent cut.
+   * When a cluster is rebuilt from one surviving server, its units must be at mutually consistent
+   * log positions, which is checked by the sequence numbers of cross-unit transfers. This is the
+   * last log index since startup that depends on another unit in a way that those don't show: it
+   * created shares of sharded accounts, or postponed a commit decision. 0: none.
    */
   get untracedIndex(): number {
     return this.#state.untracedIndex;
@@ -395,24 +411,25 @@ export class Machine {
   }
 
   /**
-   * Returns copies of the OPEN rows of unfinished cross-unit transfers, ascending by far unit and
-   * sequence. `max` limits the rows per far unit.
+   * Returns copies of the packed rows of this unit's cross-unit transfers in flight, ascending by
+   * the other unit and sequence number. `max` limits the rows per other unit.
    */
   openCrossings(max?: number): Uint32Array {
     return this.#state.channels.copyOpen(false, max);
   }
 
   /**
-   * Direct access to the rows of open cross-unit transfers, with their ordering hints. `findOpen`
-   * returns a row's slot, which is valid until that transfer completes.
+   * Access without copying to the packed rows of in-flight cross-unit transfers, from which the
+   * leader builds its requests to other units. A row's slot is valid until that transfer commits or
+   * aborts.
    */
   get openRows(): Pick<OpenPool, 'pageOf' | 'offsetOf'> {
     return this.#state.channels.pool;
   }
 
   /**
-   * Returns the slot in `openRows` of the cross-unit transfer to `farUnit` with this sequence, or
-   * -1 if it is not open.
+   * Returns the pool slot of the in-flight cross-unit transfer to `farUnit` with this sequence
+   * number, or -1 if it is not in flight.
    */
   findOpen(farUnit: number, sequence: number): OpenSlot {
     const { channels } = this.#state;
@@ -420,21 +437,25 @@ export class Machine {
     return channel === undefined ? (-1 as OpenSlot) : channels.findOpen(channel, sequence);
   }
 
-  /** Whether an unfinished cross-unit transfer or chain has a side on the account. */
+  /**
+   * Whether an in-flight cross-unit transfer, which may still commit or abort, involves the
+   * account.
+   */
   hasOpenCrossing(handle: number): boolean {
     return this.#state.earmarks.count(handle as AccountHandle, EarmarkWord.sides) !== 0;
   }
 
   /**
-   * The account priorities that waiting requests asked for, or finished with, in the last entry.
+   * The contended accounts on which requests had to wait in the last log entry, or stopped waiting.
+   * From these the leader reserves accounts for the oldest requests, to prevent starvation.
    */
   get priorities(): PriorityChanges {
     return this.#state.priorities;
   }
 
   /**
-   * Returns the sequence (low and high word) up to which all cross-unit transfers to `farUnit` are
-   * complete.
+   * Returns the sequence number (low and high word) up to which all cross-unit transfers to
+   * `farUnit` have committed or aborted.
    */
   finishedThrough(farUnit: number): [lo: number, hi: number] {
     const channel = this.#state.channels.find(farUnit);
@@ -444,14 +465,17 @@ export class Machine {
   }
 
   /**
-   * The last epoch that this unit has sealed (snapshotted), or 0. Its messages to other units carry
-   * it.
+   * Number of the latest cluster-wide snapshot for which this unit has recorded its balances, or 0.
+   * Its messages to other units carry it (Chandy-Lamport).
    */
   get epoch(): number {
     return this.#state.seals.epoch;
   }
 
-  /** The archive horizon, up to which transfer rows are archived. Null if nothing is archived. */
+  /**
+   * The limit up to which this unit's transfers are archived and deleted (horizon). Null if nothing
+   * is archived.
+   */
   get horizon(): Horizon | null {
     return this.#state.ids.horizon;
   }
@@ -462,23 +486,24 @@ export class Machine {
   }
 
   /**
-   * Returns the packed seal (balance snapshot) for `epoch`, which `readSeal` parses. Null if the
-   * epoch is not sealed yet, and 'gone' if its seal is no longer kept.
+   * Returns the packed balances that this unit recorded for the cluster-wide snapshot number
+   * `epoch`. Null if it has not taken that snapshot yet, and 'gone' if it is too old to be kept.
    */
   sealOf(epoch: number): Uint32Array | 'gone' | null {
     return this.#state.seals.find(epoch);
   }
 
   /**
-   * Returns the seal (balance snapshot) that the next epoch would get now, without recording it.
+   * Returns a packed snapshot of the unit's summed balances and in-flight transfers as they are
+   * now, without recording it or using up a snapshot number.
    */
   peekSeal(): Uint32Array {
     return peekSeal(this.#state);
   }
 
   /**
-   * The complete state of cross-unit transfers at each retained seal (snapshot), by epoch. Only for
-   * seals made since loading.
+   * The complete two-phase commit state of cross-unit transfers at each recent cluster-wide
+   * snapshot, by snapshot number. Only for snapshots taken since startup.
    */
   get sealedCrossings(): ReadonlyMap<number, CrossingRows> {
     return this.#state.seals.crossings;
@@ -498,32 +523,32 @@ export class Machine {
   }
 
   /**
-   * Returns all changes since the previous write batch, or null if no entry was applied since.
-   * `allocate` supplies the arrays for transfers, balances, events and notes.
+   * Returns all changes since the previous call, to be written to the database in one transaction,
+   * or null if no log entry was applied since. `allocate` supplies the larger arrays.
    */
   takeWriteBatch(allocate?: AllocateWords): WriteBatch | null {
     return this.#writeBack.take(this, allocate);
   }
 
   /**
-   * Reports that the write batch ending at `throughIndex` is committed and visible to readers, so
-   * that its rows may leave memory.
+   * Reports that the changes up to log index `throughIndex` are committed to the database and
+   * visible to readers, so that they may leave memory.
    */
   writtenBack(throughIndex: number): void {
     this.#writeBack.writtenBack(throughIndex);
   }
 
   /**
-   * Size in bytes of the changes that are not written back yet, including write batches in
-   * progress.
+   * Size in bytes of the applied changes that are not yet committed to the database, including
+   * those being written.
    */
   get dirtyBytes(): number {
     return this.#writeBack.dirtyBytes(this.#index);
   }
 
   /**
-   * Whether the Bloom filter of transfer ids is being filled, and needs the stored ids after
-   * `idsFilledTo`.
+   * Whether the Bloom filter of stored transfer ids is still being filled. The caller must then
+   * read the next ids from the database, and add them.
    */
   get wantsIds(): boolean {
     return this.#state.ids.evicted.isFilling;

@@ -52,13 +52,14 @@ const W = TransferWord;
 const F = TransferFlag;
 const S = TransferStatus;
 /**
- * The transfer flags that members of multi-unit chains can't have before RuleVersion.serializable.
+ * The transfer flags that linked chains across units can't use under old rules, before
+ * RuleVersion.serializable.
  */
 const UNSUPPORTED_BEFORE = BALANCING | CLOSING | F.imported;
 
 /**
- * The first member of a multi-unit chain that failed in this unit, with the status and timestamp
- * for its result.
+ * The first transfer or account of a linked chain across units that failed in this unit: its index
+ * in the chain (`member`), and the status and timestamp for its result.
  */
 export interface ChainFailure {
   readonly member: number;
@@ -68,9 +69,9 @@ export interface ChainFailure {
 }
 
 /**
- * Applies this unit's part of a multi-unit chain, and returns the first failure or null. `next` is
- * the next unit on the route, or NO_UNIT. The chain's undo log must be open, and the caller must
- * reset `state.time` afterwards.
+ * Tentatively applies this unit's part of a linked chain that spans units, and returns the first
+ * failure or null. `next` is the unit that the chain visits next, or NO_UNIT. The caller must have
+ * opened the undo log, and must reset `state.time` afterwards.
  */
 export function tryChain(
   state: LedgerState,
@@ -99,7 +100,8 @@ export function tryChain(
       const { timestampLo, timestampHi } = outcome;
       const reported = statusToReport(state, members, i, status, isFirstUnit);
       failure ??= { member: i, status: reported, timestampLo, timestampHi };
-      // After a wrong guess the chain is aborted, but go on, to correct all guesses for its retry.
+      // A transfer that is capped at a balance assumed a wrong amount, so the chain is aborted. Go
+      // on nevertheless, to correct all such amounts for the retry.
       if (status !== InternalStatus.amount_differs) break;
     }
     time.next();
@@ -110,9 +112,9 @@ export function tryChain(
 }
 
 /**
- * Whether the provisional refusal that a chain is to confirm, if any, is present and valid. A
- * restarted unit forwards a confirming attempt without it, and a faulty peer may send one that
- * names no refusal, member or unit.
+ * A refused linked chain may be sent again with that refusal (`provisional`), so that its other
+ * units check for one of higher precedence. Returns false if that refusal is missing, as after a
+ * restart of the forwarding unit, or invalid, as from a faulty peer. True for an ordinary chain.
  */
 function isConfirmable(
   { slots }: LedgerState,
@@ -128,8 +130,9 @@ function isConfirmable(
 }
 
 /**
- * Returns the status to report for a failed chain member: a wait outside the first unit becomes an
- * abort, and a refusal that another unit could precede becomes provisional.
+ * Returns the status to report when transfer number `member` of a linked chain across units fails.
+ * Waiting becomes an abort and retry, except in the chain's first unit. A refusal is marked as not
+ * final if another unit could still find one of higher precedence.
  */
 function statusToReport(
   state: LedgerState,
@@ -138,7 +141,8 @@ function statusToReport(
   status: number,
   isFirstUnit: boolean,
 ): number {
-  // Outside its first unit a chain must not wait, because two chains could deadlock.
+  // After its first unit a chain holds reserved amounts, so it must not wait: two chains could
+  // deadlock.
   const waits = status === InternalStatus.in_flight || status === InternalStatus.undecided;
   if (waits && !isFirstUnit) return InternalStatus.gives_way;
   const mayConfirm =
@@ -148,7 +152,8 @@ function statusToReport(
 }
 
 /**
- * Checks the chain member in `state.stored`, applies its part in this unit, and returns its status.
+ * Checks one transfer or account of a linked chain across units, which the caller has copied to
+ * `state.draft`. Tentatively applies this unit's part of it, and returns its status.
  */
 function tryOne(
   state: LedgerState,
@@ -170,8 +175,9 @@ function tryOne(
 }
 
 /**
- * Checks the chain member whose provisional refusal is being confirmed. In the unit that found the
- * refusal it never passes. In the other units it passes unless a rule of higher precedence fails.
+ * Rechecks the linked transfer that one unit has refused, while its chain visits the other units to
+ * make that refusal final. In the unit that refused it, it never passes. In the others it passes
+ * unless a rule of higher precedence fails.
  */
 function tryRefused(
   state: LedgerState,
@@ -185,7 +191,7 @@ function tryRefused(
   if (isSearch(expected, stored, 0)) return trySearch(state, members, member);
   const home = state.debitUnitOf(stored, 0);
   const rank = rankOf(expected, stored, 0, home === last);
-  // The refusal is for the record itself or its id, so it can't go away with time.
+  // The refusal concerns the transfer's own fields or its id, so it can't go away with time.
   if (rank <= RuleRank.fields) {
     const idStatus =
       rank <= RuleRank.head ? OK : statusOfId(state, stored, 0, members.event + member);
@@ -207,16 +213,17 @@ function tryRefused(
 }
 
 /**
- * One unit's step in the search for the pending transfer of the post or void in `state.stored`:
- * confirms that this unit has neither of the two.
+ * A post or void (in `state.draft`) that omits its accounts is refused as "not found" only after
+ * all units were searched. This is one unit's step: it checks that it has neither the pending
+ * transfer, nor a transfer with the post's or void's id.
  */
 function trySearch(state: LedgerState, members: ChainMembers, member: number): number {
   const { stored } = state;
   const event = members.event + member;
   if (state.deferred.sharesId(stored, 0)) return InternalStatus.in_flight;
   const idStatus = statusOfId(state, stored, 0, event);
-  // Another attempt has booked it. This route can't return its timestamp, so the gateway must ask
-  // the unit that has it.
+  // Another attempt has booked this post or void. Its timestamp can't be returned from here, so the
+  // sender must retry at the unit that has it.
   if (idStatus === S.exists) return InternalStatus.refusal_gone;
   if (idStatus !== OK) return idStatus;
   const pending = state.ids.locatePending(stored, W.pendingId, event);
@@ -228,8 +235,8 @@ function trySearch(state: LedgerState, members: ChainMembers, member: number): n
 }
 
 /**
- * Checks the rules that only the first unit of a chain's route checks, and gives a transfer in
- * `state.stored` its timestamp.
+ * Runs the checks on a linked chain's transfer or account (in `state.draft`) that only the first of
+ * its units runs: timestamp, flags, id range and routing. Also gives a transfer its timestamp.
  */
 function statusAtFirst(
   state: LedgerState,
@@ -247,8 +254,8 @@ function statusAtFirst(
 function statusOfNewTransfer(state: LedgerState): number {
   const { stored, time } = state;
   const flags = flagsOf(stored);
-  // An import must be newer than all rows of a unit, which may no longer be true once all units
-  // have agreed.
+  // An import must be newer than all transfers of a unit, which may no longer be true by the time
+  // that the chain commits in all units.
   const unsupported = !state.isSerializable ? UNSUPPORTED_BEFORE : state.isImport ? F.imported : 0;
   if (hasAny(flags, unsupported)) return S.crossing_chain_unsupported;
   const head = statusOfHead(state, stored, 0, flags);
@@ -258,22 +265,25 @@ function statusOfNewTransfer(state: LedgerState): number {
   return OK;
 }
 
-/** Checks the rules that depend only on the fields of the transfer record in `state.stored`. */
+/**
+ * Checks the rules that depend only on the fields of the transfer, post or void being applied
+ * (`state.draft`). Returns a refusal or OK.
+ */
 function statusOfRecord({ stored, isSerializable }: LedgerState): number {
   const flags = flagsOf(stored);
   if (!resolves(stored)) return statusOfFields(stored, 0, flags);
   const status = statusOfResolutionFields(stored, 0, flags);
   if (status !== OK) return status;
-  // The gateway fills in both accounts, because they determine the route. It can't if no unit has
-  // the pending transfer.
+  // The receiving server fills in both accounts of a post or void from its pending transfer, to
+  // route it. If they are missing, no unit had that transfer.
   const isUnnamed =
     lacksAccounts(stored, 0) || (!isSerializable && isReservedId(stored, W.creditAccountId));
   return isUnnamed ? S.pending_transfer_not_found : OK;
 }
 
 /**
- * Applies the sides, if any, that this unit has of the chain member in `state.stored`, and returns
- * its status.
+ * Tentatively books whichever sides of a linked transfer (in `state.draft`) are in this unit,
+ * possibly none, and returns its status.
  */
 function tryHere(
   state: LedgerState,
@@ -289,8 +299,8 @@ function tryHere(
     if (status !== CREATED) return status;
   }
   if (!isFirstUnit || ids.locateResident(stored, W.id) !== IdStatus.none) return CREATED;
-  // Add a placeholder row, so that a later member with the same id is detected even if no other
-  // unit sees both. The row goes when the dry run is rolled back.
+  // Store a placeholder, so that a later transfer of the chain with the same id is detected even if
+  // no other unit sees both. It goes when the dry run is rolled back.
   const serial = ids.addRow(ids.hashOf(stored, W.id));
   const row = ids.rows.offsetOf(serial);
   copyRecord(stored, 0, ids.rows.wordsOf(serial), row);
