@@ -28,14 +28,19 @@ export const HotWord = {
   codeAndFlags: 5,
   latestTransfer: 6,
   transferCount: 8,
-  /** Offset in `Totals.words` of the running total that includes this account. */
+  /**
+   * Offset, in the array of running totals by ledger and code, of the total that includes this
+   * account's balances.
+   */
   total: 9,
   /**
-   * Offset in `Earmarks.words` of what open cross-unit transfers have reserved on the account. 0:
-   * nothing.
+   * Offset, in the unit's array of reservations (earmarks), of the amounts that in-flight
+   * cross-unit transfers have reserved on this account. 0: it has none.
    */
   earmarks: 10,
-  /** Dirty flag: 1 if the account has changed since the last write batch. */
+  /**
+   * Dirty flag: 1 if the account has changed since changes were last collected for the database.
+   */
   changed: 11,
   /** The first of the 4 balances, which are consecutive u128. */
   debitsPending: 12,
@@ -79,11 +84,11 @@ export class AccountStore {
   /** Pages with the rarely used fields of each account: `user_data_128` and `user_data_32`. */
   readonly #coldPages: Uint32Array[] = [];
   readonly #changed = new WordBuffer();
-  /** The handles of each ledger's accounts, ascending. */
+  /** The indexes (handles) of each ledger's accounts, ascending. */
   readonly #byLedger = new Map<number, WordBuffer>();
   readonly totals = new Totals();
   #count = 0;
-  /** Handle of the first account created since the last write batch. */
+  /** Index of the first account created since changes were last collected for the database. */
   #firstNew = 0;
 
   constructor(hashSeed: number) {
@@ -98,7 +103,9 @@ export class AccountStore {
     return this.#changed.length;
   }
 
-  /** Number of words that `takeChanged` would return now. */
+  /**
+   * Size in words of the new and changed accounts that are waiting to be written to the database.
+   */
   get changedWords(): number {
     const added = this.#count - this.#firstNew;
     return added * ACCOUNT_ROW_WORDS + (this.#changed.length - added) * BALANCE_ROW_WORDS;
@@ -111,8 +118,8 @@ export class AccountStore {
   }
 
   /**
-   * Returns the handles of a ledger's accounts, ascending. Valid until an account is added or
-   * removed.
+   * Returns the indexes (handles) of a ledger's accounts, ascending. Valid until an account is
+   * added or removed.
    */
   ofLedger(ledger: number): Uint32Array {
     const handles = this.#byLedger.get(ledger);
@@ -138,8 +145,8 @@ export class AccountStore {
   }
 
   /**
-   * Returns the first account whose id has this hash, or NO_ACCOUNT. The caller must verify it with
-   * `hasId`.
+   * Returns the first account whose id has this hash, or NO_ACCOUNT. The caller must compare the
+   * full id, because hashes may collide.
    */
   candidate(hash: number): AccountHandle {
     const slot = this.#index.first(hash);
@@ -170,8 +177,8 @@ export class AccountStore {
   }
 
   /**
-   * Returns the page with the account's row. A field is at `offsetOf(handle)` plus its HotWord
-   * offset.
+   * Returns the array (page) that holds the account's packed fields, starting at
+   * `offsetOf(handle)`.
    */
   pageOf(handle: AccountHandle): Uint32Array {
     return this.#pages[handle >>> PAGE_SHIFT]!;
@@ -181,7 +188,7 @@ export class AccountStore {
     return (handle & PAGE_MASK) * HOT_WORDS;
   }
 
-  /** Returns one word of the account's row. `word` is a HotWord offset. */
+  /** Returns one word of the account's packed fields. `word` is the field's offset (HotWord). */
   wordOf(handle: AccountHandle, word: number): number {
     return this.pageOf(handle)[this.offsetOf(handle) + word]!;
   }
@@ -205,8 +212,8 @@ export class AccountStore {
   }
 
   /**
-   * Rolls back a failed chain: drops the accounts from handle `count` on, and truncates the list of
-   * changed accounts to `changedCount`.
+   * Rolls back a failed chain of linked operations: drops the accounts from index `count` on, and
+   * truncates the list of dirty accounts to `changedCount`.
    */
   removeFrom(count: number, changedCount: number): void {
     while (this.#count > count) {
@@ -223,7 +230,10 @@ export class AccountStore {
     this.#changed.truncate(changedCount);
   }
 
-  /** Marks the account as dirty. Every change must call this, or it is never written back. */
+  /**
+   * Marks the account as dirty. Every change must call this, or it is never written to the
+   * database.
+   */
   markChanged(handle: AccountHandle): void {
     const page = this.#pages[handle >>> PAGE_SHIFT]!;
     const at = (handle & PAGE_MASK) * HOT_WORDS + HotWord.changed;
@@ -233,8 +243,8 @@ export class AccountStore {
   }
 
   /**
-   * Copies the account's record to `out` at `to`. With `whole`, copies its longer ACCOUNT row
-   * instead.
+   * Copies the account, as clients see it, to `out` at `to`. With `whole`, also copies the internal
+   * fields that the database stores after it: latest transfer, transfer count and index.
    */
   copyOut(handle: AccountHandle, out: Uint32Array, to: number, whole: boolean): void {
     const page = this.pageOf(handle);
@@ -288,8 +298,9 @@ export class AccountStore {
   }
 
   /**
-   * Returns the rows of new accounts and the balances of changed ones since the last call, and
-   * clears their dirty flags. `allocate` supplies the array for the balances.
+   * Returns what the database must store since the last call: full rows for new accounts, and
+   * balances for changed ones. Clears their dirty flags. `allocate` supplies the array for the
+   * balances.
    */
   takeChanged(
     allocate: AllocateWords = (words) => new Uint32Array(words),
@@ -298,7 +309,7 @@ export class AccountStore {
     const accounts = new Uint32Array(added * ACCOUNT_ROW_WORDS);
     for (let i = 0; i < added; i += 1) {
       this.copyOut((this.#firstNew + i) as AccountHandle, accounts, i * ACCOUNT_ROW_WORDS, true);
-      // The blocked flags are not stored, but derived from the blocks on loading.
+      // The freeze flags are not stored, but derived at startup from the freezes in force.
       clearFlags(accounts, i * ACCOUNT_ROW_WORDS, BLOCKED);
     }
     const { length } = this.#changed;
@@ -314,8 +325,9 @@ export class AccountStore {
   }
 
   /**
-   * Writes BALANCE rows for the changed accounts `from` to `end` into `out` at `to`, and returns
-   * the offset after them. The first loop prefetches them, so that their cache misses overlap.
+   * Packs the balances of entries `from` to `end` of the list of dirty accounts into `out` at `to`,
+   * for the database, and returns the offset after them. The first loop prefetches the accounts, so
+   * that their cache misses overlap.
    */
   #takeBalances(from: number, end: number, out: Uint32Array, to: number): number {
     const changed = this.#changed.words;
@@ -351,7 +363,7 @@ export class AccountStore {
     this.#index.reserve(count);
   }
 
-  /** Loads stored ACCOUNT rows, which must come in order of their handles. */
+  /** Loads packed accounts from the database, which must come in order of creation. */
   load(rows: Uint32Array): void {
     const index = this.#index;
     const step = FETCHED_TOGETHER * ACCOUNT_ROW_WORDS;

@@ -6,8 +6,8 @@ import { AccountFlag, TRANSFER_ROW_WORDS, TransferFlag, TransferWord } from '../
 import { type AccountStore, accountFlagsAt, setAccountFlags } from './account-store.ts';
 
 /**
- * The blocks (freezes) in force on one account: their transfer rows by id, and how many stop
- * debits, stop credits or freeze an amount.
+ * The freezes (blocks) in force on one account: the pending transfers that represent them, by id,
+ * and how many stop debits, stop credits or freeze an amount.
  */
 interface AccountBlocks {
   readonly rows: Map<string, Uint32Array>;
@@ -25,28 +25,35 @@ interface Change {
 const { debitsBlocked, creditsBlocked, amountBlocked } = AccountFlag;
 
 /**
- * The account blocks (freezes) in force in this unit. Each is an unresolved pending transfer, and
- * is stored and reloaded as such. The accounts' blocked flags are derived from them, and never
- * stored. Accounts without a block take no memory here.
+ * The account freezes (blocks) in force in this unit. Each is an unresolved pending transfer, and
+ * is stored and reloaded as such. The accounts' freeze flags are derived from them, and never
+ * stored. Accounts without a freeze take no memory here.
  */
 export class Blocks {
   readonly #accounts: AccountStore;
   readonly #active = new Map<AccountHandle, AccountBlocks>();
-  /** Undo log: the changes made by the current chain of linked events. */
+  /**
+   * The freezes set or lifted by the current atomic chain of linked transfers, so that they can be
+   * rolled back.
+   */
   readonly #journal: Change[] = [];
 
   constructor(accounts: AccountStore) {
     this.#accounts = accounts;
   }
 
-  /** Returns the transfer rows of the account's blocks (freezes), in any order. Read-only. */
+  /**
+   * Returns the account's freezes in any order, each as the stored pending transfer that represents
+   * it. Read-only.
+   */
   of(handle: AccountHandle): Uint32Array[] {
     return [...(this.#active.get(handle)?.rows.values() ?? [])];
   }
 
   /**
-   * Adds (`sign` 1) or removes (-1) the block (freeze) in the transfer row at `at`, and returns its
-   * account. With `isInChain`, `undo` can revert the change.
+   * Sets (`sign` 1) or lifts (-1) the account freeze that the stored transfer at `at` represents,
+   * and returns its account. `isInChain`: the transfer is in an atomic linked chain, so the change
+   * is logged for rollback.
    */
   change(rows: Uint32Array, at: number, sign: 1 | -1, isInChain: boolean): AccountHandle {
     const row = rows.slice(at, at + TRANSFER_ROW_WORDS);
@@ -64,8 +71,8 @@ export class Blocks {
   }
 
   /**
-   * Makes the previous chain's changes permanent by clearing the undo log. Called when a chain
-   * begins.
+   * Clears the undo log when a new atomic chain of linked transfers begins, so that its rollback
+   * leaves earlier freezes alone.
    */
   keep(): void {
     if (this.#journal.length > 0) this.#journal.length = 0;

@@ -13,10 +13,13 @@ import type { EventTime } from './event-time.ts';
 import type { Timeouts } from './timeouts.ts';
 
 const ACCOUNT_WORDS = 32;
-/** Size in words of an undo record: an account's handle, then its row before the change. */
+/** Size in words of an undo record: an account's index, then its fields before the change. */
 const SAVED_WORDS = 1 + ACCOUNT_WORDS;
 
-/** The parts of the ledger's state that rolling back a chain of linked events restores. */
+/**
+ * The parts of the ledger's state that are rolled back when an atomic chain of linked transfers or
+ * accounts fails.
+ */
 interface Undoable {
   readonly accounts: AccountStore;
   readonly blocks: Blocks;
@@ -32,15 +35,19 @@ interface Undoable {
   lastRowHi: number;
 }
 
-/** The results written so far for the current sub-batch, which a failed chain overwrites. */
+/**
+ * The results written so far for the current batch. When a linked transfer fails, those of its
+ * chain's earlier transfers are overwritten.
+ */
 interface ChainResults {
   readonly count: number;
   fail(result: number, status: number, timestampLo: number, timestampHi: number): void;
 }
 
 /**
- * The undo log that makes a chain of linked events atomic. While a chain is open, each account is
- * saved before it changes. Most other state is append-only, and is rolled back by truncation.
+ * The undo log that makes a chain of linked transfers or accounts atomic. While a chain is open,
+ * each account is saved before it changes. Most other state is append-only, and is rolled back by
+ * truncation.
  */
 export class ChainUndoLog {
   open = false;
@@ -62,8 +69,8 @@ export class ChainUndoLog {
   #digestB = 0;
 
   /**
-   * Opens a chain of linked events, and records the state to roll back to. Call it before the
-   * chain's first event.
+   * Begins an atomic chain of linked transfers or accounts: records the state to roll back to. Call
+   * it before applying the first.
    */
   begin(state: Undoable, results: ChainResults): void {
     invariant(!this.open, 'a chain begins inside another');
@@ -88,8 +95,8 @@ export class ChainUndoLog {
   }
 
   /**
-   * Saves the account to the undo log if a chain is open. Call it before every change of an
-   * account.
+   * Saves the account to the undo log, if an atomic chain of linked transfers is being applied.
+   * Call it before every change of an account.
    */
   save(state: Undoable, handle: AccountHandle): void {
     if (!this.open) return;
@@ -102,8 +109,8 @@ export class ChainUndoLog {
   }
 
   /**
-   * Fails the chain at the current event: rolls back its earlier events, and changes their results
-   * to `linked_event_failed`.
+   * Fails the atomic chain at the current transfer or account: rolls back the earlier ones, and
+   * changes their results to `linked_event_failed`.
    */
   break(state: Undoable, results: ChainResults): void {
     invariant(this.open && !this.broken, 'there is no chain to break');
@@ -112,7 +119,10 @@ export class ChainUndoLog {
     this.#failResults(state, results);
   }
 
-  /** Rolls back everything since `begin`, except the results and the clock. */
+  /**
+   * Rolls back all changes since the chain of linked operations began, except the results and the
+   * clock.
+   */
   undo(state: Undoable): void {
     invariant(this.open, 'there is no chain to undo');
     state.blocks.undo();
@@ -165,8 +175,8 @@ export class ChainUndoLog {
   }
 
   /**
-   * Overwrites the results of the chain's earlier events with `linked_event_failed`, each at its
-   * own timestamp. Leaves the clock at the event that failed.
+   * Overwrites the results of a failed chain's earlier transfers or accounts with
+   * `linked_event_failed`, each at its own timestamp. Leaves the clock at the one that failed.
    */
   #failResults(state: Undoable, results: ChainResults): void {
     const { time, digest } = state;

@@ -23,66 +23,79 @@ import { CLOSED_ROW_WORDS } from '../write-batch.ts';
 import { SequenceWindow } from './sequence-window.ts';
 
 /**
- * Word offsets in a remembered decision on another unit's cross-unit transfer (`Channel.decided`).
+ * Word offsets in this unit's remembered decision to commit or refuse another unit's transfer,
+ * which answers repeated requests.
  */
 export const DecidedWord = {
   status: 0,
   /**
-   * Time of the decision (u64). While the status is `crossing_opened`, it holds instead the pool
-   * slot of the crossing that forwarded the chain member.
+   * Time (u64, ns) of the decision. If this unit has forwarded the transfer to a third unit and
+   * still waits for it, the first word is instead the forwarded transfer's slot in the in-flight
+   * pool.
    */
   timestamp: 1,
 } as const;
 const DECIDED_WORDS = 3;
 const AMOUNT_WORDS = 4;
 /**
- * Maximum number of open cross-unit transfers to one other unit (49 MiB), before new ones must
+ * Maximum number of in-flight cross-unit transfers to one other unit (49 MiB), before new ones must
  * wait.
  */
 const OPEN_MAX = 1 << 18;
 /**
- * Maximum number of sequences from the oldest open cross-unit transfer to the newest, before new
- * ones must wait. The other unit must keep its decisions on all of them.
+ * Maximum span of sequence numbers from the oldest in-flight transfer to another unit to the
+ * newest, before new ones must wait. That unit must remember its decisions on all of them.
  */
 const UNFINISHED_MAX = 1 << 24;
 
 /**
- * This unit's state for cross-unit transfers (crossings) with one other unit: an outbox of those
- * that it started, and its decisions on those that it received.
+ * This unit's two-phase commit state with one other unit: an outbox of the numbered transfers that
+ * it has prepared for that unit, and its decisions on those that it has received from it.
  */
 export interface Channel {
   readonly otherUnit: number;
   /** The last sequence number that this unit assigned to a transfer to the other unit. */
   lastSequence: number;
   /**
-   * Number of assigned sequences whose crossings wrote no row when they opened: chain members and
-   * the kind `earmarked`.
+   * Number of cross-unit operations sent to the other unit that stored no transfer row when they
+   * were prepared. Verification adds those that did, and must get `lastSequence`.
    */
   chained: number;
-  /** The pool slot, plus 1, of each unfinished transfer to the other unit, by sequence. */
+  /**
+   * The in-flight transfers to the other unit: maps each sequence number to the transfer's slot in
+   * the memory pool, plus 1.
+   */
   readonly open: SequenceWindow;
   openCount: number;
   /**
-   * The sequence up to which this unit has discarded its decisions on the other unit's transfers.
-   * Later decisions are in `decided`.
+   * The sequence number up to which the other unit has acknowledged this unit's commit decisions,
+   * so that they are discarded. Later decisions are in `decided`.
    */
   forgottenThrough: number;
   readonly decided: SequenceWindow;
   /**
-   * The nonzero amounts booked by decided transfers that balance both sides, by sequence. No result
-   * depends on the map's order.
+   * The amounts (if nonzero) that this unit booked for the other unit's transfers that are capped
+   * at both accounts' balances, by sequence number. A repeated request gets the same amount. No
+   * result depends on the map's order.
    */
   readonly amounts: Map<number, Uint32Array>;
-  /** Cache of the clearing account that the fast path used last, or NO_ACCOUNT. */
+  /**
+   * Cache of the clearing account that the fast path last used for transfers with the other unit,
+   * or NO_ACCOUNT.
+   */
   clearing: AccountHandle;
   changed: boolean;
-  /** The value of `lastSequence` when the last write batch was taken. */
+  /**
+   * The last sequence number that had been assigned when changes were last collected for the
+   * database. Transfers with higher numbers are only in memory.
+   */
   takenThrough: number;
 }
 
 /**
- * The cross-unit transfers that were opened, closed and decided since the last write batch, and the
- * channels that changed, as packed rows.
+ * The changes of the two-phase commit state that the database must store, as packed rows:
+ * cross-unit transfers that were prepared (`opened`) or finished (`closed`), new commit decisions,
+ * and sequence counters (`channels`).
  */
 export interface CrossingChanges {
   readonly opened: Uint32Array;
@@ -92,8 +105,8 @@ export interface CrossingChanges {
 }
 
 /**
- * A unit's complete state of cross-unit transfers at one moment, as OPEN, DECISION and CHANNEL
- * rows.
+ * A unit's complete two-phase commit state at one moment, as packed rows: its in-flight cross-unit
+ * transfers, its remembered decisions, and its sequence counters.
  */
 export type CrossingRows = Omit<CrossingChanges, 'closed'>;
 
@@ -101,18 +114,18 @@ export type CrossingRows = Omit<CrossingChanges, 'closed'>;
 export type ChannelsView = Pick<Channels, 'find' | 'findOpen' | 'pool'>;
 
 /**
- * A unit's state of the two-phase commit with each other unit: its open cross-unit transfers
- * (crossings), and its decisions on theirs.
+ * A unit's two-phase commit state with each other unit: its own cross-unit transfers in flight, and
+ * its decisions to commit or refuse theirs.
  */
 export class Channels {
   readonly pool = new OpenPool();
   /**
-   * Order-independent checksum of the keys of all open cross-unit transfers, for comparing
+   * Order-independent checksum of the keys of all in-flight cross-unit transfers, for comparing
    * replicas.
    */
   openSum = 0;
   readonly #byUnit: (Channel | undefined)[] = [];
-  /** All channels, ascending by the other unit's number. */
+  /** The two-phase commit state with each other unit, ascending by that unit's number. */
   readonly #all: Channel[] = [];
   readonly #closed = new WordBuffer();
   readonly #decisions = new WordBuffer();
@@ -131,7 +144,10 @@ export class Channels {
     return this.#byUnit[otherUnit] ?? this.#add(otherUnit, 0, 0, 1);
   }
 
-  /** Upper bound on the bytes that cross-unit transfers add to the next write batch. */
+  /**
+   * Upper bound on the bytes of two-phase commit state that are waiting to be written to the
+   * database.
+   */
   get changedBytes(): number {
     const words =
       this.#closed.length +
@@ -159,8 +175,8 @@ export class Channels {
   }
 
   /**
-   * Opens a cross-unit transfer with the channel's next sequence, and returns its pool slot. The
-   * caller fills in the row's record.
+   * Adds an in-flight transfer to the outbox for another unit, under the next sequence number.
+   * Returns its slot in `pool`, where the caller must fill in the transfer's record.
    */
   open(channel: Channel, kind: number, flags: number): OpenSlot {
     const sequence = channel.lastSequence + 1;
@@ -179,7 +195,10 @@ export class Channels {
     return slot;
   }
 
-  /** Returns the pool slot of the open cross-unit transfer with this sequence, or -1. */
+  /**
+   * Returns the pool slot of the in-flight transfer with this sequence number to the channel's
+   * other unit, or -1.
+   */
   findOpen(channel: Channel, sequence: number): OpenSlot {
     const at = channel.open.find(sequence);
     return (at < 0 ? -1 : channel.open.words[at]! - 1) as OpenSlot;
@@ -190,7 +209,8 @@ export class Channels {
     channel.openCount -= 1;
     this.openSum = (this.openSum - keyHash(channel, sequence)) | 0;
     this.pool.release(slot);
-    // A crossing that opened and closed between two write batches was never stored.
+    // A transfer that was prepared and finished between two database writes was never stored, so
+    // there is nothing to delete.
     if (sequence > channel.takenThrough) return;
     const row = this.#closed.addRow(CLOSED_ROW_WORDS);
     this.#closed.words[row] = channel.otherUnit;
@@ -198,9 +218,9 @@ export class Channels {
   }
 
   /**
-   * Records that the decision on another unit's chain member is pending, because this unit has
-   * forwarded it by the open crossing at `slot`. It is not stored: loading restores it from that
-   * OPEN row.
+   * Records that another unit's linked transfer has no decision yet, because this unit has
+   * forwarded it to a third unit, as the in-flight transfer at `slot`. This is not stored, but
+   * derived from that transfer at startup.
    */
   decideLater(channel: Channel, sequence: number, slot: OpenSlot): void {
     setDecision(channel, sequence, InternalStatus.crossing_opened, slot, 0);
@@ -223,8 +243,8 @@ export class Channels {
   }
 
   /**
-   * Discards the decisions up to `sequence`, which the originating unit has completed and will
-   * never request again.
+   * Discards this unit's commit decisions up to `sequence`, which the other unit has applied and
+   * will never request again.
    */
   forgetThrough(channel: Channel, sequence: number): void {
     if (sequence <= channel.forgottenThrough) return;
@@ -237,9 +257,9 @@ export class Channels {
   }
 
   /**
-   * Returns copies of the OPEN rows of unfinished cross-unit transfers, ascending by far unit and
-   * sequence, and at most `max` per unit. With `sinceTaken`, only those opened since the last write
-   * batch.
+   * Returns copies of the packed rows of in-flight cross-unit transfers, ascending by the other
+   * unit and sequence number, and at most `max` per unit. With `sinceTaken`, only those not yet
+   * collected for the database.
    */
   copyOpen(sinceTaken: boolean, max = Number.POSITIVE_INFINITY): Uint32Array {
     const countMax = Math.min(this.pool.count, max * this.#all.length || 0);
@@ -263,20 +283,21 @@ export class Channels {
   }
 
   /**
-   * Returns the complete state of cross-unit transfers as rows. The decisions' kinds are 0, because
-   * memory does not keep them.
+   * Returns a packed copy of the whole two-phase commit state. Each decision's field `kind` is 0,
+   * because memory does not keep it.
    */
   copyAll(): CrossingRows {
     const channels = new WordBuffer();
     for (const channel of this.#all) addChannel(channels, channel);
-    // A pending decision on a forwarded chain follows from its OPEN row.
+    // Leave out linked transfers that were forwarded and have no decision yet. They are derived
+    // from the in-flight rows.
     const decisions = this.copyDecided((status) => status !== InternalStatus.crossing_opened);
     return { opened: this.copyOpen(false), decisions, channels: channels.take() };
   }
 
   /**
-   * Returns the remembered decisions whose status `isWanted`, as DECISION rows with kind 0,
-   * ascending by originating unit and sequence.
+   * Returns, as packed rows, the remembered decisions on other units' transfers whose status passes
+   * `isWanted`, ascending by unit and sequence number. Their field `kind` is 0.
    */
   copyDecided(isWanted: (status: number) => boolean): Uint32Array {
     const rows = new WordBuffer();
@@ -311,8 +332,9 @@ export class Channels {
   }
 
   /**
-   * Loads the stored channels and decisions. `opened` only positions the channels' windows: pass
-   * each of its rows to `loadOpen` afterwards.
+   * Loads the stored sequence counters (`channels`) and commit decisions at startup. The in-flight
+   * transfers (`opened`) are read only for their lowest sequence numbers: the caller must load each
+   * with `loadOpen` afterwards.
    */
   load(channels: Uint32Array, opened: Uint32Array, decisions: Uint32Array): void {
     const firstOpen = new Map<number, number>();
@@ -342,7 +364,7 @@ export class Channels {
     }
   }
 
-  /** Loads the stored OPEN row of a cross-unit transfer, and returns its pool slot. */
+  /** Loads one stored in-flight cross-unit transfer at startup, and returns its slot in `pool`. */
   loadOpen(rows: Uint32Array, at: number): OpenSlot {
     const channel = this.#loaded(rows[at + OpenRowWord.farUnit]!);
     const sequence = readSafeU64(rows, at + OpenRowWord.sequence);
@@ -383,8 +405,8 @@ export class Channels {
       changed: false,
       takenThrough: last,
     };
-    // Sequences after an open one may have completed before the restart. They must count as
-    // finished once that one is.
+    // Transfers after the oldest in-flight one may have finished before the restart. Extend the
+    // window over them, so that they count as finished once that one is.
     channel.open.reach(last);
     this.#byUnit[otherUnit] = channel;
     this.#all.push(channel);
@@ -405,7 +427,8 @@ export class Channels {
   }
 
   /**
-   * Returns the new DECISION rows for a write batch, without those that are acknowledged already.
+   * Returns the new commit decisions that the database must store, without those that the other
+   * unit has acknowledged already.
    */
   #takeDecisions(): Uint32Array {
     const { words, length } = this.#decisions;
@@ -459,8 +482,8 @@ function setDecision(channel: Channel, sequence: number, status: number, lo: num
 }
 
 /**
- * Returns the sequence up to which all of this unit's cross-unit transfers on the channel are
- * complete.
+ * Returns the sequence number up to which all of this unit's transfers to the channel's other unit
+ * have committed or aborted.
  */
 export function finishedThrough(channel: Channel): number {
   return Math.min(channel.open.first - 1, channel.lastSequence);

@@ -8,9 +8,9 @@ import type { AccountStore } from './account-store.ts';
 const W = TransferWord;
 
 /**
- * The transfers of the current sub-batch that had no effect and that the gateway will retry. Later
- * transfers must not overtake them where the order matters. The gateway's ordering hints don't
- * cover them, because it expects a sub-batch to be applied in order.
+ * The transfers of the current batch that had to wait, and will be retried by their sender. The
+ * batch's later transfers must not overtake them where the order matters. The sender can't ensure
+ * that, because it expects a batch to be applied in order.
  */
 export class DeferredTransfers {
   isEmpty = true;
@@ -42,8 +42,9 @@ export class DeferredTransfers {
   }
 
   /**
-   * Whether the transfer at `at` must wait for a deferred one: its id, or the pending id that it
-   * resolves, is a deferred transfer's id or pending id.
+   * Whether the transfer at `at` must wait for an earlier one of its batch that will be retried,
+   * because they have an id in common: their own, or that of a pending transfer that they post or
+   * void.
    */
   sharesId(record: Uint32Array, at: number): boolean {
     if (this.isEmpty) return false;
@@ -52,7 +53,8 @@ export class DeferredTransfers {
   }
 
   /**
-   * Returns the ordering hint that bounds what the deferred transfers may do to the account, or 0.
+   * Returns packed upper bounds (a hint) on what the batch's earlier transfers that will be retried
+   * may still debit or credit to the account. 0: nothing.
    */
   hintOf(handle: AccountHandle): number {
     const tally = this.isEmpty ? undefined : this.#tallies.get(handle);

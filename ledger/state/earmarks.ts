@@ -5,51 +5,58 @@ import { copyWords, WordBuffer } from '../words.ts';
 import { type AccountStore, accountFlagsAt, HotWord, setAccountFlags } from './account-store.ts';
 
 /**
- * Word offsets in an account's earmarks: what open cross-unit transfers may still do to it. Its
- * debit headroom is its posted credits minus all its debits, and its credit headroom the reverse.
- * Limits and balancing depend on these. Each sum is a u160.
+ * Word offsets in an account's reservations (earmarks): what in-flight cross-unit transfers may
+ * still do to it. Its debit headroom is its posted credits minus all its debits, and its credit
+ * headroom the reverse. Balance limits depend on these. Each sum is a u160.
  */
 export const EarmarkWord = {
   /**
-   * The total (u160) by which open cross-unit transfers may lower the account's headroom for
-   * debits.
+   * The total (u160) by which in-flight cross-unit transfers may still lower the amount that can be
+   * debited from the account.
    */
   lowersDebitHeadroom: 0,
   lowersCreditHeadroom: 5,
   /**
-   * The total (u160) by which open cross-unit transfers may raise the account's headroom for
-   * debits.
+   * The total (u160) by which in-flight cross-unit transfers may still raise the amount that can be
+   * debited from the account.
    */
   raisesDebitHeadroom: 10,
   raisesCreditHeadroom: 15,
-  /** Number of sides of open cross-unit transfers on the account. */
+  /** Number of debits and credits that in-flight cross-unit transfers have on the account. */
   sides: 20,
   /**
-   * Number of open cross-unit transfers that close or reopen the account, or set or lift a block
-   * (freeze) on it.
+   * Number of in-flight cross-unit transfers that close, reopen, freeze or unfreeze the account.
    */
   closers: 21,
   /**
-   * Number of open balancing transfers that take the account's entire headroom, which therefore
-   * must not change.
+   * Number of in-flight cross-unit transfers that take the account's entire available balance,
+   * which therefore must not change.
    */
   sweeps: 22,
   /**
-   * Number of open `balancingDebit` transfers that got their full requested amount, so the
-   * account's debit headroom must not go negative.
+   * Number of in-flight cross-unit debits that may take at most the account's available balance,
+   * and got their full amount. Other debits must not overdraw the account meanwhile, even if it has
+   * no limit.
    */
   debitFloors: 23,
   creditFloors: 24,
   /**
-   * Ticket of the waiting request that has priority on the account during this entry, possibly with
-   * the bit EXCLUSIVE. 0: none.
+   * Age (16-bit arrival time) of the waiting request for which the account is reserved during this
+   * log entry, to prevent starvation. With the bit EXCLUSIVE, newer requests may not use it at all.
+   * 0: not reserved.
    */
   priority: 25,
-  /** Number of sides of open new transfers on the account that have no `reservation` row. */
+  /**
+   * Number of in-flight new transfers on the account whose amount is not booked as pending. Needed
+   * only to reproduce the hash of results under old rules.
+   */
   newSides: 26,
 } as const;
 const EARMARK_WORDS = 27;
-/** Number of leading words of an account's row that the transfer rules read. */
+/**
+ * Number of leading words of an in-memory account that the transfer rules read, and that a scratch
+ * copy therefore needs.
+ */
 const VIEW_WORDS = HotWord.debitsPending + BALANCES_WORDS;
 
 interface Owner {
@@ -58,9 +65,10 @@ interface Owner {
 }
 
 /**
- * The escrow reservations (earmarks) of open cross-unit transfers, summed per account. No balance
- * shows them, because a transfer that fails must leave no trace. They are derived from the OPEN
- * rows (transfers/earmark.ts), and determine which events must wait (transfers/undecided.ts).
+ * The escrow reservations (earmarks) of in-flight cross-unit transfers, summed per account. No
+ * balance shows them, because a transfer that fails must leave no trace. They are derived from the
+ * stored in-flight transfers, and determine which other transfers must wait
+ * (transfers/undecided.ts).
  *
  * All are in one array. An account has a slot there, whose offset is in `HotWord.earmarks`, while
  * it has any. The slot at offset 0 stays all zeros.
@@ -70,8 +78,8 @@ export class Earmarks {
   readonly #rows = new WordBuffer();
   readonly #free: number[] = [];
   /**
-   * Scratch copies of accounts that `pageOf` returns: one for the debit side and one for the credit
-   * side.
+   * Scratch copies of a transfer's debit and credit account, in which reserved amounts are added to
+   * the pending balances for the rule checks.
    */
   readonly #views = [new Uint32Array(VIEW_WORDS), new Uint32Array(VIEW_WORDS)] as const;
 
@@ -81,8 +89,8 @@ export class Earmarks {
   }
 
   /**
-   * The array with all accounts' earmarks (reservations). Valid until the next `take`, which may
-   * replace it.
+   * The array with all accounts' reservations by in-flight transfers. Allocating a slot may replace
+   * it.
    */
   get words(): Uint32Array {
     return this.#rows.words;
@@ -93,22 +101,22 @@ export class Earmarks {
   }
 
   /**
-   * Returns one of the account's counters of open cross-unit transfers, or its priority. `word` is
-   * an EarmarkWord offset.
+   * Returns one word of the account's reservations, such as its number of in-flight cross-unit
+   * transfers. `word` is an EarmarkWord offset.
    */
   count(handle: AccountHandle, word: number): number {
     return this.words[this.#slotOf(handle) + word]!;
   }
 
-  /** Prefetches the account's earmarks into the CPU cache. The returned word has no meaning. */
+  /** Prefetches the account's reservations into the CPU cache. The returned word has no meaning. */
   touch(handle: AccountHandle): number {
     const slot = this.#slotOf(handle);
     return this.words[slot]! ^ this.words[slot + EARMARK_WORDS - 1]!;
   }
 
   /**
-   * Returns the offset in `words` of the account's earmarks (reservations), and allocates a slot if
-   * it has none.
+   * Returns the offset in `words` of the account's reservations by in-flight transfers, and
+   * allocates a slot if it has none.
    */
   take(handle: AccountHandle): number {
     const existing = this.#slotOf(handle);
@@ -118,7 +126,10 @@ export class Earmarks {
     return slot;
   }
 
-  /** Frees the account's slot if it has no open cross-unit transfer and no priority left. */
+  /**
+   * Frees the account's slot of reservations, unless it still has an in-flight cross-unit transfer
+   * or is reserved for a waiting request.
+   */
   release(handle: AccountHandle): void {
     const slot = this.#slotOf(handle);
     const { words } = this;
@@ -128,8 +139,8 @@ export class Earmarks {
   }
 
   /**
-   * Adds (`sign` 1) or subtracts (-1) the u128 at `at` of `amount` to or from the u160 at offset
-   * `sum` of `words`.
+   * Adds (`sign` 1) the u128 at `at` of `amount` to an account's reserved total, or subtracts it
+   * (-1). `sum` is the offset of that total (u160) in `words`.
    */
   move(sum: number, sign: 1 | -1, amount: Uint32Array, at: number): void {
     if (sign === 1) addToSum(this.words, sum, amount, at);
@@ -137,10 +148,10 @@ export class Earmarks {
   }
 
   /**
-   * Returns the page, for use with `offsetOf`, of the account as the transfer rules must see it.
-   * For a clearing account it is a copy with the earmarked (reserved) amounts added as pending, so
-   * that they still fit when they are booked. Before RuleVersion.serializable that applies to all
-   * accounts.
+   * Returns the array that holds the account as the transfer rules must see it, at
+   * `offsetOf(handle)`. For a clearing account it is a copy with the amounts of in-flight transfers
+   * added as pending, so that they can't overflow it when they commit. Before
+   * RuleVersion.serializable that applies to all accounts.
    */
   pageOf(handle: AccountHandle, side: 'debit' | 'credit'): Uint32Array {
     const { accounts } = this.#owner;

@@ -2,12 +2,12 @@ import { EVENT_ROW_WORDS } from '../layout.ts';
 import { WordBuffer } from '../words.ts';
 
 /**
- * The EVENT rows since the last write batch: state changes for the audit log that have no transfer
- * row.
+ * Buffers the state changes other than transfers, such as new accounts, until they are written to
+ * the database, from which the audit log reads them.
  */
 export class EventRows {
   readonly rows = new WordBuffer();
-  /** Sequence of the newest EVENT row, or 0 if there has been none. */
+  /** Sequence number of the newest row for the audit log, or 0 if there has been none. */
   last = 0;
 
   get length(): number {

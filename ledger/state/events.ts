@@ -1,4 +1,5 @@
-// Writes EVENT rows, which pass to the audit log the state changes that have no transfer row.
+// Records the state changes other than transfers, such as new accounts, as event rows for the audit
+// log.
 
 import {
   AuditRecordWord,
@@ -61,8 +62,8 @@ export function recordRefusal(
 }
 
 /**
- * Records for the audit log the unposted remainder of the pending transfer at `p`, if the post that
- * was booked last took less than was reserved.
+ * Call after booking a post of the pending transfer at `p`. If it posted less than the pending
+ * amount, records the released remainder for the audit log.
  */
 export function recordRemainder(state: LedgerState, pending: Uint32Array, p: number): void {
   const { rows } = state.ids;
@@ -98,8 +99,8 @@ export function recordSeal(state: LedgerState, seal: Uint32Array): void {
 }
 
 /**
- * Rotates the audit log's key by the `keys` sub-batch body at `at`, and returns the status. Only
- * the next generation is accepted, because two leaders may propose the same one.
+ * Applies the log command at `at` that rotates the audit log's signing key, and returns its status.
+ * Only the key's next generation is accepted, because two leaders may propose the same one.
  */
 export function takeKey(state: LedgerState, words: Uint32Array, at: number): number {
   if (words[at] !== state.keyGeneration + 1) return InternalStatus.other_key_generation;
@@ -113,8 +114,8 @@ export function takeKey(state: LedgerState, words: Uint32Array, at: number): num
 }
 
 /**
- * Recreates the EVENT row from which an audit log record was made. `content` is the packed seal or
- * slot table for those two kinds.
+ * During a restore, recreates a state change other than a transfer from its audit log `record`.
+ * `content` is the data that goes with a balance snapshot or a hash slot table, and otherwise null.
  */
 export function restoreEvent(
   state: LedgerState,
@@ -133,8 +134,8 @@ export function restoreEvent(
 }
 
 /**
- * Adds an EVENT row followed by rows that hold `content`. Returns the offset of the first row's
- * body.
+ * Adds an event for the audit log whose `content` is too long for one row, and so follows in
+ * further rows. Returns the offset of the first row's body, for the caller to fill in.
  */
 function addLongEvent(state: LedgerState, kind: number, content: Uint32Array): number {
   const chunks = 1 + Math.ceil(content.length / BODY_WORDS);
@@ -148,8 +149,9 @@ function addLongEvent(state: LedgerState, kind: number, content: Uint32Array): n
 }
 
 /**
- * Adds an EVENT row for the audit log, and returns the offset of its body in
- * `state.events.rows.words`. The next row may replace that array.
+ * Adds a row for the audit log about a state change other than a transfer. Returns the offset of
+ * its body in `state.events.rows.words`, for the caller to fill in. The next row may replace that
+ * array.
  */
 export function addEvent(state: LedgerState, kind: number, chunks = 1, chunk = 0): number {
   const { events } = state;

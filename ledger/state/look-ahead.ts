@@ -8,7 +8,8 @@ import type { Channel, Channels } from './channels.ts';
 import type { Earmarks } from './earmarks.ts';
 
 /**
- * Number of events whose accounts are prefetched together. What they touch fits one core's cache.
+ * Number of transfers whose accounts are prefetched into the CPU cache together. What they touch
+ * fits one core's cache.
  */
 export const LOOK_AHEAD_EVENTS = 256;
 
@@ -22,14 +23,14 @@ interface Prefetched {
 }
 
 /**
- * Software prefetching: finds the accounts and id hashes of the next events in short loops, so that
- * their cache misses overlap. One at a time, those misses would be most of a transfer's cost.
+ * Software prefetching: finds the accounts and id hashes of the next transfers in short loops, so
+ * that their cache misses overlap. One at a time, those misses would be most of a transfer's cost.
  * Looking ahead is safe because no transfer creates an account that a client may name.
  */
 export class LookAhead {
   /**
-   * The accounts of the prefetched events: event i's debit account at 2i, and its credit account at
-   * 2i + 1. NO_ACCOUNT if it is not in this unit.
+   * The accounts of the prefetched transfers: transfer i's debit account at 2i, and its credit
+   * account at 2i + 1. NO_ACCOUNT if it is not in this unit.
    */
   readonly handles = new Int32Array(2 * LOOK_AHEAD_EVENTS);
   /** The hash of each prefetched transfer's id. */
@@ -40,8 +41,9 @@ export class LookAhead {
   touched = 0;
 
   /**
-   * Prefetches for `count` transfer records, `stride` words apart from `from` on, and fills
-   * `handles` and `hashes`.
+   * Prefetches the accounts of `count` transfer records, `stride` words apart from `from` on, into
+   * the CPU cache. Stores the accounts found in `handles`, and the transfer ids' hashes in
+   * `hashes`.
    */
   fill(state: Prefetched, words: Uint32Array, from: number, count: number, stride: number): void {
     this.#hash(state, words, from, count, stride);
@@ -52,8 +54,9 @@ export class LookAhead {
   }
 
   /**
-   * Prefetches the open cross-unit transfers named by `count` items of a `complete` sub-batch from
-   * `from` on, and fills `handles` and `hashes`.
+   * Prefetches into the CPU cache the in-flight cross-unit transfers that are about to commit or
+   * abort, named by `count` log items from `from` on. Stores their accounts in `handles`, and their
+   * ids' hashes in `hashes`.
    */
   touchOpen(
     state: Prefetched,

@@ -32,9 +32,9 @@ import type { LedgerState } from './state.ts';
 type Time = { readonly lo: number; readonly hi: number };
 
 /**
- * Stores the transfer notes of a `createTransfers` sub-batch that has just been applied, for the
- * transfers that were booked or went on to another unit. No rule depends on a note and no chain is
- * open, so this is never rolled back.
+ * Stores the remittance information (notes) of a batch of transfers that has just been applied, for
+ * those that were booked or prepared for another unit. No rule depends on a note, and all linked
+ * chains have ended, so this is never rolled back.
  */
 export function storeNotes(
   state: LedgerState,
@@ -63,14 +63,18 @@ export function storeNotes(
   }
 }
 
-/** Stores a transfer note, erased or not, that a restore has read from a backup. */
+/**
+ * Stores a transfer's remittance information (note), erased or not, that a restore has read from a
+ * backup.
+ */
 export function restoreNote(state: LedgerState, note: Uint32Array): void {
   record(state, state.notes.append(note));
 }
 
 /**
- * Records the erasure of a transfer note, without checking that the note exists. The request at
- * `at` has ERASURE_WORDS words, followed by its time unless `time` is passed.
+ * Records the erasure of a transfer's remittance information (note), without checking that there is
+ * any. `words` has the transfer's id, timestamp and ledger and the reason at `at`, followed by the
+ * time of erasure unless `time` is passed.
  */
 export function eraseNote(
   state: LedgerState,
@@ -87,15 +91,15 @@ export function eraseNote(
 }
 
 /**
- * Erases the note of a cross-unit transfer that ended without being booked, if this unit stores it.
- * No transfer would lead to the note, so nobody could request its erasure. `row` is the offset of
- * the transfer's OPEN row.
+ * Erases the remittance information (note) of the aborted cross-unit transfer whose in-flight row
+ * is at `row`, if this unit stores it. No booked transfer would lead to the note, so nobody could
+ * request its erasure later.
  */
 export function dropNote(state: LedgerState, words: Uint32Array, row: number): void {
   const at = row + OpenRowWord.record;
   if (!isNoted(words, at) || crossingKindOf(words, row) === CrossingKind.account) return;
-  // Under older rules `noted` is a reserved flag, and a chain with it may still travel to confirm
-  // its refusal.
+  // Older rules refuse the flag `noted` and store no note, but such a transfer may still have been
+  // sent to other units to make its refusal final.
   if (state.ruleVersion < RuleVersion.notes) return;
   if (words[row + OpenRowWord.requester] !== 0) return;
   const [id, timestamp] = [at + TransferWord.id, at + TransferWord.timestamp];

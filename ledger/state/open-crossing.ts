@@ -13,10 +13,10 @@ import { ticketOf } from './priorities.ts';
 import type { LedgerState } from './state.ts';
 
 /**
- * Opens a cross-unit transfer (crossing) for the record at `at`, and returns its pool slot. The
- * leader sends it to `farUnit` until that answers. Its record gets the event's timestamp, unless it
- * is imported. `kind` is a CrossingKind, `flags` are OpenFlag bits, and `clearing` is the clearing
- * account's number.
+ * Registers the record at `at` as an in-flight cross-unit transfer (crossing), and returns its pool
+ * slot. The leader then sends it to `farUnit` until that answers. It gets the current timestamp,
+ * unless it is imported. `kind` is a CrossingKind, `flags` are OpenFlag bits, and `clearing` is the
+ * clearing account's number.
  */
 export function openCrossing(
   state: LedgerState,
@@ -52,8 +52,9 @@ export function openCrossing(
 }
 
 /**
- * Whether a new transfer or chain may go to `farUnit` now, rather than wait because too many are
- * unfinished. Expiries skip this check, and versions before RuleVersion.common have no limit.
+ * Backpressure: whether a new cross-unit transfer may go to `farUnit` now, rather than wait because
+ * too many are in flight. Expiries skip this check, and rule versions before RuleVersion.common
+ * have no limit.
  */
 export function mayOpen({ channels, ruleVersion }: LedgerState, farUnit: number): boolean {
   return ruleVersion < RuleVersion.common || !channels.isFull(farUnit);

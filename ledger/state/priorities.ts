@@ -1,8 +1,8 @@
 /**
- * Account priorities, which prevent starvation. An event that waits for an account's open
- * cross-unit transfers would wait for ever if new ones kept coming. So the leader gives the account
- * to the request that has waited longest, and newer requests open no cross-unit transfer on it
- * meanwhile. The leader writes the priorities into each entry
+ * Account priorities, which prevent starvation. A transfer that waits for an account's in-flight
+ * cross-unit transfers would wait for ever if new ones kept coming. So the leader reserves the
+ * account for the request that has waited longest, and newer requests start no cross-unit transfer
+ * on it meanwhile. The leader writes these reservations into each log entry
  * (server/core/unit/priority-grants.ts), and they end with that entry.
  *
  * A request's age is its ticket: 16 bits of the time at which a unit first saw it, in steps of 17
@@ -16,56 +16,61 @@ import { type Earmarks, EarmarkWord } from './earmarks.ts';
 import type { EventTime } from './event-time.ts';
 
 /**
- * Resolution in ns (about 17 ms) of a priority ticket, the 16-bit time that orders waiting
- * requests.
+ * Resolution in ns (about 17 ms) of a request's 16-bit arrival time (ticket), by which the oldest
+ * waiting request gets a contended account.
  */
 export const TICKET_NS = 1 << 24;
 /**
- * A bit added to the ticket in an account priority: newer requests may not touch the account at
- * all, even within the unit.
+ * While a contended account is reserved for the oldest waiting request, newer ones normally only
+ * can't start cross-unit transfers on it. With this bit in the reservation they can't use it at
+ * all.
  */
 export const EXCLUSIVE = 1 << 16;
 
 /**
- * Returns the priority ticket for a timestamp: a wrapping 16-bit time in steps of 17 ms, never 0.
+ * Converts a timestamp (ns) to a request's arrival time (ticket), which orders requests on
+ * contended accounts: 16 bits in steps of 17 ms, wrapping, and never 0.
  */
 export function ticketAt(timestampLo: number, timestampHi: number): number {
   return ((timestampHi << 8) | (timestampLo >>> 24)) & 0xffff || 1;
 }
 
 /**
- * Returns the priority ticket (age) of the current event's request: the one it came with, or one
- * for the current time.
+ * Returns the 16-bit arrival time (ticket) of the request being applied, by which older requests go
+ * first on contended accounts. A new request gets the current time.
  */
 export function ticketOf({ ticket, time }: { ticket: number; time: EventTime }): number {
   return ticket || ticketAt(time.lo, time.hi);
 }
 
 /**
- * Returns by how many 17 ms steps the priority ticket `first` is older than `second`, negative if
- * it is newer. Tickets wrap around every 18 minutes.
+ * Compares two requests' 16-bit arrival times: returns by how many 17 ms steps `first` is older
+ * than `second`, negative if it is newer. They wrap around every 18 minutes.
  */
 export function olderBy(first: number, second: number): number {
   return ((second - first) << 16) >> 16;
 }
 
 /**
- * What the last entry revealed about contended accounts, from which the leader grants priorities.
- * No result depends on it directly.
+ * What the last log entry revealed about contended accounts. The leader uses it to reserve them for
+ * the oldest waiting requests in later entries. No result depends on it directly.
  */
 export interface PriorityChanges {
-  /** The accounts on which the request with priority no longer had to wait. */
+  /**
+   * The contended accounts that were reserved for a waiting request, which now did not have to
+   * wait. The leader can end those reservations.
+   */
   readonly served: ReadonlySet<number>;
   /**
-   * For each account on which a request had to wait, the priority (ticket) that the oldest such
-   * request asks for.
+   * For each account on which a request had to wait, the 16-bit arrival time of the oldest such
+   * request, for which the leader should reserve it. It may have the bit EXCLUSIVE.
    */
   readonly claims: ReadonlyMap<number, number>;
 }
 
 /**
- * Applies the account priorities that the leader grants for one entry, and collects the claims of
- * the requests that had to wait.
+ * Prevents starvation on contended accounts: applies the leader's reservations of accounts for the
+ * oldest waiting requests, which last one log entry, and collects which requests had to wait.
  */
 export class AccountPriorities implements PriorityChanges {
   readonly served = new Set<number>();

@@ -16,7 +16,7 @@ import type { LedgerState } from './state.ts';
 
 export interface SubBatchResults {
   readonly kind: number;
-  /** Word offset of the sub-batch's first result. */
+  /** Word offset of this batch's first result in the array of all results of the log entry. */
   readonly offset: number;
   readonly count: number;
   /**
@@ -27,8 +27,8 @@ export interface SubBatchResults {
 }
 
 /**
- * The packed results of one log entry: one per event, grouped by sub-batch. Valid until the next
- * `apply`, which reuses the array.
+ * The packed results of one log entry: one per transfer, account or other item, grouped by the
+ * batch that it came in. Valid until the next entry is applied, which reuses the array.
  */
 export interface EntryResults {
   readonly words: Uint32Array;
@@ -38,7 +38,7 @@ export interface EntryResults {
 export class ResultWriter implements EntryResults {
   words = new Uint32Array(1024 * RESULT_WORDS);
   subBatches: SubBatchResults[] = [];
-  /** Number of results written so far for the current sub-batch. */
+  /** Number of results written so far for the current batch. */
   count = 0;
   #begin = 0;
   #end = 0;
@@ -63,7 +63,10 @@ export class ResultWriter implements EntryResults {
     this.count = 0;
   }
 
-  /** Appends the current event's result, from `status` and `state.outcome`. */
+  /**
+   * Appends the result of the transfer or other operation that was just applied: `status`, and the
+   * details in `state.outcome`.
+   */
   put(state: LedgerState, status: number): void {
     const { outcome } = state;
     const { words } = this;
@@ -95,8 +98,8 @@ export class ResultWriter implements EntryResults {
   }
 
   /**
-   * Overwrites result number `result` of the current sub-batch with only a status and a timestamp,
-   * when its chain fails.
+   * Overwrites result number `result` of the current batch with only a status and a timestamp, when
+   * a later failure rolls back its atomic chain.
    */
   fail(result: number, status: number, timestampLo: number, timestampHi: number): void {
     const at = this.#begin + result * this.#stride;
@@ -107,9 +110,9 @@ export class ResultWriter implements EntryResults {
   }
 
   /**
-   * Writes the account's balances at `at` and returns true. Writes zeros and returns false for
-   * NO_ACCOUNT and for a spread (sharded) account, whose whole balance would need a request to
-   * every unit.
+   * Writes the account's balances into the result at `at`, and returns true. Writes zeros and
+   * returns false for NO_ACCOUNT, and for an account sharded over all units, whose whole balance
+   * this unit does not know.
    */
   #putBalances(state: LedgerState, handle: AccountHandle, at: number): boolean {
     const { accounts, zeroAccount } = state;

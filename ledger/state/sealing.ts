@@ -14,12 +14,13 @@ import { recordSeal } from './events.ts';
 import { joinRows, readSeal } from './seals.ts';
 import type { LedgerState } from './state.ts';
 
-// Makes a unit's epoch seals (balance snapshots) from its state. seals.ts stores them.
+// Builds a unit's balance snapshots (seals), its share of the cluster-wide snapshots. seals.ts
+// stores them.
 
 /**
- * Takes this unit's snapshot (seal) for `epoch`, unless it has sealed that or a later epoch. One
- * seal covers all epochs since the previous one. Call this before acting on a message that another
- * unit sent in `epoch`.
+ * Records this unit's balances for the cluster-wide snapshot number `epoch`, unless it has taken
+ * that or a later one. The record also serves for any skipped numbers. Call this before acting on a
+ * message that another unit sent after taking that snapshot (Chandy-Lamport).
  */
 export function sealThrough(state: LedgerState, epoch: number): void {
   const { seals, channels, digest } = state;
@@ -33,7 +34,10 @@ export function sealThrough(state: LedgerState, epoch: number): void {
   seals.add(seal);
 }
 
-/** Returns the seal (balance snapshot) that the next epoch would get now, without recording it. */
+/**
+ * Returns a packed snapshot of the unit's summed balances and in-flight transfers as they are now,
+ * without recording it or using up a snapshot number.
+ */
 export function peekSeal(state: LedgerState): Uint32Array {
   const { epoch } = state.seals;
   return sealOf(state, state.channels.copyOpen(false), epoch + 1, epoch);
@@ -60,8 +64,8 @@ function sealOf(state: LedgerState, open: Uint32Array, epoch: number, after: num
 }
 
 /**
- * Returns the OPEN rows of cross-unit transfers, without those of new accounts, which move no
- * money.
+ * Filters packed in-flight cross-unit operations: keeps the transfers, and drops the creations of
+ * accounts, which move no money.
  */
 function transfersOf(opened: Uint32Array): Uint32Array {
   const rows: Uint32Array[] = [];

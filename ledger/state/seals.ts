@@ -13,23 +13,25 @@ import { readU64 } from '../words.ts';
 import type { CrossingRows } from './channels.ts';
 
 /**
- * A unit's most recent seals: snapshots of its totals and open cross-unit transfers at numbered
- * epochs. Together, all units' seals of an epoch form a Chandy-Lamport snapshot. Messages between
- * units carry the sender's epoch, and a unit seals before it acts on one from a later epoch. So no
- * seal includes an effect whose cause is missing from another. sim/check/trial-balances.ts checks
- * this.
+ * A unit's most recent balance snapshots (seals), each with its summed balances and in-flight
+ * cross-unit transfers. All units' snapshots with the same number (epoch) form a Chandy-Lamport
+ * snapshot: messages between units carry the sender's number, and a unit takes that snapshot before
+ * it acts on one. So no snapshot includes an effect whose cause is missing from another.
+ * sim/check/trial-balances.ts checks this.
  */
 export class Seals {
-  /** The last epoch that was sealed (snapshotted), or 0 if none was. */
+  /**
+   * Number of the latest cluster-wide snapshot for which this unit has recorded its balances, or 0.
+   */
   epoch = 0;
-  /** The retained seals (packed snapshots), oldest first. */
+  /** The unit's most recent balance snapshots in packed form, oldest first. */
   #kept: Uint32Array[] = [];
-  /** The seals (packed snapshots) made since the last write batch. */
+  /** The packed balance snapshots that have not been collected for the database yet. */
   #dirty: Uint32Array[] = [];
   /**
-   * The complete state of cross-unit transfers at each retained seal, by epoch. A backup needs it,
-   * because a seal lists only those that move money. Kept only in memory, because a backup reads it
-   * right after sealing.
+   * The complete two-phase commit state at each retained balance snapshot, by snapshot number. A
+   * backup needs it, because the snapshot itself lists only what moves money. Kept only in memory,
+   * because a backup reads it right after the snapshot.
    */
   readonly crossings = new Map<number, CrossingRows>();
 
@@ -42,7 +44,10 @@ export class Seals {
     return bytesOf([...this.#kept, ...crossings]);
   }
 
-  /** Adds a packed seal (snapshot) as the newest, and advances `epoch` to it. */
+  /**
+   * Adds a packed balance snapshot as the newest, and advances the current snapshot number
+   * (`epoch`) to it.
+   */
   add(seal: Uint32Array): void {
     this.epoch = seal[SealWord.epoch]!;
     this.#dirty.push(seal);
@@ -50,8 +55,9 @@ export class Seals {
   }
 
   /**
-   * Returns the seal (snapshot) that serves for `epoch`: the first at or after it. Null if the
-   * epoch is not sealed yet, and 'gone' if its seal is no longer kept.
+   * Returns the unit's balances for the cluster-wide snapshot number `epoch`. A unit may skip
+   * numbers, so that is its first snapshot at or after it. Null if none is taken yet, and 'gone' if
+   * it is too old to be kept.
    */
   find(epoch: number): Uint32Array | 'gone' | null {
     if (epoch > this.epoch) return null;
@@ -59,7 +65,10 @@ export class Seals {
     return seal[SealWord.after]! < epoch ? seal : 'gone';
   }
 
-  /** Returns the seals (snapshots) made since the last call, as SEAL rows for a write batch. */
+  /**
+   * Returns the balance snapshots taken since the last call, split into fixed-size rows for the
+   * database.
+   */
   takeDirty(): Uint32Array {
     const rows = joinRows(this.#dirty.slice(-SEALS_KEPT).map((seal) => toRows(seal)));
     this.#dirty = [];
@@ -86,12 +95,15 @@ export class Seals {
 }
 
 /**
- * A parsed seal: a unit's totals, open cross-unit transfers and unacknowledged bookings at an
- * epoch.
+ * One unit's share of the cluster-wide snapshot number `epoch`, as packed rows: its summed balances
+ * (`totals`), its in-flight cross-unit transfers (`opened`), and the commits that other units have
+ * not acknowledged (`decisions`).
  */
 export interface Seal {
   readonly epoch: number;
-  /** Time (ns) of the seal. It includes exactly the events with a lower timestamp. */
+  /**
+   * Time (ns) of the balance snapshot. It includes exactly the operations with a lower timestamp.
+   */
   readonly timestamp: bigint;
   readonly totals: Uint32Array;
   readonly opened: Uint32Array;
@@ -112,8 +124,8 @@ export function readSeal(words: Uint32Array): Seal {
 }
 
 /**
- * Appends the SEAL rows `added` to `before`, and returns the rows of only the newest SEALS_KEPT
- * seals (epoch snapshots).
+ * Concatenates two lists of stored balance snapshots (seals), each snapshot in one or more rows,
+ * and returns the rows of only the newest SEALS_KEPT.
  */
 export function newestSeals(before: Uint32Array, added: Uint32Array): Uint32Array {
   if (added.length === 0) return before;

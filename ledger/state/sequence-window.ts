@@ -3,8 +3,8 @@ import { clearWords } from '../words.ts';
 
 const CAPACITY_MIN = 16;
 /**
- * Maximum number of sequences from the oldest in a window to the newest. More would mean that
- * another unit has been unreachable for hours.
+ * Maximum span of sequence numbers of cross-unit transfers that the ring buffer holds. More would
+ * mean that another unit has been unreachable for hours.
  */
 const CAPACITY_MAX = 1 << 26;
 

@@ -31,8 +31,8 @@ import { Timeouts } from './timeouts.ts';
 export interface MachineOptions {
   readonly unit: number;
   /**
-   * Number of transfer rows and failed ids that stay cached in memory after they are written back.
-   * More means fewer look-ups on disk.
+   * Number of booked transfers and ids of failed ones that stay cached in memory after they are
+   * written to the database. More means fewer look-ups on disk.
    */
   readonly residentTransfersMax: number;
   /**
@@ -46,11 +46,15 @@ export interface MachineOptions {
   readonly hashSeed: number;
 }
 
-/** The owner of every hash slot before the unit is initialised. No unit has this number. */
+/**
+ * Returned as the unit that owns an account while the table of hash slots is not initialised. No
+ * unit has this number.
+ */
 export const NO_OWNER = -1;
 
 /**
- * The in-memory state of one unit's state machine, plus scratch space for the event being applied.
+ * The in-memory state of one unit's state machine, plus scratch space for the transfer or other
+ * operation being applied.
  */
 export class LedgerState {
   readonly unit: number;
@@ -62,35 +66,45 @@ export class LedgerState {
   readonly earmarks: Earmarks;
   readonly ids: KnownIds;
   /**
-   * The ids of pending transfers whose post, void or expiry is still open across units. Other posts
-   * and voids of them must wait, or they would report a result that the credit account doesn't show
-   * yet, or that may still fail.
+   * The ids of pending transfers whose post, void or expiry is still in flight between units. Other
+   * posts and voids of them must wait, or they would report a result that the credit account
+   * doesn't show yet, or that may still fail.
    */
   readonly resolving: OpenById;
   /**
-   * The ids of accounts that an undecided multi-unit chain will create here. Events that name one
-   * must wait, because the chain may still fail.
+   * The ids of accounts that an in-flight atomic chain across units will create here. Operations
+   * that name one must wait, because the chain may still fail.
    */
   readonly claimedAccounts: OpenById;
   readonly timeouts: Timeouts;
-  /** HISTORY rows (snapshots of an account's balances) since the last write batch. */
+  /**
+   * Periodic snapshots of accounts' balances, for queries of past balances, that are waiting to be
+   * written to the database.
+   */
   readonly history = new WordBuffer();
-  /** PENDING rows (state changes of pending transfers) since the last write batch. */
+  /**
+   * State changes of pending transfers (booked, posted, voided or expired) that are waiting to be
+   * written to the database.
+   */
   readonly pendings = new WordBuffer();
-  /** Packed transfer notes and erasures since the last write batch. */
+  /**
+   * Transfers' remittance information (notes) and its erasures, packed, that are waiting to be
+   * written to the database.
+   */
   readonly notes = new WordBuffer();
   /**
    * The amounts that clients requested where a different amount was booked, kept until they are
-   * written back.
+   * written to the database.
    */
   readonly requested = new RowRing(REQUESTED_ROW_WORDS);
   /**
-   * Low word of the newest transfer row's timestamp. Both words are held as signed 32-bit integers.
+   * Low word of the booking time (ns) of the unit's newest transfer or expiry. Both words are held
+   * as signed 32-bit integers.
    */
   lastRowLo = 0;
   lastRowHi = 0;
   digest = new Digest();
-  /** The RuleVersion of the last applied entry. */
+  /** The version of the ledger's rules that the last applied log entry used. */
   ruleVersion: number = RuleVersion.first;
   readonly comparison = new DigestComparison();
   readonly seals = new Seals();
@@ -100,69 +114,86 @@ export class LedgerState {
   /** Log index of the entry being applied. */
   index = 0;
   /**
-   * Index of the last entry since loading that depends on another unit in a way that the channels'
-   * sequence numbers don't show, or 0. See `Machine.untracedIndex`.
+   * The last log index since startup that depends on another unit in a way that the sequence
+   * numbers of cross-unit transfers don't show, or 0. Disaster recovery needs it to tell whether
+   * the units' states are mutually consistent.
    */
   untracedIndex = 0;
 
-  // The fields from here on describe the sub-batch and the event being applied.
+  // The fields from here on describe the batch, and the transfer or account in it, that is being
+  // applied.
 
   readonly time = new EventTime();
   readonly outcome = new EventOutcome();
   readonly chain = new ChainUndoLog();
-  /** Timestamp of the current sub-batch's first event. Imported timestamps must be older. */
+  /**
+   * Timestamp of the current batch's first transfer or account. Imported timestamps must be older.
+   */
   readonly batchTime = new EventTime();
   isImport = false;
   /**
-   * Whether the current sub-batch creates this unit's parts of existing spread (sharded) accounts.
+   * Whether the current batch creates this unit's share of accounts that are sharded over all
+   * units, and that another unit has already accepted.
    */
   isParts = false;
   /**
-   * Whether the current sub-batch must refuse new accounts, because a server of the unit is short
-   * of memory.
+   * Whether the current batch must refuse new accounts, because a server of the unit is short of
+   * memory.
    */
   isMemoryFull = false;
-  /** Scratch for the row timestamp of an imported transfer, which `rowTime` computes. */
+  /**
+   * Scratch for the booking time of an imported transfer, which is in the past rather than the
+   * current time.
+   */
   readonly importTime = new EventTime();
   wantsBalances = false;
-  /** TransferFlag.noted if the current sub-batch carries transfer notes, and otherwise 0. */
+  /**
+   * TransferFlag.noted if the current batch carries remittance information, and otherwise 0. Its
+   * transfers may have that flag only then.
+   */
   notedFlag = 0;
   readonly lookAhead = new LookAhead();
   /**
-   * The priority ticket of the current event's request: a 16-bit time at which a unit first saw it.
-   * 0: the request is new.
+   * The age of the request being applied: a 16-bit time at which a unit first saw it. Older
+   * requests go first on contended accounts. 0: the request is new.
    */
   ticket = 0;
   /**
-   * Bounds on what earlier, unfinished events of the request may do to the current event's two
-   * accounts (dependencies.ts). 0: there are none.
+   * Packed bounds on what the request's earlier, unfinished transfers may still debit or credit to
+   * the current transfer's two accounts (dependencies.ts). 0: there are none.
    */
   dependencies = 0;
   /**
-   * Whether the current event, if it passes, is only earmarked (reserved) until another unit
-   * decides, instead of booked at once.
+   * Whether the current transfer, if it passes the checks, only reserves its amount until another
+   * unit decides, instead of being booked at once.
    */
   prepares = false;
   readonly deferred = new DeferredTransfers();
   readonly priorities = new AccountPriorities();
 
-  // The fields from here on are scratch space, which any event may overwrite.
+  // The fields from here on are scratch space, which any operation may overwrite.
 
   readonly deadline = new Deadline();
-  /** The amount (u128) to book, when it may differ from the one in the event's record. */
+  /**
+   * The amount (u128) to book for the current transfer, when it may differ from the one that the
+   * client sent.
+   */
   readonly amount = new Uint32Array(4);
-  /** The amount (u128) that the client requested for the current balancing transfer. */
+  /**
+   * The amount (u128) that the client requested for the current transfer, before it is capped at an
+   * account's balance.
+   */
   readonly wanted = new Uint32Array(4);
   /**
-   * A working copy of the current event's record, for when the booked record differs from the one
-   * sent.
+   * A working copy of the current transfer or account, for when what is booked differs from what
+   * was sent.
    */
   readonly stored = new Uint32Array(RECORD_WORDS);
   /** Scratch record for looking up or creating a clearing account. */
   readonly clearingRecord = new Uint32Array(ACCOUNT_ROW_WORDS);
   /**
-   * An all-zero account row, used in place of an account that does not exist yet or must not be
-   * shown. Read-only.
+   * An all-zero account, used in place of one that does not exist yet, or whose balances must not
+   * be reported. Read-only.
    */
   readonly zeroAccount = new Uint32Array(ACCOUNT_ROW_WORDS);
 
@@ -190,7 +221,7 @@ export class LedgerState {
     return this.ownerOf(words, at) === this.unit;
   }
 
-  /** Returns the unit that has the debit side of the transfer record at `at`. */
+  /** Returns the unit that books the debit of the transfer record at `at`. */
   debitUnitOf(record: Uint32Array, at: number): number {
     return this.ownerOf(record, debitHome(record, at));
   }

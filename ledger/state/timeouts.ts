@@ -7,8 +7,8 @@ const PAGE_SHIFT = 10;
 const PAGE_ROWS = 1 << PAGE_SHIFT;
 const PAGE_MASK = PAGE_ROWS - 1;
 /**
- * Size in words of a timer: the pending transfer's row timestamp and 2 zero words (its key), the
- * deadline (u64), its position in the heap, and a spare word.
+ * Size in words of a pending transfer's expiry timer: the transfer's booking time and 2 zero words
+ * (its key), the deadline (u64), its position in the heap, and a spare word.
  */
 const ROW_WORDS = 8;
 const RowWord = { timestamp: 0, deadline: 4, position: 6 } as const;
@@ -25,8 +25,8 @@ export class Timeouts {
   readonly #free = new WordBuffer();
   readonly #key = new Uint32Array(4);
   /**
-   * Timers that are paused until a cross-unit transfer on an account finishes, by that account's
-   * handle.
+   * Expiry timers that are paused until an in-flight cross-unit transfer on an account finishes, by
+   * that account's index.
    */
   readonly #paused = new Map<number, Parameters<Timeouts['add']>[]>();
   #used = 0;
@@ -53,8 +53,8 @@ export class Timeouts {
   }
 
   /**
-   * Starts the timer of the pending transfer with this row timestamp. Both times (ns) are passed as
-   * low and high word.
+   * Starts the expiry timer of the pending transfer that was booked at `timestamp`. Both times (ns)
+   * are passed as low and high word.
    */
   add(timestampLo: number, timestampHi: number, deadlineLo: number, deadlineHi: number): void {
     const timer = this.#takeTimer();
@@ -72,7 +72,10 @@ export class Timeouts {
     this.#rise(this.#count - 1, timer);
   }
 
-  /** Removes the timer of the pending transfer with this row timestamp, which must have one. */
+  /**
+   * Removes the expiry timer of the pending transfer that was booked at `timestamp`, which must
+   * have one.
+   */
   remove(timestampLo: number, timestampHi: number): void {
     const slot = this.#slotOf(timestampLo, timestampHi);
     invariant(slot !== NONE, 'a pending transfer with a timeout is not known as such');
@@ -89,8 +92,8 @@ export class Timeouts {
   }
 
   /**
-   * Stops a pending transfer's timer, if it is running, while an open cross-unit transfer holds up
-   * its expiry. A restart brings the timer back, so it may be paused again.
+   * Stops a pending transfer's expiry timer, if it is running, because the expiry must wait for an
+   * in-flight cross-unit transfer. A restart brings the timer back, so it may be paused again.
    */
   pause(timestampLo: number, timestampHi: number): void {
     if (this.#slotOf(timestampLo, timestampHi) !== NONE) this.remove(timestampLo, timestampHi);
@@ -106,8 +109,8 @@ export class Timeouts {
   }
 
   /**
-   * Stops a pending transfer's timer until `resumeOn` is called for `account`. `row` has the
-   * arguments of `add`.
+   * Stops a pending transfer's expiry timer until an in-flight cross-unit transfer on `account`
+   * finishes. `row` is the transfer's booking time and deadline, each as low and high word.
    */
   pauseOn(account: number, ...row: Parameters<Timeouts['add']>): void {
     this.pause(row[0], row[1]);
@@ -123,12 +126,13 @@ export class Timeouts {
   }
 
   /**
-   * Returns the items for an `expire` sub-batch: up to `max` pending transfers that are due at the
-   * given time, by deadline and timestamp. Their timers keep running.
+   * Returns the keys of up to `max` pending transfers that are due at the given time, earliest
+   * first, packed for the log command that expires them. Their timers keep running.
    */
   due(nowLo: number, nowHi: number, max: number): Uint32Array {
     const items = new WordBuffer();
-    // Heap positions whose ancestors are all taken. The next timer in order is among them.
+    // The heap is read in order without changing it. These are the positions whose parents were
+    // already read, so the next timer is among them.
     const candidates: number[] = this.#count > 0 ? [0] : [];
     while (items.length < max * EXPIRE_ITEM_WORDS && candidates.length > 0) {
       const position = this.#takeFirst(candidates);
@@ -169,7 +173,6 @@ export class Timeouts {
     return position!;
   }
 
-  /** Sifts `timer` up from heap position `from`. */
   #rise(from: number, timer: number): void {
     let position = from;
     while (position > 0) {
@@ -182,7 +185,6 @@ export class Timeouts {
     this.#put(position, timer);
   }
 
-  /** Sifts `timer` down from heap position `from`. */
   #sink(from: number, timer: number): void {
     let position = from;
     for (;;) {

@@ -9,14 +9,20 @@ const SUM_WORDS = 5;
 
 /**
  * Running sums of all accounts' balances by ledger and code, so that a trial balance need not scan
- * the accounts. Each account stores the offset of its TOTAL row, and every change of a balance must
- * update that row too.
+ * the accounts. Each account stores the offset of the row that includes it, and every change of a
+ * balance must update that row too.
  */
 export class Totals {
-  /** The TOTAL rows, followed by spare capacity. Adding a row may replace the array. */
+  /**
+   * The packed rows of summed balances, followed by spare capacity. Adding a row may replace the
+   * array.
+   */
   words = new Uint32Array(16 * TOTAL_ROW_WORDS);
   #length = 0;
-  /** The offset of each row in `words`, by ledger and then by its `codeAndUnit` word. */
+  /**
+   * The offset in `words` of each row of summed balances, by ledger, and then by a word that packs
+   * the account code and, for clearing accounts, the other unit.
+   */
   readonly #byLedger = new Map<number, Map<number, number>>();
 
   /**
@@ -69,8 +75,8 @@ export class Totals {
   }
 
   /**
-   * Returns a copy of the TOTAL rows that have accounts, sorted by ledger, unit and code, so that
-   * it is equal on all replicas.
+   * Returns a copy of the rows of summed balances that have accounts, sorted by ledger, unit and
+   * code, so that it is equal on all replicas.
    */
   copy(): Uint32Array {
     const rows: Uint32Array[] = [];
