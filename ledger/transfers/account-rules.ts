@@ -10,10 +10,11 @@ import { admissionStatus } from './block-rules.ts';
 import { mustWait } from './undecided.ts';
 
 /**
- * Checks a new transfer against the state of its accounts: undecided money, closure, blocks,
- * overflow and limits, in that order. The caller has checked the ledger. A side in another unit is
- * its clearing account, or NO_ACCOUNT if that does not exist yet. Sets `state.deadline` if the
- * transfer has a timeout, which counts from the given timestamp.
+ * Checks a new transfer against its accounts, and returns a status or OK. In order: whether it must
+ * wait for in-flight transfers, closed and frozen accounts, overflow, and balance limits. The
+ * caller has checked the ledger. For an account in another unit, pass the clearing account, or
+ * NO_ACCOUNT if there is none yet. Sets `state.deadline` if the transfer has a timeout, which
+ * counts from the given timestamp.
  */
 export function statusOfAccounts(
   state: LedgerState,

@@ -25,9 +25,9 @@ const { debitsPending, debitsPosted, creditsPending, creditsPosted } = HotWord;
 const { debitsMustNotExceedCredits, creditsMustNotExceedDebits } = AccountFlag;
 
 /**
- * Returns the refusal if the transfer at `at` would overflow a balance, or an account's pending and
- * posted balances together. Otherwise OK. `debit` and `credit` are the accounts' offsets in their
- * pages. The combined check also leaves space for both steps of a cross-unit transfer.
+ * Returns the refusal if the transfer at `at` would overflow a balance, or the sum of an account's
+ * pending and posted balances. Otherwise OK. Checking the sum ensures that whatever is pending can
+ * still be posted. `debit` and `credit` are the accounts' offsets in their pages.
  */
 export function overflowStatus(
   debitPage: Uint32Array,
@@ -107,7 +107,7 @@ export function creditLimitStatus(
 }
 
 /**
- * Returns the refusal if either account is closed, or else OK. Voids, expiries and blocks (freezes)
+ * Returns the refusal if either account is closed, or else OK. Voids, expiries and account freezes
  * skip this check.
  */
 export function closedStatus(
@@ -122,25 +122,26 @@ export function closedStatus(
 }
 
 /**
- * Caps `amount` at the account's debit headroom: its posted credits minus its pending and posted
- * debits.
+ * Caps `amount` at what can be debited without overdrawing the account: its posted credits minus
+ * its pending and posted debits.
  */
 export function balanceDebit(amount: Uint32Array, page: Uint32Array, row: number): void {
   limitToRest(amount, page, row + creditsPosted, row + debitsPosted, row + debitsPending);
 }
 
 /**
- * Caps `amount` at the account's credit headroom: its posted debits minus its pending and posted
- * credits.
+ * Caps `amount` at what can be credited before the account's credits exceed its debits: its posted
+ * debits minus its pending and posted credits.
  */
 export function balanceCredit(amount: Uint32Array, page: Uint32Array, row: number): void {
   limitToRest(amount, page, row + debitsPosted, row + creditsPosted, row + creditsPending);
 }
 
 /**
- * Caps a balancing transfer's amount at the headroom of each side that it balances. Pass NO_ACCOUNT
- * for a side in another unit. Leaves the capped amount in `state.amount`, the record with that
- * amount in `state.stored`, and the requested amount in `state.wanted`.
+ * Caps the amount of the transfer at `at` at the available balance of each account that its
+ * balancing flags name. Pass NO_ACCOUNT for an account in another unit. Leaves the capped amount in
+ * `state.amount`, the record with that amount in `state.draft`, and the requested amount in
+ * `state.wanted`.
  */
 export function limitToBalance(
   { stored, amount, wanted, earmarks }: LedgerState,
@@ -162,8 +163,8 @@ export function limitToBalance(
 }
 
 /**
- * Records the transfer's id as failed if `status` is a transient refusal, so that a retry can't
- * succeed unexpectedly.
+ * Records the transfer's id as failed if `status` is a transient refusal, such as insufficient
+ * funds, so that a retry can't succeed unexpectedly.
  */
 export function markFailedIfTransient(
   state: LedgerState,

@@ -14,13 +14,13 @@ const S = TransferStatus;
 const { debitsBlocked, creditsBlocked } = AccountFlag;
 
 /**
- * Checks the new transfer at `at` against closed and blocked (frozen) accounts. Returns a refusal
+ * Checks the new transfer at `at` against closed and frozen (blocked) accounts. Returns a refusal
  * or OK.
  *
- * - A block stops only money, so a transfer of 0 passes, and so does a further block. A balancing
- *   transfer never passes, whatever it would book.
- * - A blocked account can't be closed.
- * - A closed account can be blocked, because a void may reopen it, unless it was created closed.
+ * - A freeze stops only money, so a transfer of 0 passes, and so does a further freeze. A transfer
+ *   that is capped at a balance never passes, whatever it would book.
+ * - A frozen account can't be closed.
+ * - A closed account can be frozen, because a void may reopen it, unless it was created closed.
  * - Freezing an amount needs a debit limit, because only the limit keeps debits away from it.
  */
 export function admissionStatus(
@@ -47,7 +47,10 @@ export function admissionStatus(
   return accountHas(creditPage, credit, stopsCredit) ? S.credit_account_blocked : OK;
 }
 
-/** Puts into force the account block (freeze) in the transfer row that was booked last. */
+/**
+ * Freezes an account as the transfer that was just booked demands. A freeze (block) is a pending
+ * transfer with a blocking flag.
+ */
 export function setBlock(state: LedgerState): void {
   const { blocks, chain } = state;
   const { rows } = state.ids;
@@ -55,7 +58,10 @@ export function setBlock(state: LedgerState): void {
   mixFlags(state, blocks.change(rows.wordsOf(serial), rows.offsetOf(serial), 1, chain.open));
 }
 
-/** Ends the account block (freeze) in the transfer row at `at`, which was voided or has expired. */
+/**
+ * Lifts the account freeze (block) that the stored pending transfer at `at` represents, because
+ * that was voided or has expired.
+ */
 export function liftBlock(state: LedgerState, rows: Uint32Array, at: number): void {
   mixFlags(state, state.blocks.change(rows, at, -1, state.chain.open));
 }

@@ -22,7 +22,11 @@ import { sum3Overflows } from '../u128.ts';
 
 /** The account code of all clearing accounts, because every account needs a nonzero code. */
 const CLEARING_CODE = 1;
-/** The highest number of a clearing account that takes amounts of any size. */
+/**
+ * A ledger's clearing accounts for another unit are numbered from 0, and the next is opened when
+ * one would overflow. Those up to this number take any amount. Later ones take ever smaller
+ * amounts, so that huge transfers can't fill them all.
+ */
 const LAST_FOR_ALL = 63;
 
 /**
@@ -61,10 +65,10 @@ export function needClearing(
 }
 
 /**
- * Chooses the clearing account for a new cross-unit transfer: the newest one, or NO_ACCOUNT if
- * there is none or the amount would overflow its `side`. `needChosen` then creates the next. If no
- * later number may take this amount, returns the last that may, even if the amount will be refused
- * there.
+ * Chooses the clearing account for a new cross-unit transfer, normally the newest for this ledger
+ * and other unit. Returns NO_ACCOUNT if a further one must be created, because there is none or the
+ * amount would overflow its `side`. Later accounts take only smaller amounts, so a huge amount gets
+ * the last that may take it, even if it overflows there and is refused.
  */
 export function chooseClearing(
   state: LedgerState,
@@ -84,8 +88,8 @@ export function chooseClearing(
 }
 
 /**
- * Returns `chosen`, the result of `chooseClearing`, or creates the next clearing account if that is
- * NO_ACCOUNT.
+ * Returns the clearing account `chosen`. If that is NO_ACCOUNT, creates and returns a further
+ * clearing account for this ledger and other unit.
  */
 export function needChosen(
   state: LedgerState,
@@ -104,7 +108,10 @@ export function clearingAt({ accounts }: LedgerState, handle: AccountHandle): nu
   return lowHalf(accounts.wordOf(handle, HotWord.id)) - 1;
 }
 
-/** Whether `first` is the only clearing account for its ledger and other unit. */
+/**
+ * Whether the clearing account `first` is the only one for its ledger and other unit. More are
+ * opened only when one would overflow.
+ */
 export function isOnlyClearing(state: LedgerState, first: AccountHandle): boolean {
   return countFrom(state, first) === 1;
 }
@@ -135,8 +142,9 @@ function fits(
 }
 
 /**
- * Returns the highest clearing account number that may take the amount: 63, plus 1 for each of its
- * leading zero bits, up to 127.
+ * Returns the number of the last clearing account that may take the amount: 63, plus 1 for each of
+ * its leading zero bits, up to 127. Later ones are kept for smaller amounts, so that huge transfers
+ * can't fill them all.
  */
 function lastFor(words: Uint32Array, amount: number): number {
   const high = words[amount + 3]!;

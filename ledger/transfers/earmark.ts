@@ -15,9 +15,9 @@ const W = TransferWord;
 const E = EarmarkWord;
 
 /**
- * Takes the locks of the open cross-unit transfer at `slot`, when it opens or is reloaded: its id,
- * the pending transfer that it resolves, and earmarks (escrow reservations) on this unit's
- * accounts.
+ * Takes the locks of the in-flight cross-unit transfer at `slot`, when it is prepared or reloaded:
+ * on its id, on a pending transfer that it ends, and on its amount in this unit's accounts (an
+ * earmark).
  */
 export function addEarmark(state: LedgerState, slot: OpenSlot): void {
   const words = state.channels.pool.pageOf(slot);
@@ -27,7 +27,8 @@ export function addEarmark(state: LedgerState, slot: OpenSlot): void {
   const hasMoney = !hasAny(openFlags, OpenFlag.noMoney);
   const hasDebit = hasMoney && state.debitUnitOf(words, record) === state.unit;
   const hasCredit = hasMoney && state.creditUnitOf(words, record) === state.unit;
-  // Earmark the clearing account too, so that the amount still fits there when it is booked.
+  // Reserve the amount on the clearing account too, so that it can't overflow that account when it
+  // is booked.
   const clears =
     (hasDebit || hasCredit) &&
     !isResolution(words, row) &&
@@ -39,8 +40,8 @@ export function addEarmark(state: LedgerState, slot: OpenSlot): void {
 }
 
 /**
- * Takes the id lock and the earmarks (escrow reservations) of the open cross-unit transfer at
- * `slot`, for a caller that has already found both accounts.
+ * Locks the id of the in-flight cross-unit transfer at `slot`, and reserves (earmarks) its amount
+ * on the given accounts.
  */
 export function addEarmarkOn(
   state: LedgerState,
@@ -53,8 +54,8 @@ export function addEarmarkOn(
 }
 
 /**
- * Releases the id locks and earmarks (escrow reservations) of the decided cross-unit transfer at
- * `slot`.
+ * Unlocks the ids and frees the reserved amounts (earmarks) of the cross-unit transfer at `slot`,
+ * which is committing or aborting.
  */
 export function removeEarmark(state: LedgerState, slot: OpenSlot): void {
   change(state, slot, -1);
@@ -121,8 +122,8 @@ function isResolution(words: Uint32Array, row: number): boolean {
 }
 
 /**
- * Adds (`sign` 1) or removes (-1) the earmarks of the open crossing at `row` on one of its
- * accounts.
+ * Adds (`sign` 1) or removes (-1) what the in-flight cross-unit transfer at `row` reserves on one
+ * of its accounts: its amount, and the counts that make conflicting transfers wait.
  */
 function changeSide(
   state: LedgerState,

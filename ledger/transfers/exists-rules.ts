@@ -1,6 +1,6 @@
-// The rules that make creation idempotent. An event whose id exists changes nothing: it gets
-// `exists` if it matches the stored record, and otherwise a status that names the first differing
-// field.
+// The rules that make creation idempotent. A transfer or account whose id exists changes nothing:
+// it gets `exists` if it matches the stored record, and otherwise a status that names the first
+// differing field.
 
 import { BLOCKED } from '../block.ts';
 import {
@@ -29,9 +29,9 @@ const S = TransferStatus;
 const CHANGING_FLAGS = AccountFlag.closed | BLOCKED;
 
 /**
- * Compares a transfer with the stored one that has its id, which makes retries idempotent. Returns
- * `exists`, or the status for the first field that differs. Posts and voids use
- * `existingResolutionStatus`.
+ * Compares a new transfer (`event`) with the stored one that has its id, which makes retries
+ * idempotent. Returns `exists`, or the status for the first field that differs. Not for posts and
+ * voids, which may omit fields.
  */
 export function existingTransferStatus(
   event: Uint32Array,
@@ -44,7 +44,8 @@ export function existingTransferStatus(
   const differs = (field: number) => !equal(event, e + field, stored, s + field);
   if (differs(W.debitAccountId)) return S.exists_with_different_debit_account_id;
   if (differs(W.creditAccountId)) return S.exists_with_different_credit_account_id;
-  // A balancing transfer's amount is an upper bound, so any amount that covers the booked one fits.
+  // If the amount is capped at a balance, the requested one is only an upper bound, so a retry
+  // matches if it requests at least what was booked.
   const isBelowBooked = greater(stored, s + W.amount, event, e + W.amount);
   if (isBalancing(event, e) ? isBelowBooked : differs(W.amount))
     return S.exists_with_different_amount;
@@ -70,7 +71,8 @@ export function existingHeadStatus(
   s: number,
 ): number {
   const flags = flagsOf(event, e) ^ flagsOf(stored, s);
-  // If both have a note, the gateway compares the notes.
+  // The flag `noted` says only that there is remittance information. If both have some, the server
+  // that took the request compares it.
   if (flags === TransferFlag.noted) return S.exists_with_different_note;
   if (flags !== 0) return S.exists_with_different_flags;
   if (!equal(event, e + W.pendingId, stored, s + W.pendingId)) {
@@ -80,9 +82,9 @@ export function existingHeadStatus(
 }
 
 /**
- * Compares a repeated post or void with the stored one, after `existingHeadStatus`. Returns
- * `exists`, or the status for the first field that differs. A field that the event omits counts as
- * the pending transfer's.
+ * Compares a retried post or void (`event`) with the stored one that has its id. The caller has
+ * compared flags, pending id and timeout. Returns `exists`, or the status for the first field that
+ * differs. An omitted field counts as the pending transfer's.
  */
 export function existingResolutionStatus(
   event: Uint32Array,
@@ -118,8 +120,9 @@ export function existingResolutionStatus(
 }
 
 /**
- * Compares a new account with the existing one that has its id. Returns `exists`, or the status for
- * the first field that differs. Closing or blocking the account later does not make a retry differ.
+ * Compares a new account (`event`) with the existing one that has its id. Returns `exists`, or the
+ * status for the first field that differs. Closing or freezing the account later does not make a
+ * retry differ.
  */
 export function existingAccountStatus(
   { accounts, ruleVersion }: LedgerState,
@@ -161,8 +164,8 @@ export function wasClosedFirst(page: Uint32Array, row: number): boolean {
 }
 
 /**
- * Returns the status for a transfer id that has no row to compare with: it has failed before, is
- * too old (retired), or is archived.
+ * Returns the refusal for a transfer id that can't be used although no transfer is stored under it:
+ * it has failed before, is too old, or its transfer was archived and deleted.
  */
 export function statusWithoutRow(idStatus: IdStatus): number {
   if (idStatus === IdStatus.failed) return S.id_already_failed;

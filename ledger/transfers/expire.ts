@@ -10,9 +10,9 @@ import { bookMovement, recordResolved } from './posting.ts';
 import { isPinned } from './undecided.ts';
 
 /**
- * Expires the pending transfer whose row timestamp is at `at`. Returns CREATED, or `not_expired` if
- * it is resolved, not due or must wait. For a cross-unit transfer it also opens the crossing that
- * informs the credit unit.
+ * Expires the pending transfer whose key (booking time) is at `at`. Returns CREATED, or
+ * `not_expired` if it has already ended, is not due or must wait. For a cross-unit transfer it also
+ * queues the expiry for the credit account's unit.
  */
 export function expirePending(
   state: LedgerState,
@@ -22,7 +22,7 @@ export function expirePending(
 ): number {
   const { ids, time, deadline, outcome } = state;
   const isFound = ids.locateRow(words, at, event);
-  // Only resolved pending transfers are archived.
+  // The transfer was archived and deleted, so it has already ended: unresolved ones are kept.
   if (!isFound && readU64(words, at) <= (ids.horizon?.row ?? 0n)) return InternalStatus.not_expired;
   invariant(isFound, 'what is to expire was never booked');
   const pending = ids.foundWords;
@@ -34,7 +34,7 @@ export function expirePending(
   const timestamp = p + TransferWord.timestamp;
   deadline.set(pending[timestamp]!, pending[timestamp + 1]!, timeout);
   if (!deadline.isPast(time.lo, time.hi)) return InternalStatus.not_expired;
-  // An undecided chain posts or voids the pending transfer, and takes precedence.
+  // A post or void of the pending transfer is in flight between units, and takes precedence.
   if (state.resolving.has(pending, p + TransferWord.id)) {
     state.timeouts.pause(words[at]!, words[at + 1]!);
     return InternalStatus.not_expired;

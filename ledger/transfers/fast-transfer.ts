@@ -27,7 +27,7 @@ const SPECIAL_ACCOUNT = AccountFlag.history | AccountFlag.closed | BLOCKED;
 
 /**
  * Whether the transfer record qualifies for the fast path: a valid id, a code, and no flag, pending
- * id, timeout or timestamp. It may have a note, which is stored afterwards.
+ * id, timeout or timestamp. It may have remittance information, which is stored afterwards.
  */
 export function fitsFastPath({ notedFlag }: LedgerState, words: Uint32Array, at: number): boolean {
   if (hasFlag(words, at, ~notedFlag) || codeOf(words, at) === 0) return false;
@@ -54,8 +54,9 @@ export function tryFastBook(
   hash: number,
 ): boolean {
   if (debit < 0 || credit < 0 || debit === credit || !fitsFastPath(state, words, at)) return false;
-  // Rule out clearing accounts, whose ids' high halves are all ones (-1), and two spread accounts
-  // (-2), whose transfer belongs to the unit of the debit id.
+  // Rule out clearing accounts, whose ids' high halves are all ones (-1). Also rule out two
+  // accounts that are both sharded over all units (-2), because their transfer may belong to
+  // another unit.
   const debitParty = words[at + W.debitAccountId + 2]! & words[at + W.debitAccountId + 3]!;
   const creditParty = words[at + W.creditAccountId + 2]! & words[at + W.creditAccountId + 3]!;
   if (debitParty === -1 || creditParty === -1 || (debitParty & creditParty) === -2) return false;

@@ -38,8 +38,9 @@ export function timestampStatus(
 }
 
 /**
- * Checks that an imported account's timestamp is newer than those of all accounts, and equals no
- * transfer row's. It must also be after the archive horizon, because older rows can't be checked.
+ * Checks that an imported account's timestamp is newer than those of all accounts, and is not a
+ * stored transfer's. It must also be after the time up to which transfers are archived, because
+ * those can't be checked.
  */
 export function importedAccountStatus(
   state: LedgerState,
@@ -57,10 +58,10 @@ export function importedAccountStatus(
 }
 
 /**
- * Checks that an imported transfer's timestamp is newer than all rows, and equals no account's.
- * Both units of a cross-unit transfer check this, or old dates could reach a live unit through
- * another. Rows keep the imported time, because one row with today's time would end all further
- * imports.
+ * Checks that an imported transfer's timestamp is newer than all of the unit's transfers, and
+ * equals no account's. Both units of a cross-unit transfer check this, or old dates could reach a
+ * unit with live traffic through another. Imports are stored under their own time, because one
+ * transfer with today's time would end all further imports.
  */
 export function importedRegressStatus(
   state: LedgerState,
@@ -81,8 +82,8 @@ export function importedRegressStatus(
 }
 
 /**
- * Checks an imported cross-unit transfer in the deciding (far) unit, including that its timestamp
- * is in the past by this unit's own clock.
+ * Checks the timestamp and timeout of an imported transfer that another unit has prepared. The
+ * timestamp must be in the past by this unit's own clock too. Returns a refusal or OK.
  */
 export function importedFarStatus(
   state: LedgerState,
@@ -98,8 +99,8 @@ export function importedFarStatus(
 }
 
 /**
- * Checks that an imported transfer (not a post or void) is newer than all rows and both accounts,
- * and has no timeout. Pass NO_ACCOUNT for a side in another unit.
+ * Checks that an imported transfer (not a post or void) is newer than all of the unit's transfers
+ * and both accounts, and has no timeout. Pass NO_ACCOUNT for an account in another unit.
  */
 export function importedTransferStatus(
   state: LedgerState,

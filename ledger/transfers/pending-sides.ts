@@ -16,16 +16,16 @@ import { setClosed, takeFromColumn } from './posting.ts';
 const F = TransferFlag;
 
 /**
- * Returns the debit account of the pending transfer's row at `p`: the clearing account, if the
- * debit side is in another unit.
+ * Returns the debit account of the stored pending transfer at `p`, or the clearing account that
+ * represents it if it is in another unit.
  */
 export function debitAccountOf(state: LedgerState, pending: Uint32Array, p: number): AccountHandle {
   return accountOf(state, pending, p, TransferWord.debitAccountId, RowKind.creditSide);
 }
 
 /**
- * Returns the credit account of the pending transfer's row at `p`: the clearing account, if the
- * credit side is in another unit.
+ * Returns the credit account of the stored pending transfer at `p`, or the clearing account that
+ * represents it if it is in another unit.
  */
 export function creditAccountOf(
   state: LedgerState,
@@ -53,8 +53,8 @@ function accountOf(
 
 /**
  * Subtracts the amount of the pending transfer at `p` from both accounts' pending balances. With
- * `reopens` (a void or expiry), it also reopens the accounts that the transfer closed, and lifts
- * its block (freeze).
+ * `reopens` (a void or expiry), it also reopens or unfreezes the accounts that the transfer closed
+ * or froze.
  */
 export function releasePending(
   state: LedgerState,
@@ -75,9 +75,9 @@ export function releasePending(
 }
 
 /**
- * Opens a crossing that informs `farUnit` of a post, void or expiry of the cross-unit pending
- * transfer at `p`, which is already final here. `kind` is a CrossingKind, and `flags` are OpenFlag
- * bits.
+ * Queues a message that makes `farUnit` post, void or expire its side of the cross-unit pending
+ * transfer at `p`, as this unit has already done. `kind` is a CrossingKind, and `flags` are
+ * OpenFlag bits.
  */
 export function notifyFarUnit(
   state: LedgerState,

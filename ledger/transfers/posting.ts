@@ -1,5 +1,5 @@
-// Changes balances and writes transfer rows, after all rules have passed. Rows ascend strictly by
-// row timestamp, and each links to the previous row of both its accounts.
+// Changes balances and stores transfers, after all rules have passed. Stored transfers (rows)
+// ascend strictly by booking time, and each links to the previous one of both its accounts.
 
 import { flagsOf, hasAny, packHalves, timeoutOf } from '../fields.ts';
 import type { AccountHandle } from '../handle.ts';
@@ -34,16 +34,16 @@ const Row = TransferRowWord;
 const F = TransferFlag;
 
 /**
- * Returns the offset in a TOTAL row of the sum for the balance at the HotWord offset `column`. Sums
- * have 5 words, and balances 4.
+ * Maps the offset of one of an account's 4 balances (`column`) to the offset of its sum in a row of
+ * running totals. Sums have 5 words, and balances 4.
  */
 function sumOf(column: number): number {
   return TotalRowWord.debitsPending + ((column - Hot.debitsPending) >>> 2) * 5;
 }
 
 /**
- * Adds an amount to one balance of an account, and updates the running total and the execution
- * digest. `column` is the balance's HotWord offset.
+ * Adds an amount to one of an account's 4 balances, whose word offset is `column`. Also updates the
+ * trial balance's running total, and the hash that replicas compare.
  */
 export function addToColumn(
   state: LedgerState,
@@ -61,8 +61,8 @@ export function addToColumn(
 }
 
 /**
- * Subtracts an amount from one balance of an account, and updates the running total and the
- * execution digest. `column` is the balance's HotWord offset.
+ * Subtracts an amount from one of an account's 4 balances, whose word offset is `column`. Also
+ * updates the trial balance's running total, and the hash that replicas compare.
  */
 export function takeFromColumn(
   state: LedgerState,
@@ -109,16 +109,16 @@ export function setClosed(state: LedgerState, handle: AccountHandle, closed: boo
   const others = accountFlagsAt(page, row) & ~AccountFlag.closed;
   setAccountFlags(page, row, closed ? others | AccountFlag.closed : others);
   const word = page[row + Hot.codeAndFlags]!;
-  // Older rule versions set the top bit of this word on an earmarked account, and their digests
-  // include it.
+  // Old rules set the top bit of this word while an in-flight transfer had an amount reserved on
+  // the account. Replaying their log must give the same hash.
   const isMarked = !state.isSerializable && state.earmarks.count(handle, EarmarkWord.newSides) > 0;
   state.digest.mix(isMarked ? word | (1 << 31) : word);
 }
 
 /**
- * Writes the row of a transfer with a new id, indexes it under `hash` (`KnownIds.hashOf`), and
- * links it into both accounts' histories. Call it after the balances are updated. The record gets
- * the timestamp of `state.outcome`, and `time` is the row timestamp.
+ * Stores a transfer with a new id, indexes it by the id's `hash`, and links it into both accounts'
+ * histories. Call it after the balances are updated. The transfer gets the timestamp in
+ * `state.outcome`, and `time` is its booking time in this unit.
  */
 export function bookTransfer(
   state: LedgerState,
@@ -136,8 +136,9 @@ export function bookTransfer(
 }
 
 /**
- * Writes a row that is not indexed by id: a reservation, a release, an expiry, or the credit side
- * of a cross-unit post or void. Returns the row's serial number in memory.
+ * Stores a change of balances that no look-up by id may find: an expiry, an amount held or released
+ * for an in-flight transfer, or the credit side of a cross-unit post or void. Returns the new row's
+ * index in memory.
  */
 export function bookMovement(
   state: LedgerState,
@@ -155,9 +156,10 @@ export function bookMovement(
 }
 
 /**
- * Returns the row timestamp for the transfer being booked: the current time, or for an import its
- * given timestamp (in `state.outcome`). If newer rows were booked while an import crossed units, it
- * gets the next timestamp after them, so that rows ascend and further imports still fit.
+ * Returns the booking time under which to store the current transfer: the current time, or for an
+ * import its given timestamp (in `state.outcome`). If newer transfers were booked while an import
+ * crossed units, it gets the next timestamp after them, so that booking times ascend and further
+ * imports still fit.
  */
 export function rowTime(state: LedgerState, isImport: boolean): EventTime {
   const { importTime, outcome, time } = state;
@@ -172,9 +174,9 @@ export function rowTime(state: LedgerState, isImport: boolean): EventTime {
 }
 
 /**
- * Fills in the transfer row `serial`, which the caller has allocated, and links it into both
- * accounts' histories. The record gets the timestamp of `state.outcome`, and `time` is the row
- * timestamp.
+ * Stores a transfer in row number `serial`, which the caller has allocated, and links it into both
+ * accounts' histories. The transfer gets the timestamp in `state.outcome`, and `time` is its
+ * booking time in this unit.
  */
 export function bookRow(
   state: LedgerState,
@@ -225,13 +227,14 @@ function link(
   rows[previousAt + 1] = page[latest + 1]!;
   page[latest] = time.lo;
   page[latest + 1] = time.hi;
-  // The count wraps around at 2^32, which is a multiple of HISTORY_EVERY.
+  // The count wraps around at 2^32. That is a multiple of HISTORY_EVERY, so the periodic saving of
+  // balances is not disturbed.
   page[account + Hot.transferCount]! += 1;
 }
 
 /**
- * Marks the account as dirty, and snapshots its balances at every HISTORY_EVERY-th row, or at every
- * row if it has the flag `history`.
+ * After a transfer, marks the account as dirty, and saves its balances for queries of the past:
+ * after every HISTORY_EVERY-th transfer, or after each if it has the flag `history`.
  */
 function recordChange(
   state: LedgerState,
@@ -262,8 +265,8 @@ export function addHistory(
 }
 
 /**
- * Records that the row booked last is an unresolved pending transfer. If it `expires`, starts its
- * timer for `state.deadline`.
+ * Records the transfer that was just booked as an unresolved pending transfer. If it `expires`,
+ * starts its timer for `state.deadline`.
  */
 export function recordPending(state: LedgerState, expires: boolean): void {
   const { timeouts, deadline, lastRowLo: lo, lastRowHi: hi } = state;
@@ -272,8 +275,9 @@ export function recordPending(state: LedgerState, expires: boolean): void {
 }
 
 /**
- * Records that the row booked last is this unit's side of a cross-unit pending transfer. Its
- * timeout counts from the record's timestamp, and runs only in the debit unit (`isHome`).
+ * Records the cross-unit transfer whose local side was just booked as an unresolved pending
+ * transfer. Its timeout counts from the record's timestamp, and runs only in the debit account's
+ * unit (`isHome`).
  */
 export function recordPendingSide(
   state: LedgerState,
@@ -289,8 +293,9 @@ export function recordPendingSide(
 }
 
 /**
- * Records that the row booked last has moved the pending transfer at `p` to the state `to`, and
- * removes its timer. If the transfer expires in this unit, `state.deadline` must be its deadline.
+ * Records that the post, void or expiry that was just booked has moved the pending transfer at `p`
+ * to the state `to`, and removes its timer. If it has one in this unit, `state.deadline` must be
+ * its deadline.
  */
 export function recordResolved(
   state: LedgerState,
@@ -329,8 +334,8 @@ function addPendingRow(
 }
 
 /**
- * Records the amount that the client requested for the row booked last (a transfer, or its
- * `reservation`), which booked a different amount.
+ * Records the amount that the client requested for the transfer that was just stored, which has a
+ * different amount.
  */
 export function recordRequested(state: LedgerState, amount: Uint32Array, amountAt: number): void {
   const { requested } = state;

@@ -57,15 +57,15 @@ const F = TransferFlag;
 /** The flags that a post or void must not have. */
 const EXCLUDED = F.pending | BALANCING | CLOSING | F.overdrawing;
 /**
- * The flags that a post or void of an account block (freeze) must not have: a block is never
- * posted, and never lifted by an import.
+ * The flags that a transfer which ends an account freeze must not have: a freeze is only voided,
+ * never posted, and never lifted by an import.
  */
 const NOT_OF_LIFTS = F.postPendingTransfer | F.imported;
 
 /**
  * Applies a post or void whose id is new, and returns its status. Returns OK, with nothing booked,
- * if the rules here pass but the pending transfer's credit unit must still decide. `state.ids` then
- * points at the pending transfer's row.
+ * if the rules here pass but the credit account is in another unit, which must still decide. The
+ * pending transfer is then in `state.ids.foundWords`.
  */
 export function resolvePending(
   state: LedgerState,
@@ -80,7 +80,7 @@ export function resolvePending(
   const fields = statusOfResolutionFields(words, at, flags);
   if (fields !== OK) return fields;
   const idStatus = ids.locatePending(words, at + W.pendingId, event);
-  // A cross-unit transfer with that id is undecided, so the pending transfer may yet come to exist.
+  // A cross-unit transfer with that id is in flight, so the pending transfer may yet come to exist.
   if (idStatus === IdStatus.open) return InternalStatus.in_flight;
   if (idStatus === IdStatus.archived) return S.pending_transfer_archived;
   if (idStatus !== IdStatus.row) return S.pending_transfer_not_found;
@@ -124,8 +124,8 @@ function statusAcrossUnits(
   const isTooNew = hasAny(flags, F.imported) && state.ruleVersion < RuleVersion.common;
   if (kind !== RowKind.both && (state.chain.open || isTooNew))
     return InternalStatus.not_across_units;
-  // Only the debit unit resolves it. An event that names a debit account and came here named the
-  // wrong one, which the later rules report.
+  // Only the debit account's unit posts or voids a cross-unit transfer. If the request names a
+  // debit account and still came here, it named the wrong one, which the later rules report.
   if (kind === RowKind.creditSide) {
     return isZero(words, at + W.debitAccountId) ? InternalStatus.wrong_unit : OK;
   }
@@ -145,7 +145,8 @@ export function statusOfResolutionFields(words: Uint32Array, at: number, flags: 
 
 /**
  * Checks a post or void against the pending transfer at `p` and its accounts. Returns a refusal,
- * `undecided` or OK. `state.outcome` must have the post's or void's timestamp.
+ * OK, or `undecided` if it must wait for an in-flight transfer. `state.outcome` must have the
+ * post's or void's timestamp.
  */
 export function statusOfResolution(
   state: LedgerState,
@@ -228,8 +229,8 @@ function differs(words: Uint32Array, at: number, pending: Uint32Array, p: number
 }
 
 /**
- * Checks that an imported post or void is newer than all rows, and that the pending transfer's
- * deadline has not passed, even if its expiry is not applied yet.
+ * Checks that an imported post or void is newer than all of the unit's transfers, and that the
+ * pending transfer's deadline has not passed, even if its expiry is not applied yet.
  */
 function statusOfTime(
   state: LedgerState,
@@ -325,7 +326,7 @@ export function bookResolution(
 }
 
 /**
- * Builds in `state.stored` the record to store for a post or void: the amount from `state.amount`,
+ * Builds in `state.draft` the record to store for a post or void: the amount from `state.amount`,
  * and omitted fields from the pending transfer.
  */
 function inherit(

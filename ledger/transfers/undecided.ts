@@ -1,15 +1,16 @@
 /**
- * Escrow locking: no result may depend on undecided money.
+ * Escrow locking: no result may depend on an in-flight transfer, which may still commit or abort.
  *
- * A transfer or chain between units takes effect when its last unit decides it, and the earlier
- * units learn of that later. So while it is open, an event may come before or after it, and it may
- * still fail. The event runs only if its result is the same in all these cases, and if it does not
- * invalidate the checks that the open transfer has passed. Otherwise it has no effect, and its
- * gateway retries it. That makes the order of decisions a serial order.
+ * A transfer or linked chain between units takes effect when its last unit decides it, and the
+ * earlier units learn of that later. So while it is in flight, another transfer may come before or
+ * after it, and it may still fail. That other transfer runs only if its result is the same in all
+ * these cases, and if it does not invalidate the checks that the in-flight one has passed.
+ * Otherwise it has no effect, and its sender retries it. That makes the order of decisions a serial
+ * order.
  *
- * Open cross-unit transfers give each account's headroom a lower and an upper bound
- * (state/earmarks.ts). An event that fits the lower bound, or exceeds the upper one, is decided.
- * Unfinished earlier events of the same request widen the bounds too (dependencies.ts).
+ * In-flight transfers give each account's available balance (headroom) a lower and an upper bound
+ * (state/earmarks.ts). A transfer that fits the lower bound, or exceeds the upper one, need not
+ * wait. The request's earlier, unfinished transfers widen the bounds too (dependencies.ts).
  */
 
 import { BLOCKING } from '../block.ts';
@@ -41,14 +42,17 @@ const U128_END = 1n << 128n;
  */
 interface Side {
   readonly isDebit: boolean;
-  /** HotWord offset of this side's pending balance. */
+  /** Word offset, in an account, of its pending debits (for the debit side) or pending credits. */
   readonly pending: number;
   readonly posted: number;
-  /** HotWord offset of the opposite posted balance, which this side's limit compares with. */
+  /**
+   * Word offset, in an account, of the balance that limits this side: posted credits for debits,
+   * and posted debits for credits.
+   */
   readonly funds: number;
   /**
-   * EarmarkWord offset of the total by which open cross-unit transfers may lower this side's
-   * headroom.
+   * Word offset, in an account's reservations, of the total by which in-flight cross-unit transfers
+   * may lower the amount available to this side.
    */
   readonly lowers: number;
   readonly raises: number;
@@ -88,10 +92,10 @@ export const CREDIT: Side = {
 };
 
 /**
- * Whether a transfer must wait, because its result could depend on an undecided cross-unit transfer
- * or an earlier event of its request, or an older request has priority. It would book the u128 at
- * `at` of `amount`. Either account may be a clearing account or NO_ACCOUNT. For a balancing
- * transfer, `state.wanted` must hold the requested amount.
+ * Whether a transfer must wait, because its result could depend on an in-flight cross-unit transfer
+ * or an earlier one of its request, or because an account is reserved for an older request. It
+ * would book the u128 at `at` of `amount`. Either account may be a clearing account or NO_ACCOUNT.
+ * If the amount is capped at a balance, `state.wanted` must hold the requested amount.
  */
 export function mustWait(
   state: LedgerState,
@@ -110,9 +114,9 @@ export function mustWait(
 }
 
 /**
- * Whether an open cross-unit transfer needs the account to stay as it is, so that not even an
- * expiry may change it. Such a transfer closes, reopens or blocks the account, or takes all its
- * headroom.
+ * Whether an in-flight cross-unit transfer needs the account to stay as it is, so that not even an
+ * expiry may change it. Such a transfer closes, reopens or freezes the account, or takes its whole
+ * available balance.
  */
 export function isPinned(
   { earmarks, isSerializable }: LedgerState,
@@ -125,7 +129,8 @@ export function isPinned(
 
 /**
  * Returns the status for a transfer whose debit or credit account should be in this unit but is
- * missing: not found, or `undecided` if an open chain may be creating it.
+ * missing: not found, or `undecided` (retry later) if an in-flight chain across units may be
+ * creating it.
  */
 export function statusOfMissing(
   state: LedgerState,
@@ -159,15 +164,16 @@ function waitsOn(
   const waits =
     !isClearlyDecided(state, handle, side, hint, flags, amount, at) &&
     isUndecided(state, handle, side, hint, flags, toBigInt(amount, at));
-  // Priority is useless to an event until the earlier events of its request are finished.
+  // Ask the leader to reserve the account for this request, unless its own earlier transfers are
+  // unfinished: then that would not help.
   if (waits && hint === 0) priorities.claim(handle, ticketOf(state));
   if (!waits && priority !== 0 && !isNewer) priorities.served.add(handle);
   return waits;
 }
 
 /**
- * Fast check, without BigInt, that an ordinary transfer need not wait for open cross-unit
- * transfers. False means that `isUndecided` must be asked.
+ * Fast check, without BigInt, that one side of an ordinary transfer has the same result however the
+ * in-flight transfers on its account end. False means only that the exact check is needed.
  */
 function isClearlyDecided(
   { accounts, earmarks: { words } }: LedgerState,
@@ -204,8 +210,9 @@ function isClearlyDecided(
 }
 
 /**
- * Whether one side of a transfer must wait, because open cross-unit transfers or earlier events of
- * its request (`hint`) could change its result, or it theirs.
+ * Whether one side of a transfer must wait, because it and an unfinished transfer on the account
+ * could affect each other's results. Those are the in-flight cross-unit transfers, and the
+ * request's earlier ones, whose amounts `hint` bounds.
  */
 function isUndecided(
   state: LedgerState,
@@ -222,18 +229,20 @@ function isUndecided(
   const isQuiet = count(E.sides) === 0 && hint === 0;
   if (hintKindIn(hint) === DependencyKind.exclusive || count(E.closers) > 0) return true;
   if (count(E.sweeps) > 0 && amount > 0n) return true;
-  // A block must not overtake transfers that have passed this account's checks, and lifting one
-  // must not let earlier events in.
+  // A freeze must not overtake transfers that have passed this account's checks, and lifting one
+  // must not let the request's earlier transfers pass.
   if (hasAny(flags, side.blocking)) return isResolution ? hint !== 0 : !isQuiet;
   if (count(E.sweeps) > 0 && isResolution) return true;
   if (hasAny(accountFlags, AccountFlag.closed)) {
-    // A void that reopens the account must not let earlier events in.
+    // A void that reopens the account must wait for unfinished earlier transfers, which must still
+    // find it closed.
     if (hasAny(flags, F.voidPendingTransfer)) return !isQuiet;
     return count(E.sides) > 0 || hintKindIn(hint) === DependencyKind.voids;
   }
   if (hasAny(flags, side.closing) && !isQuiet) return true;
 
-  // The event must not add headroom for earlier events that would otherwise be refused.
+  // This transfer must not provide funds to the request's earlier transfers, which would otherwise
+  // be refused.
   const limited = limitedSide(accountFlags);
   const addsHeadroom = isResolution || (limited !== side && !hasAny(flags, F.pending));
   if (limited !== null && addsHeadroom && exponentIn(hint, limited.isDebit) !== 0) {
@@ -250,20 +259,20 @@ function isUndecided(
   }
   if (amount === 0n || amount <= least) return false;
   if (limited !== side) return count(side.floors) > 0;
-  // An overdrawing debit always passes, but would take headroom that open transfers rely on.
+  // An overdrawing debit always passes, but would take funds that unfinished transfers rely on.
   return side.isDebit && hasAny(flags, F.overdrawing) ? !isQuiet : amount <= most;
 }
 
 interface Bounds {
   /**
-   * Lower bound on the side's headroom, however open cross-unit transfers and earlier events end.
-   * `most` is the upper bound.
+   * Lower bound on the amount that the account can still be debited (or credited), however its
+   * unfinished transfers end. `most` is the upper bound.
    */
   readonly least: bigint;
   readonly most: bigint;
   /**
-   * Upper bound on the side's pending plus posted balance, if all open cross-unit transfers are
-   * booked.
+   * Upper bound on the account's pending plus posted debits (or credits), if all in-flight
+   * cross-unit transfers commit. Used to rule out overflow.
    */
   readonly used: bigint;
 }
@@ -295,7 +304,10 @@ function limitedSide(accountFlags: number): Side | null {
   return hasAny(accountFlags, CREDIT.limit) ? CREDIT : null;
 }
 
-/** Returns what a balancing transfer books: `wanted`, capped at `headroom` and at least 0. */
+/**
+ * Returns what a transfer that is capped at a balance books: `wanted`, but at most the available
+ * amount (`headroom`), and at least 0.
+ */
 function within(headroom: bigint, wanted: bigint): bigint {
   if (headroom < 0n) return 0n;
   return headroom < wanted ? headroom : wanted;
