@@ -1,7 +1,6 @@
 import { Effect, effectOf } from '../ledger/audit/effect.ts';
 import { sha256 } from '../ledger/audit/hash.ts';
 import type { AuditBatch } from '../ledger/audit/source.ts';
-import { bytesOf } from '../ledger/audit/sum-node.ts';
 import {
   AUDIT_RECORD_WORDS,
   AUDIT_VERSION,
@@ -19,7 +18,7 @@ import {
   TransferFlag,
   TransferWord,
 } from '../ledger/layout.ts';
-import { writeSafeU64 } from '../ledger/words.ts';
+import { bytesOf, writeSafeU64 } from '../ledger/words.ts';
 import { Xorshift } from './machine-load.ts';
 
 const LEDGER = 978;

@@ -303,3 +303,8 @@ export function toBigInt(words: Uint32Array, at: number, limbs = 4): bigint {
   }
   return value;
 }
+
+/** Returns a string for the 128-bit id at `at`, as a key of a Map or Set. */
+export function idKey(words: Uint32Array, at: number): string {
+  return `${words[at]},${words[at + 1]},${words[at + 2]},${words[at + 3]}`;
+}

@@ -166,3 +166,18 @@ export function wordsOf(blob: Uint8Array): Uint32Array {
   const aligned = blob.byteOffset % WORD_BYTES === 0 ? blob : new Uint8Array(blob);
   return new Uint32Array(aligned.buffer, aligned.byteOffset, aligned.byteLength / WORD_BYTES);
 }
+
+export function concat(parts: readonly Uint32Array[]): Uint32Array {
+  const words = new Uint32Array(parts.reduce((length, part) => length + part.length, 0));
+  let at = 0;
+  for (const part of parts) {
+    words.set(part, at);
+    at += part.length;
+  }
+  return words;
+}
+
+/** Returns the bytes of `words`, which share their memory. */
+export function bytesOf(words: Uint32Array): Uint8Array {
+  return new Uint8Array(words.buffer, words.byteOffset, words.byteLength);
+}

@@ -42,9 +42,9 @@ import {
 } from '../ledger/layout.ts';
 import { Machine } from '../ledger/machine/machine.ts';
 import { brokenChannels } from '../ledger/promotion/broken-channels.ts';
-import { joinRows } from '../ledger/state/seals.ts';
 import { Random } from '../ledger/testing/random.ts';
 import { getWords } from '../ledger/testing/records.ts';
+import { concat } from '../ledger/words.ts';
 import { freePorts } from '../live/cluster/free-ports.ts';
 import { until } from '../live/until.ts';
 import { AuditCalls } from '../server/audit/calls.ts';
@@ -221,12 +221,12 @@ describe(`a restored cluster (seed ${seed})`, () => {
       // id.
       const { rowSum, burntSum, keyGeneration, ruleVersion } = units[unit - 1]!.state();
       expect(readState(checked)).toMatchObject({ rowSum, burntSum, keyGeneration, ruleVersion });
-      expect(joinRows([...is.accounts])).toEqual(joinRows([...was.accounts]));
-      expect(joinRows([...is.timeouts])).toEqual(joinRows([...was.timeouts]));
+      expect(concat([...is.accounts])).toEqual(concat([...was.accounts]));
+      expect(concat([...is.timeouts])).toEqual(concat([...was.timeouts]));
       expect([is.seals, is.slots]).toEqual([was.seals, was.slots]);
       expect(sequencesOf(is.channels)).toEqual(sequencesOf(was.channels));
       const all = { source: { kind: 'all' }, ...EVER } as const;
-      expect(joinRows(reader.scan(all))).toEqual(joinRows(books.scan(all)));
+      expect(concat(reader.scan(all))).toEqual(concat(books.scan(all)));
       checked.database.close();
       reader.close();
     }
@@ -352,8 +352,8 @@ describe(`a restored cluster (seed ${seed})`, () => {
         const rows = reader
           .scan({ source: { kind: 'all' }, ...EVER })
           .filter((row) => ids.includes(getWords(row, TransferWord.debitAccountId, 4)));
-        const timestamps = joinRows(rows.map((row) => row.slice(TransferRowWord.rowTimestamp)));
-        const all = joinRows([...reader.image().accounts]);
+        const timestamps = concat(rows.map((row) => row.slice(TransferRowWord.rowTimestamp)));
+        const all = concat([...reader.image().accounts]);
         const accounts = Array.from({ length: all.length / ACCOUNT_ROW_WORDS }, (_, i) =>
           all.slice(i * ACCOUNT_ROW_WORDS, (i + 1) * ACCOUNT_ROW_WORDS),
         ).filter((row) => ids.includes(getWords(row, 0, 4)));
@@ -684,13 +684,13 @@ describe(`a base (seed ${seed})`, () => {
       const [was, is] = [books.load(), reader.image()];
       const { rowSum, keyGeneration } = units[unit - 1]!.state();
       expect(readState(checked)).toMatchObject({ rowSum, keyGeneration, baseEpoch: 5 });
-      expect(joinRows([...is.accounts])).toEqual(joinRows([...was.accounts]));
-      expect(joinRows([...is.timeouts])).toEqual(joinRows([...was.timeouts]));
+      expect(concat([...is.accounts])).toEqual(concat([...was.accounts]));
+      expect(concat([...is.timeouts])).toEqual(concat([...was.timeouts]));
       expect([is.seals, is.slots]).toEqual([was.seals, was.slots]);
       expect(sequencesOf(is.channels)).toEqual(sequencesOf(was.channels));
       const fromTimestamp = BigInt(bases[1]!.horizon.units[unit - 1]!.row) + 1n;
       const later = { source: { kind: 'all' }, ...EVER, fromTimestamp } as const;
-      expect(joinRows(reader.scan(later))).toEqual(joinRows(books.scan(later)));
+      expect(concat(reader.scan(later))).toEqual(concat(books.scan(later)));
       checked.database.close();
       reader.close();
     }
@@ -1114,7 +1114,7 @@ describe('an encrypted backup', async () => {
     for (const { unit, books } of units) {
       const reader = new BooksReader(booksFile(join(into, 'data', 'books'), unit));
       const all = { source: { kind: 'all' }, ...EVER } as const;
-      expect(joinRows(reader.scan(all))).toEqual(joinRows(books.scan(all)));
+      expect(concat(reader.scan(all))).toEqual(concat(books.scan(all)));
       reader.close();
     }
   });

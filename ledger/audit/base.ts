@@ -15,15 +15,13 @@ import {
   SealBodyWord,
 } from '../audit-layout.ts';
 import type { Horizon } from '../horizon.ts';
-import { joinRows } from '../state/seals.ts';
-import { readSafeU64, readU64, writeSafeU64, writeU64 } from '../words.ts';
+import { bytesOf, concat, readSafeU64, readU64, writeSafeU64, writeU64 } from '../words.ts';
 import { AuditError } from './error.ts';
 import { type HashStore, TILE_HASHES } from './hash-store.ts';
 import type { Hasher } from './hasher.ts';
 import { AuditLog, kindAt } from './log.ts';
 import type { AuditImage, SealState } from './seal-state.ts';
 import type { AuditCursor, AuditSource } from './source.ts';
-import { bytesOf } from './sum-node.ts';
 
 /**
  * The kinds of chunk in an audit log's base (what is kept of archived records). The numbers are
@@ -130,7 +128,7 @@ export function baseImageOf({ epoch, sealEpoch, read }: StoredBase): AuditImage 
 
 export function baseContentOf({ epoch, read }: StoredBase, { record }: BaseSeal): Uint32Array {
   const length = Math.ceil(record[BODY + SealBodyWord.contentBytes]! / 4 / CONTENT_CHUNK_WORDS);
-  return joinRows(Array.from({ length }, (_, i) => need(read, BasePartKind.content, epoch, i)));
+  return concat(Array.from({ length }, (_, i) => need(read, BasePartKind.content, epoch, i)));
 }
 
 /**
@@ -193,7 +191,7 @@ export function* makeBase(
       if (kind === RECORD_KIND.seal || kind === RECORD_KIND.slots) tiles.keepLeaf(leaf);
       if (kind !== RECORD_KIND.slots) continue;
       const record = records.subarray(at, at + AUDIT_RECORD_WORDS);
-      const words = joinRows([new Uint32Array(2), record, contents[0]!]);
+      const words = concat([new Uint32Array(2), record, contents[0]!]);
       writeSafeU64(words, 0, leaf);
       parts.push({ kind: BasePartKind.slots, epoch: 0, number: 0, words });
     }
@@ -225,7 +223,7 @@ function* contentParts(epoch: number, content: Uint32Array): Generator<BasePart>
 }
 
 function sealPart({ epoch, leaf, cursor, generation, record }: BaseSeal): BasePart {
-  const words = joinRows([new Uint32Array(SealPartWord.record), record]);
+  const words = concat([new Uint32Array(SealPartWord.record), record]);
   writeSafeU64(words, SealPartWord.leaf, leaf);
   writeU64(words, SealPartWord.row, cursor.row);
   writeSafeU64(words, SealPartWord.event, cursor.event);

@@ -1,7 +1,7 @@
 import { AUDIT_RECORD_WORDS, ENTRY_BYTES, HASH_BYTES, SALT_BYTES } from '../audit-layout.ts';
+import { bytesOf } from '../words.ts';
 import { type HashStore, TILE_HASHES } from './hash-store.ts';
 import { HASHER_START, type Hasher } from './hasher.ts';
-import { bytesOf } from './sum-node.ts';
 import { addHashes } from './tree.ts';
 
 const HASH_WORDS = HASH_BYTES / 4;

@@ -9,6 +9,7 @@ import {
 } from '../audit-layout.ts';
 import { TransferWord } from '../layout.ts';
 import { Random } from '../testing/random.ts';
+import { bytesOf } from '../words.ts';
 import { rootOfSome } from './bundle/verify.mjs';
 import { emptyRoot, leafHash, nodeHash, sha256 } from './hash.ts';
 import { Hasher } from './hasher.ts';
@@ -16,7 +17,6 @@ import { AuditLog } from './log.ts';
 import { MemoryHashes } from './memory-hashes.ts';
 import type { AuditImage, SealState } from './seal-state.ts';
 import { groupEntry, SealedStates } from './sealed-states.ts';
-import { bytesOf } from './sum-node.ts';
 import { accountsRoot, entryOf, root, stateOf, totalsRoot } from './testing/expected-seal.ts';
 import { MadeBooks } from './testing/made-books.ts';
 import { packTotals } from './testing/pack-totals.ts';

@@ -13,7 +13,7 @@ import {
 import { invariant } from '../invariant.ts';
 import { TOTAL_ROW_WORDS, TotalRowWord } from '../layout.ts';
 import { readSeal } from '../state/seals.ts';
-import { readU64, writeSafeU64 } from '../words.ts';
+import { bytesOf, readU64, writeSafeU64 } from '../words.ts';
 import { AccountStates } from './account-states.ts';
 import { AuditError } from './error.ts';
 import { sha256 } from './hash.ts';
@@ -27,7 +27,7 @@ import type { AuditImage, SealState, StateChunk } from './seal-state.ts';
 import type { AccountGroup } from './sealed-states.ts';
 import type { AuditBatch, AuditCursor } from './source.ts';
 import { StateTrees, totalsRoot } from './state-trees.ts';
-import { bytesOf, SumNodeWord } from './sum-node.ts';
+import { SumNodeWord } from './sum-node.ts';
 import { rootAt } from './tree.ts';
 
 export interface AuditLogOptions {

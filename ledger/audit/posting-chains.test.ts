@@ -2,11 +2,11 @@ import { describe, expect, test } from 'vitest';
 import { SealedAccountWord } from '../audit-layout.ts';
 import { RECORD_WORDS } from '../layout.ts';
 import { Random } from '../testing/random.ts';
+import { bytesOf } from '../words.ts';
 import { AccountStates } from './account-states.ts';
 import { sha256 } from './hash.ts';
 import { HASHER_START, Hasher } from './hasher.ts';
 import { PostingChains } from './posting-chains.ts';
-import { bytesOf } from './sum-node.ts';
 
 const ACCOUNTS = 9_000;
 const TILES = 18;

@@ -1,7 +1,8 @@
 import { SEALED_ACCOUNT_WORDS, SealedAccountWord } from '../audit-layout.ts';
+import { bytesOf } from '../words.ts';
 import { leafHash } from './hash.ts';
 import { MemoryHashes } from './memory-hashes.ts';
-import { bytesOf, joinSumNodes, SUM_NODE_WORDS, sumNodeOf } from './sum-node.ts';
+import { joinSumNodes, SUM_NODE_WORDS, sumNodeOf } from './sum-node.ts';
 import { addLeaves, multiproof } from './tree.ts';
 
 /**

@@ -1,5 +1,6 @@
 import { SealedAccountWord } from '../audit-layout.ts';
 import { invariant } from '../invariant.ts';
+import { bytesOf } from '../words.ts';
 import type { AccountStates } from './account-states.ts';
 import { ChangingTree } from './changing-tree.ts';
 import { emptyRoot, leafHash } from './hash.ts';
@@ -9,7 +10,6 @@ import { NodePages } from './node-pages.ts';
 import { SUBTREE_STATES } from './seal-state.ts';
 import { type AccountGroup, groupEntry } from './sealed-states.ts';
 import { AccountRow, SumRow } from './state-rows.ts';
-import { bytesOf } from './sum-node.ts';
 import { addLeaves, rootAt } from './tree.ts';
 
 /**

@@ -2,6 +2,7 @@ import { SealedAccountWord } from '../audit-layout.ts';
 import { invariant } from '../invariant.ts';
 import { BALANCES_WORDS } from '../layout.ts';
 import { copy } from '../u128.ts';
+import { bytesOf } from '../words.ts';
 import { sha256 } from './hash.ts';
 
 /**
@@ -91,8 +92,4 @@ function addNumber(
   }
   // An overflow would otherwise go undetected.
   invariant(carry === 0, 'a total is past its 160 bits');
-}
-
-export function bytesOf(words: Uint32Array): Uint8Array {
-  return new Uint8Array(words.buffer, words.byteOffset, words.byteLength);
 }

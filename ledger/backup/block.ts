@@ -1,6 +1,5 @@
 import { sha256 } from '../audit/hash.ts';
 import { kindAt } from '../audit/log.ts';
-import { bytesOf } from '../audit/sum-node.ts';
 import {
   AUDIT_RECORD_WORDS,
   AuditRecordWord,
@@ -10,7 +9,7 @@ import {
   SlotsBodyWord,
 } from '../audit-layout.ts';
 import { TransferFlag, TransferWord, WORD_BYTES } from '../layout.ts';
-import { joinRows } from '../state/seals.ts';
+import { bytesOf, concat } from '../words.ts';
 
 /**
  * Consecutive audit records of one unit in a backup, with the extra data needed to rebuild the
@@ -50,7 +49,7 @@ export function voidsIn(records: Uint32Array): number[] {
  */
 export function encodeBlock({ records, contents, zeroVoids }: BackupBlock): Uint32Array {
   const count = Uint32Array.of(records.length / AUDIT_RECORD_WORDS);
-  return joinRows([count, records, ...contents, zeroVoids]);
+  return concat([count, records, ...contents, zeroVoids]);
 }
 
 /**

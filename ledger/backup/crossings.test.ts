@@ -8,7 +8,7 @@ import {
   OPEN_ROW_WORDS,
   OpenRowWord,
 } from '../layout.ts';
-import { joinRows } from '../state/seals.ts';
+import { concat } from '../words.ts';
 import { crossingsForBooks } from './crossings.ts';
 
 const NONE = new Uint32Array(0);
@@ -38,17 +38,17 @@ function channel(otherUnit: number, lastSequence: number, forgottenThrough: numb
 }
 
 it('forgets the decisions before the first open crossing, and leaves no gap after it', () => {
-  const opened = joinRows([open(2, 8, CrossingKind.account), open(3, 7, CrossingKind.transfer)]);
-  const decisions = joinRows([decision(1, 7), decision(1, 8), decision(1, 9), decision(3, 8)]);
+  const opened = concat([open(2, 8, CrossingKind.account), open(3, 7, CrossingKind.transfer)]);
+  const decisions = concat([decision(1, 7), decision(1, 8), decision(1, 9), decision(3, 8)]);
   const [home, far, third] = crossingsForBooks([
-    { channels: joinRows([channel(2, 9, 0), channel(3, 7, 0)]), opened, decisions: NONE },
-    { channels: joinRows([channel(1, 0, 6), channel(3, 0, 7)]), opened: NONE, decisions },
-    { channels: joinRows([channel(1, 0, 5), channel(2, 8, 0)]), opened: NONE, decisions: NONE },
+    { channels: concat([channel(2, 9, 0), channel(3, 7, 0)]), opened, decisions: NONE },
+    { channels: concat([channel(1, 0, 6), channel(3, 0, 7)]), opened: NONE, decisions },
+    { channels: concat([channel(1, 0, 5), channel(2, 8, 0)]), opened: NONE, decisions: NONE },
   ]);
   expect(home!.opened).toEqual(opened);
-  expect(far!.channels).toEqual(joinRows([channel(1, 0, 7), channel(3, 0, 8)]));
+  expect(far!.channels).toEqual(concat([channel(1, 0, 7), channel(3, 0, 8)]));
   expect(far!.decisions).toEqual(
-    joinRows([decision(1, 8, CrossingKind.account), decision(1, 9, CrossingKind.chain)]),
+    concat([decision(1, 8, CrossingKind.account), decision(1, 9, CrossingKind.chain)]),
   );
-  expect(third!.channels).toEqual(joinRows([channel(1, 0, 6), channel(2, 8, 0)]));
+  expect(third!.channels).toEqual(concat([channel(1, 0, 6), channel(2, 8, 0)]));
 });

@@ -9,8 +9,7 @@ import {
   OpenRowWord,
 } from '../layout.ts';
 import type { CrossingRows } from '../state/channels.ts';
-import { joinRows } from '../state/seals.ts';
-import { readSafeU64, writeSafeU64 } from '../words.ts';
+import { concat, readSafeU64, writeSafeU64 } from '../words.ts';
 
 /**
  * Converts the cross-unit transfer (crossing) state of all units at one consistent cut, from unit 1
@@ -53,6 +52,6 @@ export function crossingsForBooks(units: readonly CrossingRows[]): CrossingRows[
         kinds.get(`${homeUnit}/${i + 1}/${sequence}`) ?? CrossingKind.chain;
       kept.push(row);
     }
-    return { channels, opened, decisions: joinRows(kept) };
+    return { channels, opened, decisions: concat(kept) };
   });
 }

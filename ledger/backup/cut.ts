@@ -1,5 +1,5 @@
 import type { CrossingRows } from '../state/channels.ts';
-import { joinRows } from '../state/seals.ts';
+import { concat } from '../words.ts';
 
 // A backup is a chain of increments (cuts). Each has the records of all units' audit logs from the
 // previous cut up to the seals of one epoch. docs/reference/storage-formats.md specifies the
@@ -101,7 +101,7 @@ export function erasuresFile(unit: number, block: number): string {
  */
 export function encodeCrossings({ channels, opened, decisions }: CrossingRows): Uint32Array {
   const tables = [channels, opened, decisions];
-  return joinRows([Uint32Array.from(tables, ({ length }) => length), ...tables]);
+  return concat([Uint32Array.from(tables, ({ length }) => length), ...tables]);
 }
 
 export function decodeCrossings(words: Uint32Array): CrossingRows {

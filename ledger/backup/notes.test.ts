@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { AUDIT_RECORD_WORDS, AuditRecordWord, RECORD_KIND } from '../audit-layout.ts';
 import { ErasureReason, isErased, NOTE_BODY_WORDS, NoteWord } from '../note.ts';
-import { joinRows } from '../state/seals.ts';
 import { packNote } from '../testing/notes.ts';
+import { concat } from '../words.ts';
 import { BackupErasures, erasuresOf, noteContentsOf, notesOf } from './notes.ts';
 
 const noteOf = (id: number, text: string) => packNote(text).with(NoteWord.id, id);
@@ -19,7 +19,7 @@ const erasure = (id: number, reason: number) =>
 
 // An import was refused, and then booked with the same id and timestamp.
 const [refused, booked, other] = [noteOf(1, 'first try'), noteOf(1, 'second'), noteOf(2, 'rent')];
-const records = joinRows([
+const records = concat([
   noted(refused),
   erasure(1, ErasureReason.notBooked),
   noted(booked),
@@ -38,7 +38,7 @@ it("returns each record's own content, or none", () => {
 it('refuses a content that is changed, short, or of no record', () => {
   expect(notesOf(records, contents.with(NoteWord.content, 7))).toBeNull();
   expect(notesOf(records, contents.subarray(0, -1))).toBeNull();
-  expect(notesOf(records, joinRows([contents, noteOf(3, 'more')]))).toBeNull();
+  expect(notesOf(records, concat([contents, noteOf(3, 'more')]))).toBeNull();
 });
 
 it('erases earlier notes only, and beyond the cut only those that a user has erased', () => {

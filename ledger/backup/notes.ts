@@ -23,8 +23,7 @@ import {
   noteEnd,
   noteKey,
 } from '../note.ts';
-import { joinRows } from '../state/seals.ts';
-import { readSafeU64, writeSafeU64 } from '../words.ts';
+import { concat, readSafeU64, writeSafeU64 } from '../words.ts';
 
 const { body } = AuditRecordWord;
 /**
@@ -45,14 +44,14 @@ export function noteContentsOf(
   for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS) {
     if (kindAt(records, at) === RECORD_KIND.note) offsets.push(at);
   }
-  const keys = joinRows(
+  const keys = concat(
     offsets.map((at) => records.subarray(at + body, at + body + NoteWord.ledger)),
   );
   const whole = (offsets.length === 0 ? [] : find(keys)).flatMap((note, i) => {
     invariant(note !== null, 'the books lack a note that the audit log has');
     return !isErased(note, 0) && isOf(records, offsets[i]!, note, 0) ? [note] : [];
   });
-  return joinRows(whole);
+  return concat(whole);
 }
 
 /**
@@ -110,7 +109,7 @@ export function withoutTexts(
     const note = notes.subarray(at, noteEnd(notes, at));
     left.push(isGone(note) ? note.slice(0, NOTE_HEAD_WORDS).with(NoteWord.form, form) : note);
   }
-  return joinRows(left);
+  return concat(left);
 }
 
 /**
@@ -136,7 +135,7 @@ export function erasuresOf(
     writeSafeU64(row, ERASURE_WORDS, first + at / AUDIT_RECORD_WORDS);
     listed.push(row);
   }
-  return joinRows(listed);
+  return concat(listed);
 }
 
 /**

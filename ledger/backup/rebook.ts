@@ -20,6 +20,7 @@ import {
   setClosed,
   takeFromColumn,
 } from '../transfers/posting.ts';
+import { idKey } from '../u128.ts';
 
 const F = TransferFlag;
 const BODY = AuditRecordWord.body;
@@ -46,7 +47,7 @@ export class Rebooking {
   /** `pending` has the rows of the transfers that are pending in `state`. */
   constructor(state: LedgerState, pending: Iterable<Uint32Array>) {
     this.#state = state;
-    for (const row of pending) this.#pending.set(keyOf(row, TransferWord.id), row);
+    for (const row of pending) this.#pending.set(idKey(row, TransferWord.id), row);
   }
 
   book(records: Uint32Array, at: number): void {
@@ -139,14 +140,14 @@ export class Rebooking {
     const { rows } = this.#state.ids;
     const at = rows.offsetOf(serial);
     const row = rows.wordsOf(serial).slice(at, at + TRANSFER_ROW_WORDS);
-    this.#pending.set(keyOf(row, TransferWord.id), row);
+    this.#pending.set(idKey(row, TransferWord.id), row);
     this.#setDeadline(row);
     // A cross-unit pending transfer times out only in its debit account's unit.
     recordPending(this.#state, row[TransferWord.timeout] !== 0 && leg !== RowKind.creditSide);
   }
 
   #takePending(words: Uint32Array, id: number): Uint32Array {
-    const key = keyOf(words, id);
+    const key = idKey(words, id);
     const row = this.#pending.get(key);
     invariant(row !== undefined, 'a record ends a transfer that is not pending');
     this.#pending.delete(key);
@@ -167,8 +168,4 @@ function endingOf(leg: number, flags: number): PendingState | null {
   if (leg >= RowKind.expiry) return PendingState.expired;
   if (flags & F.postPendingTransfer) return PendingState.posted;
   return flags & F.voidPendingTransfer ? PendingState.voided : null;
-}
-
-function keyOf(words: Uint32Array, at: number): string {
-  return words.subarray(at, at + 4).join();
 }

@@ -21,7 +21,6 @@
  * with a seal. All units must end at the same epoch, or their clearing accounts would disagree.
  */
 import { kindAt } from '../audit/log.ts';
-import { bytesOf } from '../audit/sum-node.ts';
 import { AUDIT_RECORD_WORDS, AuditRecordWord, RECORD_KIND } from '../audit-layout.ts';
 import { loadState } from '../books/load.ts';
 import { slotsAt } from '../entry.ts';
@@ -37,7 +36,7 @@ import { readSeal } from '../state/seals.ts';
 import { LedgerState } from '../state/state.ts';
 import { recordRequested } from '../transfers/posting.ts';
 import { isZero } from '../u128.ts';
-import { copyWords, readSafeU64, readU64, WordBuffer } from '../words.ts';
+import { bytesOf, copyWords, NO_WORDS, readSafeU64, readU64, WordBuffer } from '../words.ts';
 import { type BooksImage, EMPTY_DIGEST, type WriteBatch } from '../write-batch.ts';
 import type { BlockWithNotes } from './block.ts';
 import { type BackupErasures, erasedNote } from './notes.ts';
@@ -47,8 +46,7 @@ import { Rebooking } from './rebook.ts';
 export const RESTORED_TERM = 1;
 
 const BODY = AuditRecordWord.body;
-const NO_ROWS = new Uint32Array(0);
-const NO_CROSSINGS: CrossingRows = { channels: NO_ROWS, opened: NO_ROWS, decisions: NO_ROWS };
+const NO_CROSSINGS: CrossingRows = { channels: NO_WORDS, opened: NO_WORDS, decisions: NO_WORDS };
 /** Options that keep no transfer ids in memory, because a restore looks none up. */
 const NO_IDS = { residentTransfersMax: 0, idFilter: { bytesMax: 0, windowIds: 1 } };
 
@@ -240,7 +238,7 @@ export class Rebuild {
       history: state.history.take(),
       failedIds: this.#failedIds.take(),
       ...crossings,
-      closed: NO_ROWS,
+      closed: NO_WORDS,
       seals: state.seals.takeDirty(),
       events: state.events.rows.take(),
       notes: state.notes.take(),

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { CrossingKind, OPEN_ROW_WORDS, OpenFlag, OpenRowWord } from '../layout.ts';
 import { type TransferFields, transferOf } from '../model/fields.ts';
-import { joinRows } from '../state/seals.ts';
 import { packTransfers } from '../testing/records.ts';
+import { concat } from '../words.ts';
 import { crossingsUnderWay } from './crossings-under-way.ts';
 
 const NO_ROWS = new Uint32Array(0);
@@ -17,7 +17,7 @@ function member(fields: Partial<TransferFields>, flags = 0): Uint32Array {
 /** Takes the open rows of each unit. An account's id is the number of its unit. */
 function underWay(...units: Uint32Array[][]) {
   const seal = { epoch: 1, timestamp: 1n, totals: NO_ROWS, decisions: NO_ROWS };
-  const seals = units.map((rows) => ({ ...seal, opened: joinRows(rows) }));
+  const seals = units.map((rows) => ({ ...seal, opened: concat(rows) }));
   return [...crossingsUnderWay(seals, (words, at) => words[at]!)];
 }
 

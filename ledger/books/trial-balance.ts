@@ -1,7 +1,10 @@
+import { highHalf, lowHalf } from '../fields.ts';
 import { TOTAL_ROW_WORDS, TotalRowWord } from '../layout.ts';
 import { readSeal, type Seal } from '../state/seals.ts';
+import { SUM_WORDS } from '../state/totals.ts';
+import { toBigInt } from '../u128.ts';
 import { crossingsUnderWay } from './crossings-under-way.ts';
-import { type BalanceSums, type Settlement, settleCut, type UnitOf, u128At } from './settle-cut.ts';
+import { type BalanceSums, type Settlement, settleCut, type UnitOf } from './settle-cut.ts';
 
 export type { BalanceSums };
 
@@ -155,10 +158,10 @@ const NOTHING: BalanceSums = {
 };
 
 function addSums(sums: BalanceSums, totals: Uint32Array, at: number): void {
-  sums.debitsPending += u160At(totals, at + TotalRowWord.debitsPending);
-  sums.debitsPosted += u160At(totals, at + TotalRowWord.debitsPosted);
-  sums.creditsPending += u160At(totals, at + TotalRowWord.creditsPending);
-  sums.creditsPosted += u160At(totals, at + TotalRowWord.creditsPosted);
+  sums.debitsPending += toBigInt(totals, at + TotalRowWord.debitsPending, SUM_WORDS);
+  sums.debitsPosted += toBigInt(totals, at + TotalRowWord.debitsPosted, SUM_WORDS);
+  sums.creditsPending += toBigInt(totals, at + TotalRowWord.creditsPending, SUM_WORDS);
+  sums.creditsPosted += toBigInt(totals, at + TotalRowWord.creditsPosted, SUM_WORDS);
 }
 
 function bookOf(books: Map<number, Book>, ledger: number): Book {
@@ -186,8 +189,8 @@ function pairOf({ pairs }: Book, fromUnit: number, toUnit: number): Pair {
 function addTotals(books: Map<number, Book>, unit: number, { totals }: Seal): void {
   for (let at = 0; at < totals.length; at += TOTAL_ROW_WORDS) {
     const book = bookOf(books, totals[at + TotalRowWord.ledger]!);
-    const otherUnit = totals[at + TotalRowWord.codeAndUnit]! >>> 16;
-    const code = otherUnit === 0 ? totals[at + TotalRowWord.codeAndUnit]! & 0xffff : CLEARING;
+    const otherUnit = highHalf(totals[at + TotalRowWord.codeAndUnit]!);
+    const code = otherUnit === 0 ? lowHalf(totals[at + TotalRowWord.codeAndUnit]!) : CLEARING;
     const sums = book.codes.get(code) ?? { code, accounts: 0, ...NOTHING };
     book.codes.set(code, sums);
     sums.accounts += totals[at + TotalRowWord.accounts]!;
@@ -195,11 +198,11 @@ function addTotals(books: Map<number, Book>, unit: number, { totals }: Seal): vo
     if (otherUnit === 0) continue;
     // A clearing account is credited for what leaves its unit, and debited for what comes in.
     const out = pairOf(book, unit, otherUnit);
-    out.sentPending = u160At(totals, at + TotalRowWord.creditsPending);
-    out.sentPosted = u160At(totals, at + TotalRowWord.creditsPosted);
+    out.sentPending = toBigInt(totals, at + TotalRowWord.creditsPending, SUM_WORDS);
+    out.sentPosted = toBigInt(totals, at + TotalRowWord.creditsPosted, SUM_WORDS);
     const back = pairOf(book, otherUnit, unit);
-    back.receivedPending = u160At(totals, at + TotalRowWord.debitsPending);
-    back.receivedPosted = u160At(totals, at + TotalRowWord.debitsPosted);
+    back.receivedPending = toBigInt(totals, at + TotalRowWord.debitsPending, SUM_WORDS);
+    back.receivedPosted = toBigInt(totals, at + TotalRowWord.debitsPosted, SUM_WORDS);
   }
 }
 
@@ -229,8 +232,4 @@ function uncleared(ledger: number, pairs: ReadonlyMap<string, Pair>): string[] {
     );
   }
   return wrong;
-}
-
-function u160At(words: Uint32Array, at: number): bigint {
-  return u128At(words, at) | (BigInt(words[at + 4]!) << 128n);
 }

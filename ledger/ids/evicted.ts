@@ -1,4 +1,4 @@
-import { copy, greater } from '../u128.ts';
+import { copy, greater, toBigInt } from '../u128.ts';
 import { IdFilter } from './filter.ts';
 import { IdGaps, isFarAbove } from './gaps.ts';
 
@@ -191,7 +191,7 @@ export class EvictedIds {
    */
   #chooseRange(): void {
     const count = Math.max(1, Math.min(SAMPLES, this.#sampled));
-    const ids = Array.from({ length: count }, (_, i) => numberOf(this.#samples, i * 4));
+    const ids = Array.from({ length: count }, (_, i) => toBigInt(this.#samples, i * 4));
     ids.sort((a, b) => (a < b ? -1 : 1));
     const outliers = count === SAMPLES ? OUTLIERS : 0;
     const [least, greatest] = [ids[outliers]!, ids[count - 1 - outliers]!];
@@ -200,7 +200,7 @@ export class EvictedIds {
     const to = greatest + HEADROOM * spread < ID_MAX ? greatest + HEADROOM * spread : ID_MAX;
     const range = this.#planned ?? this.#range;
     if (range !== null) {
-      const [had, hadTo] = [numberOf(range.from, 0), numberOf(range.to, 0)];
+      const [had, hadTo] = [toBigInt(range.from, 0), toBigInt(range.to, 0)];
       const isMuchWider = hadTo - had > HEADROOM * (to - from);
       const isSpent = range.filter.isOverfull && isMuchWider;
       if (had <= least && greatest <= hadTo && !isSpent) return;
@@ -213,10 +213,6 @@ export class EvictedIds {
 
 function isIn({ from, to }: RangeFilter, id: Uint32Array, at: number): boolean {
   return greater(id, at, from, 0) && !greater(id, at, to, 0);
-}
-
-function numberOf(id: Uint32Array, at: number): bigint {
-  return id.subarray(at, at + 4).reduceRight((high, word) => (high << 32n) | BigInt(word), 0n);
 }
 
 function wordsOf(id: bigint): Uint32Array {

@@ -9,9 +9,9 @@ import {
   TOTAL_ROW_WORDS,
 } from '../layout.ts';
 import { CREATED } from '../status.ts';
-import { writeSafeU64 } from '../words.ts';
+import { concat, writeSafeU64 } from '../words.ts';
 import { recordSeal } from './events.ts';
-import { joinRows, readSeal } from './seals.ts';
+import { readSeal } from './seals.ts';
 import type { LedgerState } from './state.ts';
 
 // Builds a unit's balance snapshots (seals), its share of the cluster-wide snapshots. seals.ts
@@ -73,5 +73,5 @@ function transfersOf(opened: Uint32Array): Uint32Array {
     if (crossingKindOf(opened, at) !== CrossingKind.account)
       rows.push(opened.subarray(at, at + OPEN_ROW_WORDS));
   }
-  return joinRows(rows);
+  return concat(rows);
 }

@@ -9,7 +9,7 @@ import {
   SealWord,
   TOTAL_ROW_WORDS,
 } from '../layout.ts';
-import { readU64 } from '../words.ts';
+import { concat, readU64 } from '../words.ts';
 import type { CrossingRows } from './channels.ts';
 
 /**
@@ -70,7 +70,7 @@ export class Seals {
    * database.
    */
   takeDirty(): Uint32Array {
-    const rows = joinRows(this.#dirty.slice(-SEALS_KEPT).map((seal) => toRows(seal)));
+    const rows = concat(this.#dirty.slice(-SEALS_KEPT).map((seal) => toRows(seal)));
     this.#dirty = [];
     return rows;
   }
@@ -129,7 +129,7 @@ export function readSeal(words: Uint32Array): Seal {
  */
 export function newestSeals(before: Uint32Array, added: Uint32Array): Uint32Array {
   if (added.length === 0) return before;
-  const rows = joinRows([before, added]);
+  const rows = concat([before, added]);
   let from = rows.length;
   for (let kept = 0; from > 0 && kept < SEALS_KEPT; kept += 1) {
     from -= rows[from - SEAL_ROW_WORDS + SealRowWord.chunks]! * SEAL_ROW_WORDS;
@@ -147,16 +147,6 @@ function toRows(seal: Uint32Array): Uint32Array {
     rows[at + SealRowWord.chunks] = chunks;
     const from = chunk * SEAL_CHUNK_WORDS;
     rows.set(seal.subarray(from, from + SEAL_CHUNK_WORDS), at + SealRowWord.words);
-  }
-  return rows;
-}
-
-export function joinRows(all: readonly Uint32Array[]): Uint32Array {
-  const rows = new Uint32Array(all.reduce((length, one) => length + one.length, 0));
-  let at = 0;
-  for (const one of all) {
-    rows.set(one, at);
-    at += one.length;
   }
   return rows;
 }

@@ -5,7 +5,7 @@ import { addToSum, isHighHalfMax, takeFromSum } from '../u128.ts';
 /** Number of balances of an account: debits and credits, each pending and posted. */
 const COLUMNS = 4;
 const COLUMN_WORDS = 4;
-const SUM_WORDS = 5;
+export const SUM_WORDS = 5;
 
 /**
  * Running sums of all accounts' balances by ledger and code, so that a trial balance need not scan

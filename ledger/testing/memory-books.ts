@@ -26,7 +26,8 @@ import {
   TransferRowWord,
 } from '../layout.ts';
 import { hasOwnId } from '../row-kind.ts';
-import { joinRows, newestSeals } from '../state/seals.ts';
+import { newestSeals } from '../state/seals.ts';
+import { concat } from '../words.ts';
 import { type BooksImage, CLOSED_ROW_WORDS, emptyImage, type WriteBatch } from '../write-batch.ts';
 import { getWords, idWords } from './records.ts';
 
@@ -158,12 +159,8 @@ export class MemoryBooks {
       const timestamp = row.subarray(TransferRowWord.rowTimestamp);
       return amount === undefined ? [] : [Uint32Array.of(...timestamp, 0, 0, ...amount)];
     });
-    const events = joinRows(this.#events.slice(after.event));
-    return mergeRecords(
-      after,
-      { rows: joinRows(rows), requested: joinRows(requested), events },
-      limit,
-    );
+    const events = concat(this.#events.slice(after.event));
+    return mergeRecords(after, { rows: concat(rows), requested: concat(requested), events }, limit);
   }
 
   /** Returns the rows of all kinds, ascending by row timestamp. */

@@ -7,7 +7,7 @@
 // its payload. Length 0 stands for the unit's audit log up to there.
 import { readFileSync } from 'node:fs';
 import { brotliDecompressSync, crc32 } from 'node:zlib';
-import { bytesOf } from '../audit/sum-node.ts';
+import { bytesOf } from '../words.ts';
 import { same } from './same.ts';
 import { resultWords, type UnitUnderTest } from './unit-under-test.ts';
 

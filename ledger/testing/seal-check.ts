@@ -1,8 +1,8 @@
 import { checkClearing, parseContent } from '../audit/bundle/verify.mjs';
-import { bytesOf } from '../audit/sum-node.ts';
 import { trialBalance } from '../books/trial-balance.ts';
 import { TOTAL_ROW_WORDS, TotalRowWord } from '../layout.ts';
 import type { AccountFields } from '../model/fields.ts';
+import { bytesOf } from '../words.ts';
 import { getWords } from './records.ts';
 import { same } from './same.ts';
 import { dealtSlots, UNITS, unitOfAccount } from './slots.ts';

@@ -1,9 +1,12 @@
+import { bytesOf, concat } from '../../ledger/words.ts';
+
+export { concat };
+
 /**
  * Concatenates word arrays into bytes. A single array is not copied: the result shares its memory.
  */
 export function joinWords(parts: readonly Uint32Array[]): Uint8Array {
-  const words = parts.length === 1 ? parts[0]! : concat(parts);
-  return new Uint8Array(words.buffer, words.byteOffset, words.byteLength);
+  return bytesOf(parts.length === 1 ? parts[0]! : concat(parts));
 }
 
 /**
@@ -28,16 +31,6 @@ export function u64At(words: Uint32Array, offset: number): bigint {
 export function putU64(words: Uint32Array, offset: number, value: bigint): void {
   words[offset] = Number(value & 0xffff_ffffn);
   words[offset + 1] = Number(value >> 32n);
-}
-
-export function concat(parts: readonly Uint32Array[]): Uint32Array {
-  const words = new Uint32Array(parts.reduce((length, part) => length + part.length, 0));
-  let at = 0;
-  for (const part of parts) {
-    words.set(part, at);
-    at += part.length;
-  }
-  return words;
 }
 
 /** Reads a u64 (low word first) as a number. The value must be below 2^53. */

@@ -8,9 +8,9 @@
 
 import { hash } from 'node:crypto';
 import { z } from 'zod';
-import { bytesOf } from '../../ledger/audit/sum-node.ts';
 import { withoutTexts } from '../../ledger/backup/notes.ts';
 import { fitsHash, isErased } from '../../ledger/note.ts';
+import { bytesOf } from '../../ledger/words.ts';
 import { horizonSchema } from '../../server/audit/export/cut-about.ts';
 import {
   type BooksChunk,

@@ -7,7 +7,7 @@ import { blockFile } from '../../ledger/backup/cut.ts';
 import { highHalf } from '../../ledger/fields.ts';
 import { RowKind } from '../../ledger/layout.ts';
 import { resolves } from '../../ledger/row-kind.ts';
-import { joinRows } from '../../ledger/state/seals.ts';
+import { concat } from '../../ledger/words.ts';
 import { DAY_MS, NS_PER_MS } from '../../proto/time.ts';
 import { isRecordOf } from '../../server/audit/export/transfer.ts';
 import { saltedEntries } from '../../server/audit/log/entries.ts';
@@ -137,7 +137,7 @@ async function findInUnit(
     const block = decodeBlock(decompress(path, await cut.get(files, path)));
     if (block === null) throw backupChanged(`${cut.folder}/${path} is malformed`);
     const kept = Math.max(first, tileOf(end));
-    [first, records] = [kept, joinRows([records.subarray(at(kept)), block.records])];
+    [first, records] = [kept, concat([records.subarray(at(kept)), block.records])];
     for (; at(end) < records.length; end += 1) if (isOf(transfer, records, at(end))) leaf = end;
   }
   if (leaf < 0) return null;

@@ -3,8 +3,8 @@
 // checksum shows that none was lost by corruption.
 import { hash } from 'node:crypto';
 import { zstdCompressSync } from 'node:zlib';
-import { bytesOf } from '../../ledger/audit/sum-node.ts';
 import { HASH_BYTES } from '../../ledger/audit-layout.ts';
+import { bytesOf } from '../../ledger/words.ts';
 
 const NOTES_FILE = /^unit-\d+\/notes-\d+\.zst$/;
 /** Header of the Zstandard skippable frame that holds the checksum. */

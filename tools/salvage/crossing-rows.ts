@@ -2,7 +2,7 @@ import Sqlite, { type Statement } from 'better-sqlite3';
 import { isLinked } from '../../ledger/fields.ts';
 import { EVENTS_PER_REQUEST_MAX, TransferWord } from '../../ledger/layout.ts';
 import { resolves } from '../../ledger/row-kind.ts';
-import { sameId } from '../../server/core/books/row.ts';
+import { equal } from '../../ledger/u128.ts';
 import { asWords, joinWords, u64At } from '../../server/core/words.ts';
 import type { Pause } from './old-cluster.ts';
 
@@ -298,7 +298,7 @@ function membersOf(stored: readonly unknown[]): StoredPart[][] {
  */
 function isSame(a: Uint32Array, b: Uint32Array): boolean {
   const { id, debitAccountId } = TransferWord;
-  return sameId(a, id, b, id) && sameId(a, debitAccountId, b, debitAccountId);
+  return equal(a, id, b, id) && equal(a, debitAccountId, b, debitAccountId);
 }
 
 export function isRow({ channel }: TransferPart): boolean {

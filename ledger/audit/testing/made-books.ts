@@ -2,9 +2,9 @@ import { RECORD_KIND } from '../../audit-layout.ts';
 import { RowKind, RowKindFlag, TransferFlag } from '../../layout.ts';
 import type { Random } from '../../testing/random.ts';
 import { accountOf, packAccounts, packTransfers, transferOf } from '../../testing/records.ts';
+import { bytesOf } from '../../words.ts';
 import { sha256 } from '../hash.ts';
 import type { AuditBatch } from '../source.ts';
-import { bytesOf } from '../sum-node.ts';
 import { packTotals } from './pack-totals.ts';
 
 export const COLUMNS = [

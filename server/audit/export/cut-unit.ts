@@ -1,7 +1,6 @@
 import { constants, zstdCompressSync } from 'node:zlib';
 import { toBase64 } from '../../../ledger/audit/base64.ts';
 import type { BundlePart } from '../../../ledger/audit/bundle/request.ts';
-import { bytesOf } from '../../../ledger/audit/sum-node.ts';
 import { frontierAt } from '../../../ledger/audit/tree.ts';
 import { AuditRecordWord } from '../../../ledger/audit-layout.ts';
 import { encodeBlock, voidsIn } from '../../../ledger/backup/block.ts';
@@ -13,7 +12,7 @@ import {
   notesFile,
 } from '../../../ledger/backup/cut.ts';
 import { erasuresOf, noteContentsOf, notesOf } from '../../../ledger/backup/notes.ts';
-import { joinRows } from '../../../ledger/state/seals.ts';
+import { bytesOf, concat } from '../../../ledger/words.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { entriesOf, type LoggedEntries, type LoggedUnit } from '../log/entries.ts';
 import { headOf } from '../log/epochs-log.ts';
@@ -97,7 +96,7 @@ function* filesOfBlock(
   runs: readonly LoggedEntries[],
 ): Generator<BundlePart> {
   const { unit } = logged;
-  const records = joinRows(runs.map((run) => run.records));
+  const records = concat(runs.map((run) => run.records));
   const notes = noteContentsOf(records, (keys) => logged.notes.notesAt(keys));
   const checked = notesOf(records, notes);
   if (checked === null)
@@ -107,7 +106,7 @@ function* filesOfBlock(
   if (erasures.length > 0) yield { path: erasuresFile(unit, block), bytes: compressed(erasures) };
   const voids = voidsIn(records);
   const { time } = AuditRecordWord;
-  const timestamps = joinRows(voids.map((at) => records.subarray(at + time, at + time + 2)));
+  const timestamps = concat(voids.map((at) => records.subarray(at + time, at + time + 2)));
   const requested = voids.length === 0 ? [] : logged.requestedAt(timestamps);
   const zeroVoids = Uint32Array.from(voids.filter((_, i) => requested[i] !== null));
   const contents = runs.flatMap((run) => run.contents);

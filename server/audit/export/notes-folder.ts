@@ -1,7 +1,6 @@
 import type { BundlePart } from '../../../ledger/audit/bundle/request.ts';
 import { type HashStore, TILE_HASHES } from '../../../ledger/audit/hash-store.ts';
 import { kindAt } from '../../../ledger/audit/log.ts';
-import { bytesOf } from '../../../ledger/audit/sum-node.ts';
 import { multiproof } from '../../../ledger/audit/tree.ts';
 import {
   AUDIT_RECORD_WORDS,
@@ -25,7 +24,7 @@ import {
   NoteWord,
   noteKey,
 } from '../../../ledger/note.ts';
-import { readSafeU64 } from '../../../ledger/words.ts';
+import { bytesOf, readSafeU64 } from '../../../ledger/words.ts';
 import { sequenceOfNote } from '../../core/books/notes.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { asWords } from '../../core/words.ts';

@@ -3,10 +3,10 @@ import type { BundlePart, BundleScope } from '../../../ledger/audit/bundle/reque
 import { MemoryHashes } from '../../../ledger/audit/memory-hashes.ts';
 import { SUBTREE_STATES } from '../../../ledger/audit/seal-state.ts';
 import { groupEntry, SealedStates } from '../../../ledger/audit/sealed-states.ts';
-import { bytesOf } from '../../../ledger/audit/sum-node.ts';
 import { addLeaves, multiproof } from '../../../ledger/audit/tree.ts';
 import { HASH_BYTES, SEALED_ACCOUNT_WORDS } from '../../../ledger/audit-layout.ts';
 import { invariant } from '../../../ledger/invariant.ts';
+import { bytesOf } from '../../../ledger/words.ts';
 import type { LoggedUnit } from '../log/entries.ts';
 import type { SealStates } from '../log/seal-states.ts';
 import { REGION_ACCOUNTS } from '../log/state-store.ts';

@@ -1,10 +1,10 @@
 import type { BundlePart, BundleScope } from '../../../ledger/audit/bundle/request.ts';
 import { kindAt } from '../../../ledger/audit/log.ts';
-import { bytesOf } from '../../../ledger/audit/sum-node.ts';
 import { frontierAt } from '../../../ledger/audit/tree.ts';
 import { AUDIT_RECORD_WORDS, RECORD_KIND } from '../../../ledger/audit-layout.ts';
 import { TOTAL_ROW_WORDS, TotalRowWord } from '../../../ledger/layout.ts';
 import { readSeal } from '../../../ledger/state/seals.ts';
+import { bytesOf } from '../../../ledger/words.ts';
 import { entriesOf, type LoggedEntries, type LoggedUnit, saltedEntries } from '../log/entries.ts';
 import { SealStates } from '../log/seal-states.ts';
 import type { StoredSeal } from '../log/store.ts';

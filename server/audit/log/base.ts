@@ -7,7 +7,6 @@ import {
 } from '../../../ledger/audit/base.ts';
 import { TILE_HASHES } from '../../../ledger/audit/hash-store.ts';
 import type { AuditSource } from '../../../ledger/audit/source.ts';
-import { bytesOf } from '../../../ledger/audit/sum-node.ts';
 import {
   AUDIT_RECORD_WORDS,
   AuditRecordWord,
@@ -15,7 +14,7 @@ import {
   SealBodyWord,
 } from '../../../ledger/audit-layout.ts';
 import type { Horizon } from '../../../ledger/horizon.ts';
-import { readSafeU64, readU64 } from '../../../ledger/words.ts';
+import { bytesOf, readSafeU64, readU64 } from '../../../ledger/words.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { concat } from '../../core/words.ts';
 import type { LoggedEntries } from './entries.ts';

@@ -1,13 +1,12 @@
 import { sha256 } from '../../../ledger/audit/hash.ts';
 import { kindAt } from '../../../ledger/audit/log.ts';
-import { bytesOf } from '../../../ledger/audit/sum-node.ts';
 import {
   AUDIT_RECORD_WORDS,
   AuditRecordWord,
   RECORD_KIND,
   SealBodyWord,
 } from '../../../ledger/audit-layout.ts';
-import { readU64 } from '../../../ledger/words.ts';
+import { bytesOf, readU64 } from '../../../ledger/words.ts';
 import { assertIntact, isSame, unlessBehind } from './corruption.ts';
 import { assertLeaf, assertMark, entriesOf, type LogWithBooks } from './entries.ts';
 import type { StoredSeal } from './store.ts';

@@ -6,7 +6,6 @@ import { Hasher } from '../../../ledger/audit/hasher.ts';
 import { AuditLog } from '../../../ledger/audit/log.ts';
 import { MemoryHashes } from '../../../ledger/audit/memory-hashes.ts';
 import { SUBTREE_STATES } from '../../../ledger/audit/seal-state.ts';
-import { bytesOf } from '../../../ledger/audit/sum-node.ts';
 import { addLeaves, rootAt } from '../../../ledger/audit/tree.ts';
 import {
   AuditRecordWord,
@@ -14,6 +13,7 @@ import {
   SEALED_ACCOUNT_WORDS,
   SealBodyWord,
 } from '../../../ledger/audit-layout.ts';
+import { bytesOf } from '../../../ledger/words.ts';
 import { assertIntact, isSame } from './corruption.ts';
 import { type LogWithBooks, RECORDS_AT_ONCE } from './entries.ts';
 import { REGION_ACCOUNTS } from './state-store.ts';

@@ -1,8 +1,8 @@
 import Sqlite from 'better-sqlite3';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { bytesOf } from '../../../ledger/audit/sum-node.ts';
 import { SEALED_ACCOUNT_WORDS } from '../../../ledger/audit-layout.ts';
+import { bytesOf } from '../../../ledger/words.ts';
 import { REGION_ACCOUNTS, STATES_TABLE, StateStore } from './state-store.ts';
 
 const FIRST_TABLE = `CREATE TABLE state (account, epoch, state, PRIMARY KEY (account, epoch))`;

@@ -3,9 +3,8 @@ import type { Database, Statement } from 'better-sqlite3';
 import { copyState } from '../../../ledger/audit/account-states.ts';
 import { AuditError } from '../../../ledger/audit/error.ts';
 import type { StateChunk } from '../../../ledger/audit/seal-state.ts';
-import { bytesOf } from '../../../ledger/audit/sum-node.ts';
 import { SEALED_ACCOUNT_WORDS } from '../../../ledger/audit-layout.ts';
-import { wordsOf } from '../../../ledger/words.ts';
+import { bytesOf, wordsOf } from '../../../ledger/words.ts';
 import type { AuditBase } from './base.ts';
 
 /**

@@ -8,7 +8,6 @@ import { formatVerifierKey, KEY_TYPE, signerKey } from '../../../ledger/audit/ke
 import { AuditLog } from '../../../ledger/audit/log.ts';
 import { formatNote, signText } from '../../../ledger/audit/note.ts';
 import type { AuditBatch, AuditCursor } from '../../../ledger/audit/source.ts';
-import { bytesOf } from '../../../ledger/audit/sum-node.ts';
 import { addLeaves, rootAt } from '../../../ledger/audit/tree.ts';
 import {
   AUDIT_RECORD_WORDS,
@@ -38,7 +37,7 @@ import { NOTE_BODY_WORDS } from '../../../ledger/note.ts';
 import { slotOf } from '../../../ledger/slot.ts';
 import type { CrossingRows } from '../../../ledger/state/channels.ts';
 import { packNote } from '../../../ledger/testing/notes.ts';
-import { writeU64 } from '../../../ledger/words.ts';
+import { bytesOf, writeU64 } from '../../../ledger/words.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { ExportedLogs } from '../export/bundle.ts';
 import { localRequests } from '../export/serve-request.ts';

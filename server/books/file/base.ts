@@ -1,11 +1,10 @@
 import { constants, crc32, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import type { Database } from 'better-sqlite3';
 import type { BasePart, StoredBase } from '../../../ledger/audit/base.ts';
-import { bytesOf } from '../../../ledger/audit/sum-node.ts';
 import type { Horizon } from '../../../ledger/horizon.ts';
 import { TRANSFER_ROW_WORDS, TransferRowWord, TransferWord } from '../../../ledger/layout.ts';
 import { clearsCredit, clearsDebit } from '../../../ledger/row-kind.ts';
-import { wordsOf } from '../../../ledger/words.ts';
+import { bytesOf, wordsOf } from '../../../ledger/words.ts';
 import { type BooksBase, decodeBase, encodeBase } from '../../core/books/base.ts';
 import { u64At } from '../../core/words.ts';
 import { BooksDamage } from './checksums/corruption-error.ts';

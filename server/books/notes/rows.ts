@@ -1,6 +1,6 @@
 import type { Database } from 'better-sqlite3';
 import { NoteWord } from '../../../ledger/note.ts';
-import { sameId } from '../../core/books/row.ts';
+import { equal } from '../../../ledger/u128.ts';
 import { concat, u64At } from '../../core/words.ts';
 import { BooksDamage } from '../file/checksums/corruption-error.ts';
 import type { KeyRange } from '../file/checksums/table.ts';
@@ -103,7 +103,7 @@ export class NoteFinder {
     const found: [NoteBlock, number][] = [];
     for (const block of [...ofEarlierReleases, ...this.#last.blocks]) {
       for (const at of block.offsets) {
-        if (!sameId(block.words, at + NoteWord.id, keys, key + NoteWord.id)) continue;
+        if (!equal(block.words, at + NoteWord.id, keys, key + NoteWord.id)) continue;
         if (u64At(block.words, at + NoteWord.timestamp) === timestamp) found.push([block, at]);
       }
     }

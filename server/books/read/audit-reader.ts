@@ -10,7 +10,7 @@ import {
   TRANSFER_ROW_WORDS,
   TransferRowWord,
 } from '../../../ledger/layout.ts';
-import { joinRows } from '../../../ledger/state/seals.ts';
+import { concat } from '../../../ledger/words.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { u64At } from '../../core/words.ts';
 import { BaseReader } from '../file/base.ts';
@@ -166,7 +166,7 @@ class OpenFile {
     let [last, rowCount] = [after.row, 0];
     for (let count = Math.min(limit, FIRST_EVENTS); ; count *= 4) {
       const more = readEvents(this.file, after.event + events.length / EVENT_ROW_WORDS, count);
-      events = joinRows([events, more]);
+      events = concat([events, more]);
       const whole = wholeEvents(events);
       const isAll = more.length < count * EVENT_ROW_WORDS;
       const to = isAll && !whole.isSealed ? TIMESTAMP_MAX : whole.lastRow;
@@ -177,7 +177,7 @@ class OpenFile {
         rowCount += chunk.length / TRANSFER_ROW_WORDS;
       }
       if (!isAll && !whole.isSealed && rowCount + whole.count < limit) continue;
-      const rows = chunks.length === 1 ? chunks[0]! : joinRows(chunks);
+      const rows = chunks.length === 1 ? chunks[0]! : concat(chunks);
       const requested = rowCount === 0 ? rows : requestedBetween(this.file, after.row, last);
       return mergeRecords(after, { rows, requested, events: whole.rows }, limit);
     }

@@ -11,10 +11,9 @@ import {
   SealRowWord,
   TransferRowWord,
 } from '../../../ledger/layout.ts';
-import { joinRows } from '../../../ledger/state/seals.ts';
-import { wordsOf } from '../../../ledger/words.ts';
+import { equal } from '../../../ledger/u128.ts';
+import { concat, wordsOf } from '../../../ledger/words.ts';
 import type { BooksImage } from '../../../ledger/write-batch.ts';
-import { sameId } from '../../core/books/row.ts';
 import { BaseReader } from '../file/base.ts';
 import { readBlockingRows } from '../file/blocking-rows.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
@@ -100,7 +99,7 @@ export function probeAccount(
   if (rowid === undefined) return null;
   const stored = tableOf(file.database, 'account_row').get<[bigint, Buffer]>(rowid);
   const row = stored && wordsOf(stored[1]);
-  if (row && sameId(row, 0, id, 0)) return { handle: rowid - 1, row };
+  if (row && equal(row, 0, id, 0)) return { handle: rowid - 1, row };
   throw file.corrupt('account_row', 'its index leads to another account');
 }
 
@@ -114,8 +113,7 @@ export function findHandle(file: CheckedFile, id: Uint32Array): number | null {
     if (found !== null) return found.handle;
     for (const rows of readAccounts(file, () => {})) {
       for (let at = 0; at < rows.length; at += ACCOUNT_ROW_WORDS)
-        if (sameId(rows, at, id, 0))
-          throw file.corrupt('account_row', 'its index lacks an account');
+        if (equal(rows, at, id, 0)) throw file.corrupt('account_row', 'its index lacks an account');
     }
     return null;
   });
@@ -171,7 +169,7 @@ export function readSmallTable(file: CheckedFile, table: TableName, rowWords: nu
     if (rows === null) throw file.corrupt(table, `row ${position + 1} by key fails its CRC-32`);
     return rows;
   });
-  return joinRows(blocks);
+  return concat(blocks);
 }
 
 /**

@@ -5,8 +5,9 @@ import {
   TRANSFER_ROW_WORDS,
   TransferRowWord,
 } from '../../../ledger/layout.ts';
+import { equal } from '../../../ledger/u128.ts';
 import type { LookUp } from '../../core/books/books.ts';
-import { hasOwnId, isPendingTransfer, sameId } from '../../core/books/row.ts';
+import { hasOwnId, isPendingTransfer } from '../../core/books/row.ts';
 import { u64At } from '../../core/words.ts';
 import { BaseReader } from '../file/base.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
@@ -130,7 +131,7 @@ export class RowReader {
   #ofId(timestamp: bigint, ids: Uint32Array, at: number): LookUp {
     const row = this.unlessDeleted(timestamp);
     if (row === null) return 'archived';
-    if (sameId(row, 0, ids, at) && hasOwnId(row)) return row;
+    if (equal(row, 0, ids, at) && hasOwnId(row)) return row;
     throw this.#file.corrupt('run_block', `its row ${timestamp} has another id`);
   }
 }

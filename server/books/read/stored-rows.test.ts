@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, expect, test } from 'vitest';
 import { TRANSFER_ROW_WORDS, TransferRowWord } from '../../../ledger/layout.ts';
-import { joinRows } from '../../../ledger/state/seals.ts';
+import { concat } from '../../../ledger/words.ts';
 import { addSums, transfersSum } from '../../core/books/sum.ts';
 import { u64At } from '../../core/words.ts';
 import { CheckedFile } from '../file/checked-file.ts';
@@ -52,7 +52,7 @@ function book(commits: readonly Commit[]): Uint32Array[] {
       new BigUint64Array(row.buffer)[TransferRowWord.rowTimestamp / 2] = timestamp;
       return row;
     });
-    const all = joinRows(rows);
+    const all = concat(rows);
     if (form === 'whole') for (const row of rows) insertSingleRow(database, row);
     else expect(writer.insert(all)).toBe(addSums(0, transfersSum(all)));
     return rows;
@@ -92,7 +92,7 @@ test('times beyond all keys have no rows', () => {
   expect(stored.at(2n ** 64n - 1n)).toBe(null);
   expect(stored.within({ from: 2n ** 63n, to: 2n ** 64n, limit: 9 })).toHaveLength(0);
   const back = stored.within({ from: 0n, to: 2n ** 64n - 1n, limit: 9, reversed: true });
-  expect(back).toEqual(joinRows(rows.reverse()));
+  expect(back).toEqual(concat(rows.reverse()));
 });
 
 test('two full blocks fill a page', () => {

@@ -7,8 +7,7 @@ import {
   FailedIdRowWord,
   OPEN_ROW_WORDS,
 } from '../../../ledger/layout.ts';
-import { joinRows } from '../../../ledger/state/seals.ts';
-import { writeU64 } from '../../../ledger/words.ts';
+import { concat, writeU64 } from '../../../ledger/words.ts';
 import { type BooksBase, encodeBase } from '../../core/books/base.ts';
 import { partChunks } from '../../core/books/new-base.ts';
 import {
@@ -200,10 +199,10 @@ export class SnapshotReader {
     let rows: Uint32Array[] = [];
     for (const columns of tableOf(this.#file.database, 'transfer_id').each<FailedIdColumns>()) {
       if (rows.push(this.#failedIdRow(columns)) < max) continue;
-      yield { table, rows: joinRows(rows) };
+      yield { table, rows: concat(rows) };
       rows = [];
     }
-    if (rows.length > 0) yield { table, rows: joinRows(rows) };
+    if (rows.length > 0) yield { table, rows: concat(rows) };
   }
 
   #failedIdRow([id, timestamp, burnt]: FailedIdColumns): Uint32Array {

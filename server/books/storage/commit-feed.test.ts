@@ -1,6 +1,6 @@
 import { receiveMessageOnPort } from 'node:worker_threads';
 import { expect, test } from 'vitest';
-import { bytesOf } from '../../../ledger/audit/sum-node.ts';
+import { bytesOf } from '../../../ledger/words.ts';
 import { WriteBatchMaker } from '../../core/books/books.fixture.ts';
 import {
   FEED_ROWS_MIN,

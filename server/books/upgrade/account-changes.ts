@@ -1,6 +1,6 @@
 import { ACCOUNT_ROW_WORDS, AccountRowWord, WORD_BYTES } from '../../../ledger/layout.ts';
+import { equal } from '../../../ledger/u128.ts';
 import { wordsOf } from '../../../ledger/words.ts';
-import { sameId } from '../../core/books/row.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { crc32OfWords } from '../file/crc32.ts';
 import { scanTable, type UpgradeSteps } from './steps.ts';
@@ -62,7 +62,7 @@ function newRow(file: CheckedFile, [place, account, change, stored]: Change): Ui
   if (oldCrc !== crc32OfWords(oldRow, 0, ACCOUNT_ROW_WORDS)) {
     throw file.corrupt('account_row', `row ${account} is lost, or fails its CRC-32`);
   }
-  if (!sameId(row, 0, oldRow, 0)) throw file.corrupt(TABLE, `row ${place} has another id`);
+  if (!equal(row, 0, oldRow, 0)) throw file.corrupt(TABLE, `row ${place} has another id`);
   row[AccountRowWord.handle] = crc!;
   return row.subarray(0, ACCOUNT_ROW_WORDS);
 }

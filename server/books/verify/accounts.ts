@@ -7,7 +7,7 @@ import {
   BALANCES_WORDS,
   HISTORY_EVERY,
 } from '../../../ledger/layout.ts';
-import { sameId } from '../../core/books/row.ts';
+import { equal } from '../../../ledger/u128.ts';
 import { u64At } from '../../core/words.ts';
 import { u64Of } from '../file/columns.ts';
 import { differ } from './difference.ts';
@@ -207,7 +207,7 @@ export class VerifiedAccounts {
     const mask = this.#cells.length - 1;
     for (let cell = hash(words, at) & mask; ; cell = (cell + 1) & mask) {
       const handle = this.#cells[cell]! - 1;
-      if (handle < 0 || sameId(this.#states, handle * STATE_WORDS, words, at)) return cell;
+      if (handle < 0 || equal(this.#states, handle * STATE_WORDS, words, at)) return cell;
     }
   }
 }

@@ -8,13 +8,8 @@ import {
   TransferRowWord,
   TransferWord,
 } from '../../../ledger/layout.ts';
-import {
-  isExpiry,
-  isPendingTransfer,
-  resolvesPending,
-  rowKindOf,
-  sameId,
-} from '../../core/books/row.ts';
+import { equal } from '../../../ledger/u128.ts';
+import { isExpiry, isPendingTransfer, resolvesPending, rowKindOf } from '../../core/books/row.ts';
 import { u64At } from '../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { NUMBERS } from '../file/connection.ts';
@@ -180,6 +175,6 @@ export class PendingCheck {
 
 function resolves(row: Uint32Array | null, pending: Uint32Array): boolean {
   if (row === null) return false;
-  if (isExpiry(row)) return sameId(row, TransferWord.id, pending, TransferWord.id);
-  return resolvesPending(row, 0) && sameId(row, TransferWord.pendingId, pending, TransferWord.id);
+  if (isExpiry(row)) return equal(row, TransferWord.id, pending, TransferWord.id);
+  return resolvesPending(row, 0) && equal(row, TransferWord.pendingId, pending, TransferWord.id);
 }

@@ -1,7 +1,7 @@
 import { IDS_NAMED_MAX, repeatedKeys } from '../../../ledger/audit/bundle/verify.mjs';
-import { bytesOf } from '../../../ledger/audit/sum-node.ts';
 import { RowKind, TRANSFER_ROW_WORDS, WORD_BYTES } from '../../../ledger/layout.ts';
 import { rowKindOf } from '../../../ledger/row-kind.ts';
+import { bytesOf } from '../../../ledger/words.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { openToRead } from '../file/connection.ts';
 import { convertTemporarily, needsConversion, withTempFiles } from '../upgrade/convert.ts';

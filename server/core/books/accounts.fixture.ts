@@ -9,9 +9,9 @@ import {
   HistoryRowWord,
   TransferRowWord,
 } from '../../../ledger/layout.ts';
+import { equal } from '../../../ledger/u128.ts';
 import type { WriteBatch } from '../../../ledger/write-batch.ts';
 import { putU64, u64At } from '../words.ts';
-import { sameId } from './row.ts';
 
 /** The change that a row makes to the two balance columns of one of its accounts. */
 export interface Effect {
@@ -44,7 +44,7 @@ export class MadeAccounts {
 
   /** The result is -1 if there is no such account. */
   handleOf(id: Uint32Array): number {
-    return this.#rows.findIndex((row) => sameId(row, 0, id, 0));
+    return this.#rows.findIndex((row) => equal(row, 0, id, 0));
   }
 
   add(id: Uint32Array, ledger: number, flags: number, timestamp: bigint): void {

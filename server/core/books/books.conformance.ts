@@ -10,7 +10,7 @@ import {
   TransferRowWord,
 } from '../../../ledger/layout.ts';
 import type { BooksImage, WriteBatch } from '../../../ledger/write-batch.ts';
-import { u64At } from '../words.ts';
+import { concat, u64At } from '../words.ts';
 import {
   channelRow,
   clearingAccountId,
@@ -484,14 +484,7 @@ export function commit(books: Books, batch: WriteBatch): Promise<void> {
 }
 
 export function accountsOf(image: BooksImage): Uint32Array {
-  const pieces = [...image.accounts];
-  const all = new Uint32Array(pieces.reduce((sum, piece) => sum + piece.length, 0));
-  let at = 0;
-  for (const piece of pieces) {
-    all.set(piece, at);
-    at += piece.length;
-  }
-  return all;
+  return concat([...image.accounts]);
 }
 
 function withLastId(batch: WriteBatch, id: Uint32Array): WriteBatch {

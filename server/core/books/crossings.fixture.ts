@@ -7,6 +7,7 @@ import {
   TransferWord,
 } from '../../../ledger/layout.ts';
 import type { WriteBatch } from '../../../ledger/write-batch.ts';
+import { NS_PER_SECOND } from '../../../proto/time.ts';
 import { u64At } from '../words.ts';
 import { rowKindOf } from './row.ts';
 import {
@@ -19,7 +20,6 @@ import {
 } from './rows.fixture.ts';
 
 const CREATED = 0xffff_ffff;
-const NS_PER_SECOND = 1_000_000_000n;
 
 export interface OpenPending {
   readonly row: Uint32Array;

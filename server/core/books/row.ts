@@ -2,6 +2,7 @@ import { writeClearingId } from '../../../ledger/clearing-id.ts';
 import { TransferFlag, TransferRowWord, TransferWord } from '../../../ledger/layout.ts';
 import { noteEnd } from '../../../ledger/note.ts';
 import { clearsCredit, clearsDebit, isTransfer } from '../../../ledger/row-kind.ts';
+import { equal } from '../../../ledger/u128.ts';
 import { concat } from '../words.ts';
 
 const clearingId = new Uint32Array(4);
@@ -20,15 +21,6 @@ export function isPendingTransfer(rows: Uint32Array, at = 0): boolean {
   return (flags & TransferFlag.pending) !== 0 && isTransfer(rows, at);
 }
 
-export function sameId(a: Uint32Array, aOffset: number, b: Uint32Array, bOffset: number): boolean {
-  return (
-    a[aOffset] === b[bOffset] &&
-    a[aOffset + 1] === b[bOffset + 1] &&
-    a[aOffset + 2] === b[bOffset + 2] &&
-    a[aOffset + 3] === b[bOffset + 3]
-  );
-}
-
 /**
  * Returns which side of the row belongs to the account, or null for neither. If one of the
  * transfer's accounts is in another unit, that side belongs to the clearing account.
@@ -36,17 +28,17 @@ export function sameId(a: Uint32Array, aOffset: number, b: Uint32Array, bOffset:
 export function sideOf(row: Uint32Array, accountId: Uint32Array): 'debit' | 'credit' | null {
   const debit = clearsDebit(row)
     ? isClearingAccount(row, accountId)
-    : sameId(row, TransferWord.debitAccountId, accountId, 0);
+    : equal(row, TransferWord.debitAccountId, accountId, 0);
   if (debit) return 'debit';
   const credit = clearsCredit(row)
     ? isClearingAccount(row, accountId)
-    : sameId(row, TransferWord.creditAccountId, accountId, 0);
+    : equal(row, TransferWord.creditAccountId, accountId, 0);
   return credit ? 'credit' : null;
 }
 
 function isClearingAccount(row: Uint32Array, accountId: Uint32Array): boolean {
   writeClearingId(row[TransferRowWord.kind]!, row[TransferWord.ledger]!, clearingId, 0);
-  return sameId(clearingId, 0, accountId, 0);
+  return equal(clearingId, 0, accountId, 0);
 }
 
 /**

@@ -1,4 +1,5 @@
 import { PendingState, TransferRowWord, TransferWord } from '../../../ledger/layout.ts';
+import { toBigInt } from '../../../ledger/u128.ts';
 import type { ScanQuery } from './books.ts';
 import { isTransfer } from './row.ts';
 
@@ -33,9 +34,5 @@ export function isInScan(row: Uint32Array, source: ScanQuery['source']): boolean
 }
 
 function userData(row: Uint32Array, bits: 32 | 64 | 128): bigint {
-  let value = 0n;
-  for (let word = bits / 32 - 1; word >= 0; word--) {
-    value = (value << 32n) | BigInt(row[USER_DATA_WORD[bits] + word]!);
-  }
-  return value;
+  return toBigInt(row, USER_DATA_WORD[bits], bits / 32);
 }

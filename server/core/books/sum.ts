@@ -9,6 +9,7 @@ import {
   TransferRowWord,
   WORD_BYTES,
 } from '../../../ledger/layout.ts';
+import { bytesOf } from '../../../ledger/words.ts';
 
 /** Modulus of the checksum sums. It keeps the addition of a CRC exact in a double. */
 const SUM_END = 2 ** 48;
@@ -60,7 +61,7 @@ export function burntSum(rows: Uint32Array): number {
 }
 
 function crcSum(rows: Uint32Array, rowWords: number, crcWords: number): number {
-  const bytes = new Uint8Array(rows.buffer, rows.byteOffset, rows.byteLength);
+  const bytes = bytesOf(rows);
   let sum = 0;
   for (let at = 0; at < rows.length; at += rowWords) {
     const from = at * WORD_BYTES;

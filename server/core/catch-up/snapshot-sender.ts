@@ -1,5 +1,6 @@
 import { crc32 } from 'node:zlib';
 import type { ServerId } from '../../../consensus/types.ts';
+import { bytesOf } from '../../../ledger/words.ts';
 import type { Books } from '../books/books.ts';
 import {
   type BooksChunk,
@@ -271,7 +272,7 @@ export class SnapshotSender {
       message = messageOf(copy, { kind: SnapshotKind.end, sequence, crc: copy.crc });
     } else {
       const { table, rows } = chunk;
-      const body = new Uint8Array(rows.buffer, rows.byteOffset, rows.byteLength);
+      const body = bytesOf(rows);
       const { bytesPerSecond, nowMs } = this.#options;
       copy.throttle.spend(body.byteLength, bytesPerSecond / this.#outgoing.size, nowMs());
       copy.crc = crc32(body, copy.crc);

@@ -23,6 +23,7 @@ import type {
   AmountBounds,
   TransferQuery,
 } from '../reads/query.ts';
+import { TIMESTAMP_MAX } from '../reads/source.ts';
 import { decodeRequest } from './messages.ts';
 import { checkText } from './note.ts';
 import { invalid, ProtoReader } from './reader.ts';
@@ -53,7 +54,6 @@ export interface DecodedWatch {
   readonly notes?: true;
 }
 
-const TIMESTAMP_MAX = 2n ** 63n - 1n;
 const SIDES = [undefined, 'debits', 'credits'] as const;
 
 export function decodeAccountTransfers(bytes: Uint8Array): AccountTransfersRequest {

@@ -6,6 +6,7 @@ import {
   TransferWord,
 } from '../../../ledger/layout.ts';
 import { limitToRest } from '../../../ledger/u128.ts';
+import { NS_PER_SECOND } from '../../../proto/time.ts';
 import { u64At } from '../words.ts';
 import { AccountTag, TransferTag } from './fields.ts';
 import { writeNote } from './note.ts';
@@ -19,7 +20,6 @@ export const ACCOUNT_BYTES_MAX = 3 + 7 * 18 + 2 * 9 + 2 * 6 + 2 * 4;
 export const TRANSFER_BYTES_MAX = 3 + 6 * 18 + 3 * 9 + 3 * 6 + 3 * 4;
 export const BALANCES_BYTES_MAX = 2 + 4 * 18;
 
-const NS_PER_SECOND = 1_000_000_000n;
 const AVAILABLE = new Uint32Array(4);
 
 /** Writes the packed account record at `base` as a protobuf `Account`. */

@@ -1,15 +1,12 @@
+import { toBigInt } from '../../../ledger/u128.ts';
 import { invalid } from './reader.ts';
 
 /**
  * Decodes an id, amount or sum from at most 16 big-endian bytes. `name` is the field's name, for
  * the error message.
  */
-
 export function u128Of(bytes: Uint8Array, name: string): bigint {
-  const words = wordsOf(bytes, name);
-  let value = 0n;
-  for (let word = 3; word >= 0; word -= 1) value = (value << 32n) | BigInt(words[word]!);
-  return value;
+  return toBigInt(wordsOf(bytes, name), 0);
 }
 
 /** Decodes at most 16 big-endian bytes into 4 u32 words, lowest first. */

@@ -1,11 +1,11 @@
 import { TRANSFER_ROW_WORDS } from '../../../ledger/layout.ts';
 import { isNoted, NoteWord } from '../../../ledger/note.ts';
+import { idKey } from '../../../ledger/u128.ts';
 import { CODE_MAX } from '../access/grant.ts';
 import type { Scope } from '../access/scope.ts';
 import type { EvenkeelError } from '../error.ts';
 import type { Gateway, RequestHandle } from '../gateway/api.ts';
 import { ArchivedError } from '../reads/archived.ts';
-import { idKey } from '../reads/unit-view.ts';
 import { concat } from '../words.ts';
 import type { FeedEvent } from './event.ts';
 

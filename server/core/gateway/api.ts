@@ -141,8 +141,6 @@ export type LedgerGateway = Omit<
   | 'limitParts'
 >;
 
-/** The empty result that accompanies an error. */
-export const NO_WORDS = new Uint32Array(0);
 /** The page token of a first page, and the next page token after the last page. */
 export const NO_TOKEN = new Uint8Array(0);
 

@@ -3,9 +3,9 @@ import { RECORD_WORDS, RESULT_WORDS, ResultWord } from '../../../ledger/layout.t
 import { isNoted } from '../../../ledger/note.ts';
 import { creditHome } from '../../../ledger/spread.ts';
 import { InternalStatus, needsRetry, TransferStatus } from '../../../ledger/status.ts';
-import { copyWords } from '../../../ledger/words.ts';
+import { copyWords, NO_WORDS } from '../../../ledger/words.ts';
 import { ReplyOutcome, RequestKind } from '../peers/messages.ts';
-import { type EarlyResults, type GatewayDone, NO_WORDS, type RequestHandle } from './api.ts';
+import type { EarlyResults, GatewayDone, RequestHandle } from './api.ts';
 import type { GatewayContext } from './context.ts';
 import { diskFull, EventRequest } from './event-request.ts';
 import { pickTransfers } from './noted-records.ts';

@@ -23,6 +23,7 @@
  * restarts.
  */
 import { isSpreadId } from '../../../ledger/spread.ts';
+import { NO_WORDS } from '../../../ledger/words.ts';
 import { MARK_KEPT_MS } from '../limits.ts';
 import { ReplyOutcome, RequestKind } from '../peers/messages.ts';
 import {
@@ -36,7 +37,7 @@ import {
 } from '../reads/consistent-reads.ts';
 import { unpackReport } from '../reads/crossing-report.ts';
 import { concat, safeIntegerAt } from '../words.ts';
-import { type GatewayDone, NO_WORDS, type RequestHandle } from './api.ts';
+import type { GatewayDone, RequestHandle } from './api.ts';
 import { consistentCut } from './consistent-cut.ts';
 import type { ReadContext } from './context.ts';
 import { WaitingRead } from './waiting-read.ts';

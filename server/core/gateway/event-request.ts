@@ -11,12 +11,12 @@ import {
   WORD_BYTES,
 } from '../../../ledger/layout.ts';
 import { LINKED_EVENT_CHAIN_OPEN, needsRetry, TransferStatus } from '../../../ledger/status.ts';
-import { copyWords } from '../../../ledger/words.ts';
+import { copyWords, NO_WORDS } from '../../../ledger/words.ts';
 import { EvenkeelError } from '../error.ts';
 import { UNDECIDED_MS_MAX } from '../limits.ts';
 import { ReplyOutcome } from '../peers/messages.ts';
 import { AccountCompletion } from './account-completion.ts';
-import { type GatewayDone, NO_WORDS, type RequestHandle } from './api.ts';
+import type { GatewayDone, RequestHandle } from './api.ts';
 import type { GatewayContext } from './context.ts';
 import { findHomes } from './find-homes.ts';
 import { nameAccounts } from './name-accounts.ts';

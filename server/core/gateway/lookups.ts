@@ -10,7 +10,7 @@ import {
 import { omitsAccount } from '../../../ledger/provisional-refusal.ts';
 import { otherUnitOf, resolves, rowKindOf } from '../../../ledger/row-kind.ts';
 import { creditHome, debitHome, isSpreadId } from '../../../ledger/spread.ts';
-import { sameId } from '../books/row.ts';
+import { equal } from '../../../ledger/u128.ts';
 import { RequestKind } from '../peers/messages.ts';
 import { ArchivedError } from '../reads/archived.ts';
 import { ARCHIVED_KIND } from '../reads/look-ups.ts';
@@ -61,7 +61,7 @@ export class AccountLookup implements RequestHandle {
           waiting -= 1;
           if (waiting > 0) return;
           for (const part of parts) addParts(found, part);
-          done(null, join(found, RECORD_WORDS));
+          done(null, join(found));
         }),
       );
     };
@@ -91,7 +91,7 @@ export class TransferLookup implements RequestHandle {
   constructor(context: ReadContext, ids: Uint32Array, count: number, done: GatewayDone) {
     this.#sent = findSides(context, ids, count, (sides, archived) => {
       const found = sides.map((own, i) => homeOf(own) ?? unarchivedOf(own, archived[i]!));
-      done(errorOf(found, archived), join(found, TRANSFER_ROW_WORDS));
+      done(errorOf(found, archived), join(found));
     });
   }
 
@@ -200,7 +200,7 @@ export class AgreedTransferLookup implements RequestHandle {
 
   #answer(): void {
     this.#waiting?.cancel();
-    this.#done(errorOf(this.#found, this.#archived), join(this.#found, TRANSFER_ROW_WORDS));
+    this.#done(errorOf(this.#found, this.#archived), join(this.#found));
   }
 }
 
@@ -261,7 +261,7 @@ function sidesIn(
   const sides = Array.from({ length: count }, (): UnitRow[] => []);
   answers.forEach((rows, i) => {
     for (let position = 0, at = 0; position < count && at < rows.length; position += 1) {
-      if (!sameId(rows, at, ids, position * 4)) continue;
+      if (!equal(rows, at, ids, position * 4)) continue;
       sides[position]!.push({ unit: units[i]!, row: rows.subarray(at, at + TRANSFER_ROW_WORDS) });
       at += TRANSFER_ROW_WORDS;
     }
@@ -401,17 +401,12 @@ function storeRows(
   let at = 0;
   for (const position of positions) {
     if (at >= rows.length) return;
-    if (!sameId(rows, at, ids, position * 4)) continue;
+    if (!equal(rows, at, ids, position * 4)) continue;
     found[position] = rows.subarray(at, at + rowWords);
     at += rowWords;
   }
 }
 
-function join(found: Readonly<RowsById>, rowWords: number): Uint32Array {
-  const rows = found.filter((row) => row !== undefined);
-  const words = new Uint32Array(rows.length * rowWords);
-  rows.forEach((row, i) => {
-    words.set(row, i * rowWords);
-  });
-  return words;
+function join(found: Readonly<RowsById>): Uint32Array {
+  return concat(found.filter((row) => row !== undefined));
 }

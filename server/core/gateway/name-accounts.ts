@@ -1,8 +1,7 @@
 import { RECORD_WORDS, TRANSFER_ROW_WORDS, TransferWord } from '../../../ledger/layout.ts';
 import { omitsAccount } from '../../../ledger/provisional-refusal.ts';
 import { creditHome, debitHome } from '../../../ledger/spread.ts';
-import { copy, isZero } from '../../../ledger/u128.ts';
-import { sameId } from '../books/row.ts';
+import { copy, equal, isZero } from '../../../ledger/u128.ts';
 import { ArchivedError } from '../reads/archived.ts';
 import type { GatewayDone, RequestHandle } from './api.ts';
 import type { GatewayContext } from './context.ts';
@@ -53,7 +52,7 @@ export function nameAccounts(
       for (const [i, event] of unnamed.entries()) {
         const { failedIdsIn, isPendingKnown, holds } = homes[i]!;
         const failedIn = searched?.has(event) === true ? [] : failedIdsIn;
-        if (from === rows.length || !sameId(rows, from, ids, i * 4)) {
+        if (from === rows.length || !equal(rows, from, ids, i * 4)) {
           if (failedIn.length === 0 && isPendingKnown) early.push(event);
           continue;
         }

@@ -9,8 +9,8 @@ import {
   NoteWord,
 } from '../../../ledger/note.ts';
 import { hasOwnId } from '../../../ledger/row-kind.ts';
+import { equal } from '../../../ledger/u128.ts';
 import { NOTE_KEY_WORDS } from '../books/notes.ts';
-import { sameId } from '../books/row.ts';
 import { EvenkeelError } from '../error.ts';
 import { ReplyOutcome } from '../peers/messages.ts';
 import { isArchived } from '../reads/notes.ts';
@@ -124,7 +124,7 @@ export class NoteErasure implements RequestHandle {
       for (const one of old) {
         const own = all.filter(
           ({ note, ledger }) =>
-            sameId(note, NoteWord.id, one.id, 0) && this.#request.isAllowed(ledger),
+            equal(note, NoteWord.id, one.id, 0) && this.#request.isAllowed(ledger),
         );
         if (own.length > 0)
           one.notes = [...one.notes.filter(({ note }) => !isArchived(note)), ...own];

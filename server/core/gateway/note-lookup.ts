@@ -8,10 +8,9 @@ import { RowKind, TRANSFER_ROW_WORDS, TransferWord } from '../../../ledger/layou
 import { isErased, isNoted, NOTE_HEAD_WORDS, NoteWord, noteEnd } from '../../../ledger/note.ts';
 import { isImported, resolves, rowKindOf, startsAtCredit } from '../../../ledger/row-kind.ts';
 import { creditHome, debitHome } from '../../../ledger/spread.ts';
-import { copy } from '../../../ledger/u128.ts';
+import { copy, equal } from '../../../ledger/u128.ts';
 import { copyWords } from '../../../ledger/words.ts';
 import { NOTE_KEY_WORDS } from '../books/notes.ts';
-import { sameId } from '../books/row.ts';
 import { EvenkeelError } from '../error.ts';
 import { NOTE_KEYS_MAX } from '../limits.ts';
 import { RequestKind } from '../peers/messages.ts';
@@ -153,7 +152,7 @@ function withHolds(
     const answered = (_outcome: number, holds: Uint32Array) => {
       let at = 0;
       for (const i of own) {
-        if (!sameId(holds, at, rows[i]!, pendingId)) continue;
+        if (!equal(holds, at, rows[i]!, pendingId)) continue;
         owners[i] = holds.subarray(at, at + TRANSFER_ROW_WORDS);
         at += TRANSFER_ROW_WORDS;
       }

@@ -1,8 +1,9 @@
 import { invariant } from '../../../consensus/invariant.ts';
+import { NO_WORDS } from '../../../ledger/words.ts';
 import { EvenkeelError } from '../error.ts';
 import type { RouterDone, SentRequest } from '../peers/router.ts';
 import { renewed } from '../renewed.ts';
-import { NO_WORDS, type RequestHandle } from './api.ts';
+import type { RequestHandle } from './api.ts';
 
 type Fail = (error: EvenkeelError) => void;
 

@@ -12,9 +12,8 @@ import {
 } from '../../../ledger/layout.ts';
 import { isSpreadId } from '../../../ledger/spread.ts';
 import { TransferStatus } from '../../../ledger/status.ts';
-import { isZero } from '../../../ledger/u128.ts';
+import { equal, isZero } from '../../../ledger/u128.ts';
 import { copyWords } from '../../../ledger/words.ts';
-import { sameId } from '../books/row.ts';
 import { READ_ROWS_MAX } from '../limits.ts';
 import { RequestKind } from '../peers/messages.ts';
 import type { SentRequest } from '../peers/router.ts';
@@ -111,7 +110,7 @@ function lookUpAccounts(
       // The response has only the accounts that exist, in the order of the ids.
       let from = 0;
       for (const idAt of idOffsets) {
-        const exists = from < accounts.length && sameId(accounts, from, records, idAt);
+        const exists = from < accounts.length && equal(accounts, from, records, idAt);
         take(idAt, exists ? accounts.subarray(from) : null);
         if (exists) from += RECORD_WORDS;
       }

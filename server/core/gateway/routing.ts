@@ -2,8 +2,7 @@ import { confirmingUnitAfter } from '../../../ledger/crossings/chain-route.ts';
 import { AccountWord, RECORD_WORDS, TransferFlag, TransferWord } from '../../../ledger/layout.ts';
 import { omitsAccount } from '../../../ledger/provisional-refusal.ts';
 import { creditHome, debitHome, isSpreadId } from '../../../ledger/spread.ts';
-import { isHighHalfMax, isZero } from '../../../ledger/u128.ts';
-import { sameId } from '../books/row.ts';
+import { equal, isHighHalfMax, isZero } from '../../../ledger/u128.ts';
 import type { GatewayContext } from './context.ts';
 
 const RESOLVES = TransferFlag.postPendingTransfer | TransferFlag.voidPendingTransfer;
@@ -188,7 +187,7 @@ export function isLinked(records: Uint32Array, event: number): boolean {
 /** Returns the index of the nearest earlier event in this event's chain with the same id, or -1. */
 export function twinInChain(records: Uint32Array, event: number): number {
   for (let i = event - 1; i >= 0 && isLinked(records, i); i -= 1) {
-    if (sameId(records, i * RECORD_WORDS, records, event * RECORD_WORDS)) return i;
+    if (equal(records, i * RECORD_WORDS, records, event * RECORD_WORDS)) return i;
   }
   return -1;
 }

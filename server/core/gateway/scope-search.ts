@@ -1,5 +1,5 @@
 import { AccountWord, RECORD_WORDS } from '../../../ledger/layout.ts';
-import { isZero } from '../../../ledger/u128.ts';
+import { idKey, isZero } from '../../../ledger/u128.ts';
 import { NO_RIGHTS } from '../access/rights.ts';
 import type { IsInScope } from '../access/scope.ts';
 import type { EvenkeelError } from '../error.ts';
@@ -35,7 +35,7 @@ export class ScopeSearch implements RequestHandle {
    */
   readonly isInside: IsInScope = (scope, ids, at) => {
     const here = this.#isInsideHere(scope, ids, at) ?? null;
-    const found = here === null ? this.#found.get(keyOf(ids, at)) : undefined;
+    const found = here === null ? this.#found.get(idKey(ids, at)) : undefined;
     return found === undefined ? here : scope.hasAccount(found, 0);
   };
 
@@ -70,15 +70,11 @@ export class ScopeSearch implements RequestHandle {
     this.add(
       this.#gateway.lookupAccounts(part, part.length / 4, (error, records) => {
         for (let at = 0; at < records.length; at += RECORD_WORDS) {
-          this.#found.set(keyOf(records, at + AccountWord.id), records.subarray(at));
+          this.#found.set(idKey(records, at + AccountWord.id), records.subarray(at));
         }
         if (error === null) this.#lookUp(ids.subarray(part.length), then);
         else this.#fail(error);
       }),
     );
   }
-}
-
-function keyOf(words: Uint32Array, at: number): string {
-  return words.subarray(at, at + 4).join();
 }

@@ -5,10 +5,10 @@ import {
   TRANSFER_ROW_WORDS,
   TransferWord,
 } from '../../../ledger/layout.ts';
-import { isZero } from '../../../ledger/u128.ts';
+import { equal, isZero } from '../../../ledger/u128.ts';
+import { NO_WORDS } from '../../../ledger/words.ts';
 import { mayBeBarred, type Rights } from '../access/rights.ts';
 import type { IsInScope, Scope } from '../access/scope.ts';
-import { sameId } from '../books/row.ts';
 import { EvenkeelError } from '../error.ts';
 import { SCOPED_PAGES_MAX } from '../limits.ts';
 import { ArchivedError } from '../reads/archived.ts';
@@ -24,7 +24,6 @@ import {
   type GatewayDone,
   type LedgerGateway,
   NO_TOKEN,
-  NO_WORDS,
   type PageDone,
   type RequestHandle,
   type StatementsDone,
@@ -173,7 +172,7 @@ export class ScopedGateway implements LedgerGateway {
       let at = 0;
       // The rows are in the order of the events, without the ids that were not found.
       for (const event of events) {
-        if (at === rows.length || !sameId(rows, at, records, idAt(event))) continue;
+        if (at === rows.length || !equal(rows, at, records, idAt(event))) continue;
         if (isBarredHold(this.#rights, rows, at)) return void refuse(event);
         pinToRow(records, event * RECORD_WORDS, rows, at);
         if (isBarredTransfer(this.#rights, records, event * RECORD_WORDS))

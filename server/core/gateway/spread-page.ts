@@ -4,6 +4,7 @@ import {
   RECORD_WORDS,
   TRANSFER_ROW_WORDS,
 } from '../../../ledger/layout.ts';
+import { NO_WORDS } from '../../../ledger/words.ts';
 import { READ_UNIT_ROWS_MIN } from '../limits.ts';
 import { RequestKind } from '../peers/messages.ts';
 import type { SentRequest } from '../peers/router.ts';
@@ -21,7 +22,7 @@ import { PAGE_HEADER_WORDS, type UnitPage, unpackPage } from '../reads/page.ts';
 import { TIMESTAMP_MAX } from '../reads/source.ts';
 import { decodeToken, type PageCursor } from '../reads/token.ts';
 import { concat, putU64 } from '../words.ts';
-import { NO_TOKEN, NO_WORDS, type PageDone, type RequestHandle } from './api.ts';
+import { NO_TOKEN, type PageDone, type RequestHandle } from './api.ts';
 import type { GatewayContext } from './context.ts';
 import { isPast, mergeOptions, type PageRequest, tokenOf, unitFilter, unitLimit } from './pages.ts';
 import { addBalances } from './spread-parts.ts';

@@ -11,7 +11,8 @@
  */
 
 import { invariant } from '../../../consensus/invariant.ts';
-import { type EarlyResults, NO_WORDS, type RequestHandle } from './api.ts';
+import { NO_WORDS } from '../../../ledger/words.ts';
+import type { EarlyResults, RequestHandle } from './api.ts';
 import { CoalescedRequest } from './coalesced-request.ts';
 import { debitUnitIfMixed } from './coalescing.ts';
 import type { GatewayContext } from './context.ts';

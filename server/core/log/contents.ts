@@ -138,7 +138,10 @@ export class LogContents {
     const state = decodeUnitState(lastIndex, payload);
     if (!unit.hasRecords) unit.restore(state);
     else if (this.#afterCorruption) unit.cutTo(state);
-    else if (lastIndex !== unit.lastIndex() || !sameBytes(payload, encodeUnitState(unit.state())))
+    else if (
+      lastIndex !== unit.lastIndex() ||
+      Buffer.compare(payload, encodeUnitState(unit.state())) !== 0
+    )
       throw error(`unit ${unit.id}: its state contradicts the preceding records`);
   }
 
@@ -170,8 +173,4 @@ export class LogContents {
       unit.cutTo({ ...state, lastIndex: missing - 1, hardState });
     }
   }
-}
-
-function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && a.every((byte, i) => byte === b[i]);
 }

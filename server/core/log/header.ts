@@ -79,7 +79,7 @@ export function decodeHeader(bytes: Uint8Array): SegmentHeader | null {
   const zoneBytes = Math.min(view.getUint32(36, true), ZONE_BYTES_MAX);
   return {
     identity: {
-      clusterId: hex(bytes.subarray(16, 32)),
+      clusterId: Buffer.from(bytes.subarray(16, 32)).toString('hex'),
       server: view.getUint32(32, true),
       zone: new TextDecoder().decode(bytes.subarray(ZONE_AT, ZONE_AT + zoneBytes)),
       formatVersion: view.getUint32(8, true),
@@ -138,8 +138,4 @@ export function checkIdentity(name: string, found: LogIdentity, own: LogIdentity
 function describe(identity: LogIdentity): string {
   const { clusterId, server, zone, formatVersion } = identity;
   return `cluster ${clusterId}, server ${server}, zone ${zone}, log format ${formatVersion}`;
-}
-
-function hex(bytes: Uint8Array): string {
-  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
 }

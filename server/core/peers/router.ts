@@ -5,6 +5,7 @@
 import { invariant } from '../../../consensus/invariant.ts';
 import type { ServerId } from '../../../consensus/types.ts';
 import { ENTRY_BYTES_FULL } from '../../../ledger/layout.ts';
+import { bytesOf, NO_WORDS } from '../../../ledger/words.ts';
 import {
   ANSWER_MS_AT_FIRST,
   DISK_FULL_MS_MAX,
@@ -101,7 +102,6 @@ interface UnitQueue {
 const SCAN_MS = 5;
 /** Interval at which the router checks for requests that have timed out. */
 const RESEND_SCAN_MS = 100;
-const NO_WORDS = new Uint32Array(0);
 
 /**
  * Sends requests to the leaders of units, and resends them until they are answered. A leader that
@@ -262,7 +262,7 @@ export class Router {
       count,
       outcome,
       leader: leader === self ? 0 : leader,
-      body: new Uint8Array(words.buffer, words.byteOffset, words.byteLength),
+      body: bytesOf(words),
     };
     if (to === self) this.reply(to, reply, words);
     else this.#options.send(to, reply);

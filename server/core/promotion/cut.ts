@@ -15,6 +15,7 @@ import { CausalReplay } from '../../../ledger/promotion/causal-replay.ts';
 import { isImported } from '../../../ledger/row-kind.ts';
 import { slotOf } from '../../../ledger/slot.ts';
 import { isSpreadId } from '../../../ledger/spread.ts';
+import { toBigInt } from '../../../ledger/u128.ts';
 import { readU64 } from '../../../ledger/words.ts';
 import { EvenkeelError } from '../error.ts';
 import { notAllUnits, type StoppedUnit, type Survivor } from './survivor.ts';
@@ -191,7 +192,7 @@ function partialAccounts(machines: readonly Machine[]): bigint[] {
     for (let handle = 0; handle < machine.accountCount; handle += 1) {
       machine.readAccount(handle, record, 0);
       if (!isSpreadId(record, 0)) continue;
-      const id = readU64(record, 0) | (readU64(record, 2) << 64n);
+      const id = toBigInt(record, 0);
       parts.set(id, (parts.get(id) ?? 0) + 1);
     }
   }

@@ -4,8 +4,8 @@
  */
 import { TransferWord, WORD_BYTES } from '../../../ledger/layout.ts';
 import { NOTE_HEAD_WORDS, NoteForm, NoteWord, noteEnd, referenceOf } from '../../../ledger/note.ts';
+import { equal } from '../../../ledger/u128.ts';
 import { NOTE_KEY_WORDS, pageOfKeys, type ReferenceQuery } from '../books/notes.ts';
-import { sameId } from '../books/row.ts';
 import { concat, u64At } from '../words.ts';
 import { findTransfers } from './look-ups.ts';
 import type { ReadSource } from './source.ts';
@@ -17,7 +17,7 @@ import type { ReadSource } from './source.ts';
 export function hasKey(words: Uint32Array, a: number, others: Uint32Array, b: number): boolean {
   const { timestamp } = NoteWord;
   return (
-    sameId(words, a, others, b) &&
+    equal(words, a, others, b) &&
     words[a + timestamp] === others[b + timestamp] &&
     words[a + timestamp + 1] === others[b + timestamp + 1]
   );

@@ -6,9 +6,9 @@
  */
 import { TransferWord } from '../../../ledger/layout.ts';
 import { isErased, NOTE_HEAD_WORDS, NoteWord, noteEnd } from '../../../ledger/note.ts';
+import { equal } from '../../../ledger/u128.ts';
 import { writeSafeU64 } from '../../../ledger/words.ts';
 import { NOTE_KEY_WORDS, sequenceOfNote } from '../books/notes.ts';
-import { sameId } from '../books/row.ts';
 import { concat, safeIntegerAt, u64At } from '../words.ts';
 import { notesAt, rowOf } from './notes.ts';
 import type { ReadSource } from './source.ts';
@@ -46,7 +46,7 @@ export function scanOldNotes(source: ReadSource, query: Uint32Array): Uint32Arra
 
 function isRequested(query: Uint32Array, note: Uint32Array): boolean {
   for (let at: number = OldNotesWord.ids; at < query.length; at += 4) {
-    if (sameId(note, NoteWord.id, query, at)) return true;
+    if (equal(note, NoteWord.id, query, at)) return true;
   }
   return false;
 }

@@ -6,7 +6,7 @@ import {
   TransferWord,
 } from '../../../ledger/layout.ts';
 import { NoteWord } from '../../../ledger/note.ts';
-import { isZero } from '../../../ledger/u128.ts';
+import { isZero, toBigInt } from '../../../ledger/u128.ts';
 import type { Scope } from '../access/scope.ts';
 import type { ScanQuery } from '../books/books.ts';
 import { NOTE_KEYS_MAX } from '../limits.ts';
@@ -148,8 +148,7 @@ function mayShow({ isInside }: ReadSource, scope: Scope, row: Uint32Array): bool
 function scanSource(filter: Uint32Array): ScanQuery['source'] {
   const { userData128, userData64, userData32 } = FilterWord;
   if (hasBit(filter, FilterBit.userData128) && !isZero(filter, userData128)) {
-    const value = (u64At(filter, userData128 + 2) << 64n) | u64At(filter, userData128);
-    return { kind: 'userData', bits: 128, value };
+    return { kind: 'userData', bits: 128, value: toBigInt(filter, userData128) };
   }
   if (hasBit(filter, FilterBit.userData64) && u64At(filter, userData64) !== 0n) {
     return { kind: 'userData', bits: 64, value: u64At(filter, userData64) };

@@ -2,6 +2,7 @@ import { crossingKindOf } from '../../../ledger/crossing-kind.ts';
 import type { Horizon } from '../../../ledger/horizon.ts';
 import { CrossingKind, OPEN_ROW_WORDS, OpenRowWord, TransferWord } from '../../../ledger/layout.ts';
 import { isTransfer, startsAtCredit } from '../../../ledger/row-kind.ts';
+import { idKey, isHighHalfMax } from '../../../ledger/u128.ts';
 import { sideOf } from '../books/row.ts';
 import { u64At } from '../words.ts';
 import { findTransfers } from './look-ups.ts';
@@ -98,7 +99,7 @@ export class UnitView {
    */
   earlyRows(source: ReadSource, accountId: Uint32Array): Uint32Array[] {
     if (this.#early.size === 0) return [];
-    const crossings = isClearingId(accountId)
+    const crossings = isHighHalfMax(accountId, 0)
       ? [...this.#early.values()].flat()
       : (this.#early.get(idKey(accountId, 0)) ?? []);
     return crossings
@@ -108,10 +109,6 @@ export class UnitView {
   }
 }
 
-export function idKey(words: Uint32Array, at: number): string {
-  return `${words[at]},${words[at + 1]},${words[at + 2]},${words[at + 3]}`;
-}
-
 /**
  * Returns a map key from a transfer's id and timestamp. The id alone is not unique: the credit side
  * of a cross-unit post or void may have another transfer's id.
@@ -119,10 +116,6 @@ export function idKey(words: Uint32Array, at: number): string {
 function transferKey(words: Uint32Array, at: number): string {
   const time = at + TransferWord.timestamp;
   return `${idKey(words, at)},${words[time]},${words[time + 1]}`;
-}
-
-function isClearingId(id: Uint32Array): boolean {
-  return id[2] === 0xffff_ffff && id[3] === 0xffff_ffff;
 }
 
 /**

@@ -10,12 +10,13 @@ import {
   TransferWord,
 } from '../../../ledger/layout.ts';
 import { hadReservation, isExpiry, resolvesPending } from '../../../ledger/row-kind.ts';
+import { idKey } from '../../../ledger/u128.ts';
 import { AccountHistory } from './account-history.ts';
 import { findTransfers } from './look-ups.ts';
 import type { UnitPage } from './page.ts';
 import { flagsOf, isTransfer, rowKindOf, rowTimestampOf, sideOfAccount } from './row.ts';
 import { type ReadSource, TIMESTAMP_MAX } from './source.ts';
-import { idKey, type UnitView } from './unit-view.ts';
+import type { UnitView } from './unit-view.ts';
 
 const CLOSED = AccountFlag.closed << 16;
 

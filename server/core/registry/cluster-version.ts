@@ -1,4 +1,5 @@
 import type { ServerId } from '../../../consensus/types.ts';
+import { NO_WORDS } from '../../../ledger/words.ts';
 import { EvenkeelError } from '../error.ts';
 import { ReplyOutcome, RequestKind } from '../peers/messages.ts';
 import type { Router } from '../peers/router.ts';
@@ -39,7 +40,6 @@ export function tooOldError(refusal: VersionRefusal | null): EvenkeelError | nul
 
 /** Minimum interval between a server's requests for the cluster version. */
 const ASK_MS = 1_000;
-const NO_WORDS = new Uint32Array(0);
 
 /**
  * The feature gate for rolling upgrades: whether all servers support a cluster version. Anything

@@ -1,5 +1,6 @@
 import { isJoint } from '../../../consensus/membership.ts';
 import type { LogPosition, Membership } from '../../../consensus/types.ts';
+import { NO_WORDS } from '../../../ledger/words.ts';
 import { decodeJson, encodeJson } from '../json-words.ts';
 import { RequestKind } from '../peers/messages.ts';
 import type { Router, SentRequest } from '../peers/router.ts';
@@ -12,8 +13,6 @@ import type { Group } from './group.ts';
 export interface MembersReport extends LogPosition {
   readonly membership: Membership;
 }
-
-const NO_WORDS = new Uint32Array(0);
 
 /**
  * Returns the group's MembersReport as JSON words, or no words while its membership is changing.

@@ -1,5 +1,6 @@
 import { votes } from '../../../consensus/membership.ts';
 import type { ServerId } from '../../../consensus/types.ts';
+import { NO_WORDS } from '../../../ledger/words.ts';
 import { ReplyOutcome, RequestKind, type RequestMessage } from '../peers/messages.ts';
 import type { Router } from '../peers/router.ts';
 import type { Cluster } from '../registry/cluster.ts';
@@ -10,7 +11,6 @@ import { asWords } from '../words.ts';
 import type { Replicas } from './replicas.ts';
 
 const NOBODY: readonly ServerId[] = [];
-const NO_WORDS = new Uint32Array(0);
 
 /**
  * Tells the router which servers to try for a unit's requests, whether or not this server has a
