@@ -1,4 +1,5 @@
 import { SEALED_ACCOUNT_WORDS, SealedAccountWord } from '../audit-layout.ts';
+import { codeOf } from '../fields.ts';
 import { IdIndex, NONE } from '../ids/index.ts';
 import { AccountWord, type RECORD_WORDS } from '../layout.ts';
 import { isHighHalfMax } from '../u128.ts';
@@ -144,7 +145,7 @@ export class AccountStates {
     copyWords(record, at + AccountWord.id, page, to + SealedAccountWord.id, 4);
     const isClearing = isHighHalfMax(record, at + AccountWord.id);
     const unit = isClearing ? record[at + AccountWord.id]! >>> UNIT_SHIFT : 0;
-    const code = record[at + AccountWord.codeAndFlags]! & 0xffff;
+    const code = codeOf(record, at);
     page[to + SealedAccountWord.ledger] = record[at + AccountWord.ledger]!;
     page[to + SealedAccountWord.codeAndUnit] = (unit << UNIT_SHIFT) | code;
     return account;

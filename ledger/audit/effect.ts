@@ -1,5 +1,6 @@
 import { AuditRecordWord, RECORD_KIND } from '../audit-layout.ts';
-import { RowKind, RowKindFlag, TransferFlag, TransferWord } from '../layout.ts';
+import { flagsOf } from '../fields.ts';
+import { RowKind, RowKindFlag, TransferFlag } from '../layout.ts';
 
 /**
  * Bit flags for how an audit record's amount changes balances. They apply both to the debit
@@ -18,7 +19,6 @@ export const Effect = {
 
 const E = Effect;
 const F = TransferFlag;
-const CODE_AND_FLAGS = AuditRecordWord.body + TransferWord.codeAndFlags;
 
 /**
  * Returns the `Effect` bits of the audit record that starts at word `at`, or 0 if it changes no
@@ -29,7 +29,7 @@ export function effectOf(records: Uint32Array, at = 0): number {
   if (kind !== RECORD_KIND.transfer && kind !== RECORD_KIND.remainder) return 0;
   const kindWord = records[at + AuditRecordWord.rowKind]!;
   const leg = kindWord & 0xff;
-  const flags = records[at + CODE_AND_FLAGS]! >>> 16;
+  const flags = flagsOf(records, at + AuditRecordWord.body);
   const startsAtCredit = (flags & F.balancingCredit) !== 0;
   const clears = clearsOf(leg, startsAtCredit);
   if (kind === RECORD_KIND.remainder || leg > RowKind.reservation) return clears | E.takesPending;

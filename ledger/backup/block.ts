@@ -8,7 +8,8 @@ import {
   SealBodyWord,
   SlotsBodyWord,
 } from '../audit-layout.ts';
-import { TransferFlag, TransferWord, WORD_BYTES } from '../layout.ts';
+import { isVoid } from '../fields.ts';
+import { WORD_BYTES } from '../layout.ts';
 import { bytesOf, concat } from '../words.ts';
 
 /**
@@ -32,14 +33,13 @@ export interface BlockWithNotes extends BackupBlock {
 }
 
 const { body } = AuditRecordWord;
-const VOID = TransferFlag.voidPendingTransfer << 16;
 
 /** Returns the word offsets in `records` of all transfers that void a pending transfer. */
 export function voidsIn(records: Uint32Array): number[] {
   const offsets: number[] = [];
   for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS) {
-    const isVoid = (records[at + body + TransferWord.codeAndFlags]! & VOID) !== 0;
-    if (isVoid && kindAt(records, at) === RECORD_KIND.transfer) offsets.push(at);
+    if (isVoid(records, at + body) && kindAt(records, at) === RECORD_KIND.transfer)
+      offsets.push(at);
   }
   return offsets;
 }

@@ -1,6 +1,7 @@
 import { Effect, effectOf } from '../audit/effect.ts';
 import { AuditRecordWord } from '../audit-layout.ts';
 import { writeClearingId } from '../clearing-id.ts';
+import { flagsOf } from '../fields.ts';
 import type { AccountHandle } from '../handle.ts';
 import { invariant } from '../invariant.ts';
 import {
@@ -55,7 +56,7 @@ export class Rebooking {
     const body = at + BODY;
     const kindWord = records[at + AuditRecordWord.rowKind]!;
     const leg = kindWord & 0xff;
-    const flags = records[body + TransferWord.codeAndFlags]! >>> 16;
+    const flags = flagsOf(records, body);
     const sides = this.#sidesOf(records, at);
     const ending = endingOf(leg, flags);
     const idWord = ending === PendingState.expired ? TransferWord.id : TransferWord.pendingId;
@@ -69,8 +70,7 @@ export class Rebooking {
     if (sides.effect & Effect.addsPending) this.#move(addToColumn, sides, false, records, body);
     if (sides.effect & Effect.addsPosted) this.#move(addToColumn, sides, true, records, body);
     if (pending === null) this.#close(sides, flags, leg !== RowKind.release);
-    else if (ending !== PendingState.posted)
-      this.#close(sides, pending[TransferWord.codeAndFlags]! >>> 16, false);
+    else if (ending !== PendingState.posted) this.#close(sides, flagsOf(pending), false);
 
     state.time.set(records[at + AuditRecordWord.time]!, records[at + AuditRecordWord.time + 1]!);
     state.outcome.takeTimestamp(records, body + TransferWord.timestamp);

@@ -1,12 +1,6 @@
+import { isPending } from '../fields.ts';
 import { findRow, firstRowFrom } from '../ids/row-search.ts';
-import {
-  PendingState,
-  RequestedRowWord,
-  TRANSFER_ROW_WORDS,
-  TransferFlag,
-  TransferRowWord,
-  TransferWord,
-} from '../layout.ts';
+import { PendingState, RequestedRowWord, TRANSFER_ROW_WORDS, TransferRowWord } from '../layout.ts';
 import { isTransfer } from '../row-kind.ts';
 import type { LedgerState } from '../state/state.ts';
 
@@ -17,8 +11,7 @@ const { rowTimestamp } = TransferRowWord;
  * pending transfer.
  */
 export function pendingStateOf(state: LedgerState, row: Uint32Array): PendingState {
-  const isPending = (row[TransferWord.codeAndFlags]! & (TransferFlag.pending << 16)) !== 0;
-  return isPending && isTransfer(row) ? state.ids.stateOf(row, 0) : PendingState.none;
+  return isPending(row) && isTransfer(row) ? state.ids.stateOf(row, 0) : PendingState.none;
 }
 
 /**

@@ -5,6 +5,7 @@
  * taken effect within the cut, and remove what is visible of those that have not.
  */
 import { crossingKindOf, isEarmarking } from '../crossing-kind.ts';
+import { flagsOf } from '../fields.ts';
 import {
   CrossingKind,
   DECISION_ROW_WORDS,
@@ -206,10 +207,6 @@ function settlementOf(
 
 function unitOfSide(record: Uint32Array, side: Side, unitOf: UnitOf): number {
   return unitOf(record, side === 'debit' ? debitHome(record, 0) : creditHome(record, 0));
-}
-
-function flagsOf(record: Uint32Array): number {
-  return record[TransferWord.codeAndFlags]! >>> 16;
 }
 
 export function u128At(words: Uint32Array, at: number): bigint {

@@ -1,4 +1,6 @@
 /** Duplicate detection for transfer ids. README.md describes the design. */
+
+import { isPending } from '../fields.ts';
 import type { OpenSlot } from '../handle.ts';
 import type { Horizon } from '../horizon.ts';
 import { InvariantError, invariant } from '../invariant.ts';
@@ -9,7 +11,6 @@ import {
   PendingState,
   RuleVersion,
   TRANSFER_ROW_WORDS,
-  TransferFlag,
   TransferRowWord,
   TransferWord,
 } from '../layout.ts';
@@ -181,8 +182,8 @@ export class KnownIds {
   #isFoundArchived(): boolean {
     const { foundWords: row, foundAt: at } = this;
     if (!this.horizon!.covers(row, at)) return false;
-    const isPending = (row[at + TransferWord.codeAndFlags]! & (TransferFlag.pending << 16)) !== 0;
-    return this.horizon!.archives(row, at, isPending ? this.stateOf(row, at) : PendingState.none);
+    const state = isPending(row, at) ? this.stateOf(row, at) : PendingState.none;
+    return this.horizon!.archives(row, at, state);
   }
 
   #locatePending(words: Uint32Array, at: number, event: number): IdStatus {

@@ -1,5 +1,6 @@
+import { isPost } from '../fields.ts';
 import { invariant } from '../invariant.ts';
-import { PendingState, TransferFlag, TransferWord } from '../layout.ts';
+import { PendingState, TransferWord } from '../layout.ts';
 import { isExpiry, resolvesPending } from '../row-kind.ts';
 import { equal } from '../u128.ts';
 import { IdIndex, NONE } from './index.ts';
@@ -98,10 +99,7 @@ function indexValue(serial: number): number {
 function resolution(row: Uint32Array, at: number): PendingState {
   if (isExpiry(row, at)) return PendingState.expired;
   if (!resolvesPending(row, at)) return PendingState.none;
-  const flags = row[at + TransferWord.codeAndFlags]! >>> 16;
-  return (flags & TransferFlag.postPendingTransfer) !== 0
-    ? PendingState.posted
-    : PendingState.voided;
+  return isPost(row, at) ? PendingState.posted : PendingState.voided;
 }
 
 /**

@@ -17,6 +17,7 @@
  */
 import { crossingKindOf, isNewTransfer, openFlagsOf } from '../crossing-kind.ts';
 import { kindOfItem, readEntry, type SubBatch } from '../entry.ts';
+import { codeOf } from '../fields.ts';
 import type { OpenSlot } from '../handle.ts';
 import {
   AccountWord,
@@ -147,7 +148,7 @@ export class CausalReplay {
       const own = this.#machines[ownUnit - 1]!;
       const handle = own.findAccount(words, at);
       if (handle < 0 || own.ledgerOf(handle) !== words[at + AccountWord.ledger]) return false;
-      if (own.codeOf(handle) !== (words[at + AccountWord.codeAndFlags]! & 0xffff)) return false;
+      if (own.codeOf(handle) !== codeOf(words, at)) return false;
     }
     return true;
   }

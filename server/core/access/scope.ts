@@ -1,4 +1,4 @@
-import { AccountWord } from '../../../ledger/layout.ts';
+import { codeOf, ledgerOf } from '../../../ledger/fields.ts';
 import { ALL_LEDGERS, CODE_MAX, type Grant } from './grant.ts';
 
 /** The u32 words per range in a serialized scope: ledger, first account code, last account code. */
@@ -48,8 +48,7 @@ export class Scope {
 
   /** Whether the scope contains the account whose packed record begins at `at`. */
   hasAccount(records: Uint32Array, at: number): boolean {
-    const code = records[at + AccountWord.codeAndFlags]! & CODE_MAX;
-    return this.has(records[at + AccountWord.ledger]!, code);
+    return this.has(ledgerOf(records, at), codeOf(records, at));
   }
 
   /** Whether the scope may contain any account of the ledger. */

@@ -1,5 +1,6 @@
 import { writeClearingId } from '../../../ledger/clearing-id.ts';
-import { TransferFlag, TransferRowWord, TransferWord } from '../../../ledger/layout.ts';
+import { isPending } from '../../../ledger/fields.ts';
+import { TransferRowWord, TransferWord } from '../../../ledger/layout.ts';
 import { noteEnd } from '../../../ledger/note.ts';
 import { clearsCredit, clearsDebit, isTransfer } from '../../../ledger/row-kind.ts';
 import { equal } from '../../../ledger/u128.ts';
@@ -17,8 +18,7 @@ export {
 
 /** Whether the row books a pending transfer, and so has a PendingState. */
 export function isPendingTransfer(rows: Uint32Array, at = 0): boolean {
-  const flags = rows[at + TransferWord.codeAndFlags]! >>> 16;
-  return (flags & TransferFlag.pending) !== 0 && isTransfer(rows, at);
+  return isPending(rows, at) && isTransfer(rows, at);
 }
 
 /**

@@ -1,10 +1,6 @@
 import { TAKES_NO_DEBITS } from '../../../ledger/block.ts';
-import {
-  AccountWord,
-  TransferFlag,
-  TransferRowWord,
-  TransferWord,
-} from '../../../ledger/layout.ts';
+import { codeOf, flagsOf, hasFlag, isPending } from '../../../ledger/fields.ts';
+import { AccountWord, TransferRowWord, TransferWord } from '../../../ledger/layout.ts';
 import { limitToRest } from '../../../ledger/u128.ts';
 import { NS_PER_SECOND } from '../../../proto/time.ts';
 import { u64At } from '../words.ts';
@@ -40,11 +36,10 @@ export function writeAccount(
   writer.fixed64(AccountTag.userData64, words, base + AccountWord.userData64);
   writer.uint32(AccountTag.userData32, words[base + AccountWord.userData32]!);
   writer.uint32(AccountTag.ledger, words[base + AccountWord.ledger]!);
-  const codeAndFlags = words[base + AccountWord.codeAndFlags]!;
-  writer.uint32(AccountTag.code, codeAndFlags & 0xffff);
-  writer.uint32(AccountTag.flags, codeAndFlags >>> 16);
+  writer.uint32(AccountTag.code, codeOf(words, base));
+  writer.uint32(AccountTag.flags, flagsOf(words, base));
   writer.fixed64(AccountTag.timestamp, words, base + AccountWord.timestamp);
-  if (withAvailable && !((codeAndFlags >>> 16) & TAKES_NO_DEBITS))
+  if (withAvailable && !hasFlag(words, base, TAKES_NO_DEBITS))
     writeAvailable(writer, AccountTag.available, words, base + AccountWord.debitsPending);
   writer.close(start);
 }
@@ -85,9 +80,8 @@ export function writeTransfer(
   writer.uint32(TransferTag.userData32, words[base + TransferWord.userData32]!);
   writer.uint32(TransferTag.timeout, words[base + TransferWord.timeout]!);
   writer.uint32(TransferTag.ledger, words[base + TransferWord.ledger]!);
-  const codeAndFlags = words[base + TransferWord.codeAndFlags]!;
-  writer.uint32(TransferTag.code, codeAndFlags & 0xffff);
-  writer.uint32(TransferTag.flags, codeAndFlags >>> 16);
+  writer.uint32(TransferTag.code, codeOf(words, base));
+  writer.uint32(TransferTag.flags, flagsOf(words, base));
   writer.fixed64(TransferTag.timestamp, words, base + TransferWord.timestamp);
   writer.uint32(TransferTag.pendingState, words[base + TransferRowWord.pendingState]!);
   writeExpiry(writer, words, base);
@@ -97,8 +91,7 @@ export function writeTransfer(
 
 function writeExpiry(writer: ProtoWriter, words: Uint32Array, base: number): void {
   const timeout = words[base + TransferWord.timeout]!;
-  const flags = words[base + TransferWord.codeAndFlags]! >>> 16;
-  if (timeout === 0 || (flags & TransferFlag.pending) === 0) return;
+  if (timeout === 0 || !isPending(words, base)) return;
   const booked = u64At(words, base + TransferWord.timestamp);
   const expires = booked + BigInt(timeout) * NS_PER_SECOND;
   const lo = Number(expires & 0xffff_ffffn);

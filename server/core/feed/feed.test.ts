@@ -1,7 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { flagsOf } from '../../../ledger/fields.ts';
 import { AccountWord, RowKind, TransferRowWord, TransferWord } from '../../../ledger/layout.ts';
-import { flagsOf, rowKindOf, rowTimestampOf } from '../reads/row.ts';
+import { rowKindOf, rowTimestampOf } from '../reads/row.ts';
 import { models, steps } from '../reads/testing/arbitrary.ts';
 import { type Booked, ModelUnit } from '../reads/testing/model.ts';
 import { fourOf } from '../reads/testing/query.ts';

@@ -1,3 +1,4 @@
+import { flagsOf } from '../../../ledger/fields.ts';
 import { RowKind, TransferFlag, TransferRowWord, TransferWord } from '../../../ledger/layout.ts';
 import {
   hadReservation,
@@ -5,7 +6,7 @@ import {
   resolvesPending,
   startedHere,
 } from '../../../ledger/row-kind.ts';
-import { flagsOf, rowKindOf, rowTimestampOf } from '../reads/row.ts';
+import { rowKindOf, rowTimestampOf } from '../reads/row.ts';
 import type { ReadSource } from '../reads/source.ts';
 import { concat, u64At } from '../words.ts';
 

@@ -1,4 +1,5 @@
 import { type Settlement, u128At, u128Words } from '../../../ledger/books/settle-cut.ts';
+import { codeOf } from '../../../ledger/fields.ts';
 import { AccountWord, RECORD_WORDS } from '../../../ledger/layout.ts';
 import { READ_ROWS_MAX } from '../limits.ts';
 import { RequestKind } from '../peers/messages.ts';
@@ -38,8 +39,7 @@ export class AccountCodes implements RequestHandle {
     const ids = Uint32Array.from(left.splice(0, READ_ROWS_MAX).flatMap(u128Words));
     const answered = (_outcome: number, records: Uint32Array) => {
       for (let at = 0; at < records.length; at += RECORD_WORDS) {
-        const code = records[at + AccountWord.codeAndFlags]! & 0xffff;
-        this.#codes.set(u128At(records, at + AccountWord.id), code);
+        this.#codes.set(u128At(records, at + AccountWord.id), codeOf(records, at));
       }
       if (left.length > 0) this.#lookUp(unit, left);
       else this.#sent.delete(unit);

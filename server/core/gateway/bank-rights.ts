@@ -2,6 +2,7 @@
 // may create the bank's accounts there, or book the bank's transfers. Other callers are *barred*.
 
 import { isBlocking } from '../../../ledger/block.ts';
+import { flagsOf, isPending } from '../../../ledger/fields.ts';
 import { AccountWord, RECORD_WORDS, TransferFlag, TransferWord } from '../../../ledger/layout.ts';
 import { omitsAccount } from '../../../ledger/provisional-refusal.ts';
 import { copy, isZero, toBigInt } from '../../../ledger/u128.ts';
@@ -83,8 +84,7 @@ export function isLendersDebit({ lends }: Rights, records: Uint32Array, at: numb
  * transfer in another unit.
  */
 export function isBarredHold(rights: Rights, rows: Uint32Array, at: number): boolean {
-  const isHold = ((rows[at + TransferWord.codeAndFlags]! >>> 16) & TransferFlag.pending) !== 0;
-  return isHold && isBarredTransfer(rights, rows, at);
+  return isPending(rows, at) && isBarredTransfer(rights, rows, at);
 }
 
 /**
@@ -107,7 +107,7 @@ export function pinToRow(records: Uint32Array, at: number, rows: Uint32Array, ro
 export function eventsToLookUp(records: Uint32Array, count: number): number[] {
   const events: number[] = [];
   for (let event = 0, at = 0; event < count; event += 1, at += RECORD_WORDS) {
-    const flags = records[at + TransferWord.codeAndFlags]! >>> 16;
+    const flags = flagsOf(records, at);
     if ((flags & (postPendingTransfer | voidPendingTransfer)) === 0) continue;
     const lacksLedger =
       records[at + TransferWord.ledger] === 0 &&

@@ -1,4 +1,5 @@
 import { isBlocking } from '../../../ledger/block.ts';
+import { flagsOf } from '../../../ledger/fields.ts';
 import {
   AccountFlag,
   AccountWord,
@@ -26,7 +27,7 @@ export function scopeOfTransfer(rights: Rights, records: Uint32Array, at: number
 }
 
 export function isOverdrawing(records: Uint32Array, at: number): boolean {
-  return (flagsAt(records, at) & TransferFlag.overdrawing) !== 0;
+  return (flagsOf(records, at) & TransferFlag.overdrawing) !== 0;
 }
 
 /**
@@ -39,7 +40,7 @@ export function overdraftsIn(records: Uint32Array, count: number): number[] {
   const end = count * RECORD_WORDS;
   for (let first = 0, at = 0, isFlagged = false; at < end; at += RECORD_WORDS) {
     isFlagged ||= isOverdrawing(records, at);
-    if (flagsAt(records, at) & TransferFlag.linked && at + RECORD_WORDS < end) continue;
+    if (flagsOf(records, at) & TransferFlag.linked && at + RECORD_WORDS < end) continue;
     if (isFlagged) overdrafts.push(...overdraftsOfChain(records, first, at));
     [first, isFlagged] = [at + RECORD_WORDS, false];
   }
@@ -54,15 +55,11 @@ function overdraftsOfChain(records: Uint32Array, first: number, last: number): n
     const debit = toBigInt(records, at + TransferWord.debitAccountId);
     const amount = toBigInt(records, at + TransferWord.amount);
     add(debit, -amount);
-    if ((flagsAt(records, at) & ~OF_SURE_CREDITS) === 0)
+    if ((flagsOf(records, at) & ~OF_SURE_CREDITS) === 0)
       add(toBigInt(records, at + TransferWord.creditAccountId), amount);
     if (isOverdrawing(records, at)) flagged.push([at, debit]);
   }
   return flagged.filter(([, account]) => changes.get(account)! < 0n).map(([at]) => at);
-}
-
-function flagsAt(records: Uint32Array, at: number): number {
-  return records[at + TransferWord.codeAndFlags]! >>> 16;
 }
 
 /**

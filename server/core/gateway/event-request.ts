@@ -1,4 +1,5 @@
 import { invariant } from '../../../consensus/invariant.ts';
+import { flagsOf } from '../../../ledger/fields.ts';
 import {
   AccountFlag,
   RECORD_WORDS,
@@ -7,7 +8,6 @@ import {
   ResultWord,
   SubBatchFlag,
   TransferFlag,
-  TransferWord,
   WORD_BYTES,
 } from '../../../ledger/layout.ts';
 import { LINKED_EVENT_CHAIN_OPEN, needsRetry, TransferStatus } from '../../../ledger/status.ts';
@@ -111,7 +111,7 @@ export class EventRequest implements RequestHandle {
       this.#unfinished.push(event);
       this.#hasChains ||= isLinked(records, event);
     }
-    const isImport = ((records[TransferWord.codeAndFlags]! >>> 16) & IMPORTED[kind]) !== 0;
+    const isImport = (flagsOf(records) & IMPORTED[kind]) !== 0;
     this.#flags = (balances ? SubBatchFlag.balances : 0) | (isImport ? SubBatchFlag.imported : 0);
     this.#stride = balances ? RESULT_WITH_BALANCES_WORDS : RESULT_WORDS;
     this.#results = context.slab.take(count * this.#stride);

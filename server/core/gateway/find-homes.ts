@@ -1,4 +1,5 @@
-import { RECORD_WORDS, TransferFlag, TransferWord } from '../../../ledger/layout.ts';
+import { isPending } from '../../../ledger/fields.ts';
+import { RECORD_WORDS, TransferWord } from '../../../ledger/layout.ts';
 import { equal, isZero } from '../../../ledger/u128.ts';
 import { RequestKind } from '../peers/messages.ts';
 import { LOCATED_ARCHIVED, LOCATED_FAILED } from '../reads/look-ups.ts';
@@ -81,7 +82,7 @@ function holdsAmong(
     isZero(records, at + word) || equal(records, at + word, row, word);
   const holds = homes.filter(
     ({ row }) =>
-      (row[TransferWord.codeAndFlags]! & (TransferFlag.pending << 16)) !== 0 &&
+      isPending(row) &&
       fits(row, TransferWord.debitAccountId) &&
       fits(row, TransferWord.creditAccountId),
   );

@@ -1,17 +1,12 @@
 import { confirmingUnitAfter } from '../../../ledger/crossings/chain-route.ts';
-import { AccountWord, RECORD_WORDS, TransferFlag, TransferWord } from '../../../ledger/layout.ts';
+import { flagsOf, hasFlag } from '../../../ledger/fields.ts';
+import { AccountWord, RECORD_WORDS, TransferFlag } from '../../../ledger/layout.ts';
 import { omitsAccount } from '../../../ledger/provisional-refusal.ts';
 import { creditHome, debitHome, isSpreadId } from '../../../ledger/spread.ts';
 import { equal, isHighHalfMax, isZero } from '../../../ledger/u128.ts';
 import type { GatewayContext } from './context.ts';
 
 const RESOLVES = TransferFlag.postPendingTransfer | TransferFlag.voidPendingTransfer;
-/**
- * Offset of the word with the flags. It is the same in account and transfer records, and so is the
- * `linked` bit.
- */
-const CODE_AND_FLAGS = TransferWord.codeAndFlags;
-const LINKED = TransferFlag.linked << 16;
 
 export type EventKind = 'accounts' | 'transfers';
 
@@ -166,7 +161,7 @@ export class Routing {
   }
 
   #flags(event: number): number {
-    return this.#records[event * RECORD_WORDS + CODE_AND_FLAGS]! >>> 16;
+    return flagsOf(this.#records, event * RECORD_WORDS);
   }
 }
 
@@ -181,7 +176,7 @@ export function chainEnd(records: Uint32Array, count: number, event: number): nu
 }
 
 export function isLinked(records: Uint32Array, event: number): boolean {
-  return (records[event * RECORD_WORDS + CODE_AND_FLAGS]! & LINKED) !== 0;
+  return hasFlag(records, event * RECORD_WORDS, TransferFlag.linked);
 }
 
 /** Returns the index of the nearest earlier event in this event's chain with the same id, or -1. */

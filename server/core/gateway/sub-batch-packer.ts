@@ -1,5 +1,6 @@
 import { invariant } from '../../../consensus/invariant.ts';
 import { BLOCKING, PAST_LIMIT } from '../../../ledger/block.ts';
+import { flagsOf } from '../../../ledger/fields.ts';
 import {
   HintWord,
   RECORD_WORDS,
@@ -7,7 +8,6 @@ import {
   SubBatchFlag,
   SubBatchKind,
   SubBatchWord,
-  TransferWord,
 } from '../../../ledger/layout.ts';
 import { isBalancing } from '../../../ledger/row-kind.ts';
 import { copy } from '../../../ledger/u128.ts';
@@ -67,7 +67,7 @@ export class SubBatchPacker {
     for (let i = 0; i < count; i += 1) {
       const event = events[i]!;
       copyRecord(records, event * RECORD_WORDS, words, SUB_BATCH_HEADER_WORDS + i * RECORD_WORDS);
-      transferFlags |= records[event * RECORD_WORDS + TransferWord.codeAndFlags]! >>> 16;
+      transferFlags |= flagsOf(records, event * RECORD_WORDS);
       if (hasHints && order !== null)
         words[hintsAt + HintWord.dependencies + i] = order.hintsOf(event);
       if (hasGuesses) copy(retries!.guesses(), event * 4, words, guessesAt + i * 4);

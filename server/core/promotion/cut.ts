@@ -1,9 +1,9 @@
 import { EntryKind } from '../../../consensus/types.ts';
 import { trialBalance } from '../../../ledger/books/trial-balance.ts';
 import { crossingKindOf } from '../../../ledger/crossing-kind.ts';
+import { flagsOf } from '../../../ledger/fields.ts';
 import {
   AccountFlag,
-  AccountWord,
   CrossingKind,
   OpenRowWord,
   RECORD_WORDS,
@@ -150,7 +150,7 @@ function firstUncertain(machine: Machine): bigint {
     const [kind, record] = [crossingKindOf(words, at), at + OpenRowWord.record];
     const isImport =
       kind === CrossingKind.account
-        ? ((words[record + AccountWord.codeAndFlags]! >>> 16) & AccountFlag.imported) !== 0
+        ? (flagsOf(words, record) & AccountFlag.imported) !== 0
         : isImported(words, record);
     // No client is answered for an expiry, and its record is that of the old pending transfer.
     if (kind === CrossingKind.expiry || isImport) return;

@@ -1,4 +1,5 @@
 import { TAKES_NO_DEBITS } from '../../../ledger/block.ts';
+import { flagsOf } from '../../../ledger/fields.ts';
 import { AccountWord, BALANCES_WORDS, RECORD_WORDS } from '../../../ledger/layout.ts';
 import { u64At } from '../words.ts';
 import { AccountHistory } from './account-history.ts';
@@ -44,7 +45,7 @@ export function accountBalance(source: ReadSource, query: Uint32Array): Uint32Ar
   if (timestamp === 0n) {
     const from = AccountWord.debitsPending;
     result.set(record.subarray(from, from + BALANCES_WORDS));
-    result[BalanceWord.flags] = (record[AccountWord.codeAndFlags]! >>> 16) & TAKES_NO_DEBITS;
+    result[BalanceWord.flags] = flagsOf(record) & TAKES_NO_DEBITS;
     return result;
   }
   if (timestamp < u64At(record, AccountWord.timestamp)) return result.subarray(0, 0);

@@ -1,7 +1,8 @@
+import { flagsOf } from '../../../ledger/fields.ts';
 import { RowKind, TransferFlag, TransferWord } from '../../../ledger/layout.ts';
 import { hadReservation } from '../../../ledger/row-kind.ts';
 import { add, subtract } from '../../../ledger/u128.ts';
-import { flagsOf, rowKindOf, type TransferSide } from './row.ts';
+import { rowKindOf, type TransferSide } from './row.ts';
 
 /** Word offsets of the 4 u128 amounts within packed balances (BALANCES_WORDS). */
 const COLUMNS = {

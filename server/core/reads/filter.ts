@@ -1,3 +1,4 @@
+import { ledgerOf, lowHalf } from '../../../ledger/fields.ts';
 import {
   AccountWord,
   PendingState,
@@ -6,6 +7,7 @@ import {
   WORD_BYTES,
 } from '../../../ledger/layout.ts';
 import { equal, greater } from '../../../ledger/u128.ts';
+import { equalU64 } from '../../../ledger/words.ts';
 import { NOTE_CHARACTERS_MAX } from '../../../proto/note.ts';
 import { SCOPE_RANGE_WORDS, Scope } from '../access/scope.ts';
 import { READ_ROWS_MAX } from '../limits.ts';
@@ -212,21 +214,14 @@ export function boundsOf(filter: Uint32Array): { readonly from: bigint; readonly
  */
 export function meetsShared(filter: Uint32Array, record: Uint32Array): boolean {
   const bits = filter[FilterWord.bits]!;
-  if (
-    (bits & FilterBit.code) !== 0 &&
-    (record[AccountWord.codeAndFlags]! & 0xffff) !== filter[FilterWord.code]
-  ) {
-    return false;
-  }
-  if ((bits & FilterBit.ledger) !== 0 && record[AccountWord.ledger] !== filter[FilterWord.ledger]) {
-    return false;
-  }
   return (
+    ((bits & FilterBit.code) === 0 ||
+      lowHalf(record[AccountWord.codeAndFlags]!) === filter[FilterWord.code]) &&
+    ((bits & FilterBit.ledger) === 0 || ledgerOf(record) === filter[FilterWord.ledger]) &&
     ((bits & FilterBit.userData32) === 0 ||
       record[AccountWord.userData32] === filter[FilterWord.userData32]) &&
     ((bits & FilterBit.userData64) === 0 ||
-      (record[AccountWord.userData64] === filter[FilterWord.userData64] &&
-        record[AccountWord.userData64 + 1] === filter[FilterWord.userData64 + 1])) &&
+      equalU64(record, AccountWord.userData64, filter, FilterWord.userData64)) &&
     ((bits & FilterBit.userData128) === 0 ||
       equal(record, AccountWord.userData128, filter, FilterWord.userData128))
   );

@@ -1,4 +1,4 @@
-import { TransferRowWord, TransferWord } from '../../../ledger/layout.ts';
+import { TransferRowWord } from '../../../ledger/layout.ts';
 import { sideOf } from '../books/row.ts';
 import { u64At } from '../words.ts';
 import type { MachineReads } from './source.ts';
@@ -6,10 +6,6 @@ import type { MachineReads } from './source.ts';
 export { isTransfer, rowKindOf } from '../../../ledger/row-kind.ts';
 
 export type TransferSide = 'debit' | 'credit';
-
-export function flagsOf(words: Uint32Array, at = 0): number {
-  return words[at + TransferWord.codeAndFlags]! >>> 16;
-}
 
 export function rowTimestampOf(row: Uint32Array): bigint {
   return u64At(row, TransferRowWord.rowTimestamp);

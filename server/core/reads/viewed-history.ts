@@ -1,4 +1,5 @@
 import { BLOCKED, blockedBy, isBlocking } from '../../../ledger/block.ts';
+import { flagsOf } from '../../../ledger/fields.ts';
 import {
   AccountFlag,
   AccountWord,
@@ -14,7 +15,7 @@ import { idKey } from '../../../ledger/u128.ts';
 import { AccountHistory } from './account-history.ts';
 import { findTransfers } from './look-ups.ts';
 import type { UnitPage } from './page.ts';
-import { flagsOf, isTransfer, rowKindOf, rowTimestampOf, sideOfAccount } from './row.ts';
+import { isTransfer, rowKindOf, rowTimestampOf, sideOfAccount } from './row.ts';
 import { type ReadSource, TIMESTAMP_MAX } from './source.ts';
 import type { UnitView } from './unit-view.ts';
 

@@ -1,5 +1,6 @@
 import { invariant } from '../../../consensus/invariant.ts';
 import { crossingKindOf, isChainMember, openFlagsOf } from '../../../ledger/crossing-kind.ts';
+import { isLinked } from '../../../ledger/fields.ts';
 import {
   CrossingKind,
   OPEN_ROW_WORDS,
@@ -9,8 +10,6 @@ import {
   ResultWord,
   RuleVersion,
   SubBatchKind,
-  TransferFlag,
-  TransferWord,
 } from '../../../ledger/layout.ts';
 import type { EntryResults, Machine } from '../../../ledger/machine/machine.ts';
 import { resolves } from '../../../ledger/row-kind.ts';
@@ -22,9 +21,6 @@ import type { Router, SentRequest } from '../peers/router.ts';
 import { safeIntegerAt } from '../words.ts';
 import { completeOf, decideOf } from './crossing-sub-batches.ts';
 import type { Proposals } from './proposals.ts';
-
-const CODE_AND_FLAGS = OpenRowWord.record + TransferWord.codeAndFlags;
-const LINKED = TransferFlag.linked << 16;
 
 /**
  * The leader's outgoing queue of cross-unit transfers for one deciding (far) unit. Each far unit
@@ -232,7 +228,7 @@ export class Crossings {
     if (last !== undefined && (isChains ? channel.isLinked : last.length < DECIDE_ITEMS_MAX)) {
       last.push(sequence);
     } else channel.toSend.push([sequence]);
-    channel.isLinked = isChains && (rows[row + CODE_AND_FLAGS]! & LINKED) !== 0;
+    channel.isLinked = isChains && isLinked(rows, row + OpenRowWord.record);
     channel.openedThrough = Math.max(channel.openedThrough, sequence);
   }
 
@@ -242,7 +238,7 @@ export class Crossings {
    */
   #isLoneResolution(rows: Uint32Array, row: number): boolean {
     const isChain = crossingKindOf(rows, row) === CrossingKind.chain;
-    const isLast = isChain && (rows[row + CODE_AND_FLAGS]! & LINKED) === 0;
+    const isLast = isChain && !isLinked(rows, row + OpenRowWord.record);
     if (!isLast || !resolves(rows, row + OpenRowWord.record)) return false;
     if ((openFlagsOf(rows, row) & OpenFlag.confirming) !== 0) return false;
     return !this.#channelOf(rows[row + OpenRowWord.farUnit]!, true).isLinked;

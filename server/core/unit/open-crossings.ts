@@ -1,3 +1,4 @@
+import { isPost } from '../../../ledger/fields.ts';
 import {
   COMPLETE_ITEM_WORDS,
   OPEN_ROW_WORDS,
@@ -5,7 +6,6 @@ import {
   RECORD_WORDS,
   SUB_BATCH_HEADER_WORDS,
   SubBatchWord,
-  TransferFlag,
   TransferWord,
 } from '../../../ledger/layout.ts';
 import type { Machine } from '../../../ledger/machine/machine.ts';
@@ -13,8 +13,6 @@ import { resolves } from '../../../ledger/row-kind.ts';
 import { copy, isMax, isZero } from '../../../ledger/u128.ts';
 import { READ_ROWS_MAX } from '../limits.ts';
 import { concat, putU64, u64At } from '../words.ts';
-
-const POSTS = TransferFlag.postPendingTransfer << 16;
 
 /**
  * Size of a query for unfinished cross-unit transfers (crossings): their minimum age (u64, ns), the
@@ -107,8 +105,7 @@ export function listOpenCrossings(
  * amount itself.
  */
 function takesAll(record: Uint32Array): boolean {
-  const isPost = (record[TransferWord.codeAndFlags]! & POSTS) !== 0;
-  return resolves(record) && (isPost ? isMax : isZero)(record, TransferWord.amount);
+  return resolves(record) && (isPost(record) ? isMax : isZero)(record, TransferWord.amount);
 }
 
 /**

@@ -1,10 +1,10 @@
 import { invariant } from '../../../consensus/invariant.ts';
+import { subBatchKindOf } from '../../../ledger/fields.ts';
 import {
   ENTRY_BYTES_FULL,
   ENTRY_HEADER_WORDS,
   SUB_BATCH_HEADER_WORDS,
   SubBatchKind,
-  SubBatchWord,
   WORD_BYTES,
 } from '../../../ledger/layout.ts';
 import type { EntryResults } from '../../../ledger/machine/machine.ts';
@@ -66,12 +66,12 @@ export class Proposals {
       ...this.#waiting,
     ]
       .map(({ words }) => words)
-      .filter((words) => (words[SubBatchWord.kindAndFlags]! & 0xffff) === kind);
+      .filter((words) => subBatchKindOf(words) === kind);
   }
 
   add(words: Uint32Array, done: ProposalDone, request: UnansweredRequest | null = null): void {
     invariant(words.length >= SUB_BATCH_HEADER_WORDS, 'a sub-batch has no header');
-    const kind = words[SubBatchWord.kindAndFlags]! & 0xffff;
+    const kind = subBatchKindOf(words);
     const goesOn = kind === SubBatchKind.decide || kind === SubBatchKind.complete;
     (goesOn ? this.#continuing : this.#waiting).push({ words, done, request });
     this.#waitingBytes += words.byteLength;

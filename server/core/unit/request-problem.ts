@@ -1,4 +1,5 @@
 import { subBatchProblem } from '../../../ledger/entry.ts';
+import { subBatchKindOf } from '../../../ledger/fields.ts';
 import { SubBatchKind, SubBatchWord, WORD_BYTES } from '../../../ledger/layout.ts';
 import { NOTE_KEY_WORDS } from '../books/notes.ts';
 import { ERASED_IDS_MAX, NOTE_KEYS_MAX, READ_ROWS_MAX } from '../limits.ts';
@@ -74,7 +75,7 @@ function proposalProblem(unit: number, words: Uint32Array, isCoalesced: boolean)
   for (const subBatch of subBatches) {
     const problem = subBatchProblem(subBatch);
     if (problem !== null) return problem;
-    const kind = subBatch[SubBatchWord.kindAndFlags]! & 0xffff;
+    const kind = subBatchKindOf(subBatch);
     // Only the unit's own leader may propose the other kinds.
     const isAllowed =
       kind === SubBatchKind.createAccounts ||

@@ -1,4 +1,5 @@
 import { kindOfItem, mayAddAccounts } from '../../../ledger/entry.ts';
+import { subBatchKindOf } from '../../../ledger/fields.ts';
 import {
   AccountWord,
   CrossingKind,
@@ -45,7 +46,7 @@ export function refusingAccounts(subBatch: Uint32Array): Uint32Array {
  * memory reserved for them.
  */
 export function mayUseReserve(subBatch: Uint32Array): boolean {
-  const kind = subBatch[SubBatchWord.kindAndFlags]! & 0xffff;
+  const kind = subBatchKindOf(subBatch);
   const isLater = (at: number): boolean => isLaterWord(subBatch[at + AccountWord.id]!);
   for (let i = 0; i < subBatch[SubBatchWord.count]!; i += 1) {
     if (kind === SubBatchKind.decide) {
