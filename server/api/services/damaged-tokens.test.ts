@@ -4,8 +4,8 @@ import { EvenkeelError } from '../../core/error.ts';
 import { decodeCursor } from '../../core/feed/cursor.ts';
 import { Feed } from '../../core/feed/feed.ts';
 import type { PageDone, RequestHandle } from '../../core/gateway/api.ts';
-import { AccountPage, type PageRequest, QueryPage } from '../../core/gateway/pages.ts';
-import { SpreadPage } from '../../core/gateway/spread-page.ts';
+import { type PageRequest, readAccountPage, readQueryPage } from '../../core/gateway/pages.ts';
+import { readSpreadPage } from '../../core/gateway/spread-page.ts';
 import { contextOf, unitsOf } from '../../core/gateway/testing/model-units.ts';
 import {
   packAccountQuery,
@@ -43,18 +43,15 @@ const BALANCE = {
 } as unknown as TrialBalance;
 
 const CALLS: Readonly<Record<string, Call>> = {
-  GetAccountTransfers: paged(ofAccount, (...asked) => new AccountPage(CONTEXT, ...asked)),
-  'GetAccountTransfers of a spread account': paged(
-    ofAccount,
-    (...asked) => new SpreadPage(CONTEXT, ...asked),
+  GetAccountTransfers: paged(ofAccount, (...asked) => readAccountPage(CONTEXT, ...asked)),
+  'GetAccountTransfers of a spread account': paged(ofAccount, (...asked) =>
+    readSpreadPage(CONTEXT, ...asked),
   ),
-  QueryAccounts: paged(
-    packAccountQuery(FEW),
-    (...asked) => new QueryPage(CONTEXT, 'accounts', ...asked),
+  QueryAccounts: paged(packAccountQuery(FEW), (...asked) =>
+    readQueryPage(CONTEXT, 'accounts', ...asked),
   ),
-  QueryTransfers: paged(
-    packTransferQuery(FEW),
-    (...asked) => new QueryPage(CONTEXT, 'transfers', ...asked),
+  QueryTransfers: paged(packTransferQuery(FEW), (...asked) =>
+    readQueryPage(CONTEXT, 'transfers', ...asked),
   ),
   GetTrialBalance: async (token) =>
     trialBalancePage(BALANCE, trialBalanceQuery(0, 1, token)).nextPageToken,

@@ -10,12 +10,12 @@ import { idWords } from '../../../ledger/testing/records.ts';
 import { rowsOf } from '../../core/codec/read-responses.ts';
 import type { EvenkeelError } from '../../core/error.ts';
 import { Feed } from '../../core/feed/feed.ts';
-import { AccountBalance } from '../../core/gateway/account-balance.ts';
+import { readBalance } from '../../core/gateway/account-balance.ts';
 import type { GatewayDone, PageDone } from '../../core/gateway/api.ts';
 import type { GatewayContext } from '../../core/gateway/context.ts';
 import { AgreedTransferLookup } from '../../core/gateway/lookups.ts';
-import { AccountPage, QueryPage, UnitAccountsPage } from '../../core/gateway/pages.ts';
-import { SpreadPage } from '../../core/gateway/spread-page.ts';
+import { readAccountPage, readQueryPage, readUnitAccounts } from '../../core/gateway/pages.ts';
+import { readSpreadPage } from '../../core/gateway/spread-page.ts';
 import { contextOf } from '../../core/gateway/testing/model-units.ts';
 import { ArchivedError } from '../../core/reads/archived.ts';
 import {
@@ -109,14 +109,14 @@ function pages(
 function statement(id: bigint, query: Partial<AccountTransfersRequest>, isSpread = false): Read {
   const filter = packAccountTransfers({ ...ALL, accountId: idWords(id), ...query });
   const rowWords = TRANSFER_ROW_WORDS + (query.balances ? BALANCES_WORDS : 0);
-  const Page = isSpread ? SpreadPage : AccountPage;
-  return pages(RECORD_WORDS, rowWords, (on, token, done) => new Page(on, { filter, token }, done));
+  const read = isSpread ? readSpreadPage : readAccountPage;
+  return pages(RECORD_WORDS, rowWords, (on, token, done) => read(on, { filter, token }, done));
 }
 
 function transfers(query: Partial<TransferQuery>): Read {
   const filter = packTransferQuery({ ...ALL, ...query });
   return pages(0, TRANSFER_ROW_WORDS, (on, token, done) => {
-    return new QueryPage(on, 'transfers', { filter, token }, done);
+    return readQueryPage(on, 'transfers', { filter, token }, done);
   });
 }
 
@@ -162,14 +162,10 @@ it('returns balances from the horizon on, and earlier ones of an idle account', 
   for (const at of [horizon.row - 1n, horizon.row, horizon.row + 6_000_000_000n]) {
     const filter = packAccountQuery({ ...ALL, unit: 1, at });
     const reads = Array.from({ length: 70 }, (_, i) =>
-      once(BALANCES_WORDS, (on, done) => new AccountBalance(on, idWords(BigInt(i + 1)), at, done)),
+      once(BALANCES_WORDS, (on, done) => readBalance(on, idWords(BigInt(i + 1)), at, done)),
     );
     reads.push(
-      pages(
-        0,
-        RECORD_WORDS,
-        (on, token, done) => new UnitAccountsPage(on, { filter, token }, done),
-      ),
+      pages(0, RECORD_WORDS, (on, token, done) => readUnitAccounts(on, { filter, token }, done)),
     );
     for (const read of reads) {
       const { truth, rows, isArchived } = await compare(read, 1);

@@ -1,11 +1,11 @@
 import { isSpreadId } from '../../../ledger/spread.ts';
 import { RequestKind } from '../peers/messages.ts';
-import type { SentRequest } from '../peers/router.ts';
 import { BALANCE_QUERY_WORDS, BalanceQueryWord, BalanceWord } from '../reads/account-balance.ts';
 import { ArchivedError } from '../reads/archived.ts';
 import { PAGE_HEADER_WORDS, PageWord } from '../reads/page.ts';
 import { putU64, u64At } from '../words.ts';
 import type { GatewayDone, RequestHandle } from './api.ts';
+import { handleOfAll } from './api.ts';
 import type { GatewayContext } from './context.ts';
 import { addBalances, unitsOfParts } from './spread-parts.ts';
 
@@ -13,35 +13,28 @@ import { addBalances, unitsOfParts } from './spread-parts.ts';
  * Reads an account's balances as of a timestamp, from the unit that owns it. The balances of a
  * spread (sharded) account are summed over its parts in all units.
  */
-export class AccountBalance implements RequestHandle {
-  readonly #sent: SentRequest[];
-
-  constructor(
-    context: GatewayContext,
-    accountId: Uint32Array,
-    timestamp: bigint,
-    done: GatewayDone,
-  ) {
-    const query = new Uint32Array(BALANCE_QUERY_WORDS);
-    query.set(accountId.subarray(0, 4), BalanceQueryWord.accountId);
-    putU64(query, BalanceQueryWord.timestamp, timestamp);
-    const answers: Uint32Array[] = [];
-    const others = isSpreadId(accountId, 0) ? unitsOfParts(context) : [];
-    const units = [context.unitOf(accountId, 0), ...others];
-    this.#sent = units.map((unit) =>
-      context.router.request(unit, RequestKind.accountBalance, query, (_outcome, answer) => {
-        answers.push(answer);
-        if (answers.length < units.length) return;
-        const archived = answers.find(({ length }) => length === PAGE_HEADER_WORDS);
-        if (archived === undefined) done(null, sumOf(answers));
-        else done(new ArchivedError(u64At(archived, PageWord.position)), new Uint32Array(0));
-      }),
-    );
-  }
-
-  cancel(): void {
-    for (const sent of this.#sent) sent.cancel();
-  }
+export function readBalance(
+  context: GatewayContext,
+  accountId: Uint32Array,
+  timestamp: bigint,
+  done: GatewayDone,
+): RequestHandle {
+  const query = new Uint32Array(BALANCE_QUERY_WORDS);
+  query.set(accountId.subarray(0, 4), BalanceQueryWord.accountId);
+  putU64(query, BalanceQueryWord.timestamp, timestamp);
+  const answers: Uint32Array[] = [];
+  const others = isSpreadId(accountId, 0) ? unitsOfParts(context) : [];
+  const units = [context.unitOf(accountId, 0), ...others];
+  const sent = units.map((unit) =>
+    context.router.request(unit, RequestKind.accountBalance, query, (_outcome, answer) => {
+      answers.push(answer);
+      if (answers.length < units.length) return;
+      const archived = answers.find(({ length }) => length === PAGE_HEADER_WORDS);
+      if (archived === undefined) done(null, sumOf(answers));
+      else done(new ArchivedError(u64At(archived, PageWord.position)), new Uint32Array(0));
+    }),
+  );
+  return handleOfAll(sent);
 }
 
 /**

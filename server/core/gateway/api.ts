@@ -229,3 +229,12 @@ export type PageDone = (
 export interface RequestHandle {
   cancel(): void;
 }
+
+/** Returns a handle that cancels all of `handles`, including those that are added later. */
+export function handleOfAll(handles: readonly RequestHandle[]): RequestHandle {
+  return {
+    cancel: () => {
+      for (const handle of handles) handle.cancel();
+    },
+  };
+}

@@ -12,12 +12,15 @@ import { otherUnitOf, resolves, rowKindOf } from '../../../ledger/row-kind.ts';
 import { creditHome, debitHome, isSpreadId } from '../../../ledger/spread.ts';
 import { equal } from '../../../ledger/u128.ts';
 import { RequestKind } from '../peers/messages.ts';
+import type { RouterDone } from '../peers/router.ts';
 import { ArchivedError } from '../reads/archived.ts';
 import { ARCHIVED_KIND } from '../reads/look-ups.ts';
 import { rowTimestampOf } from '../reads/row.ts';
 import { concat } from '../words.ts';
 import type { GatewayDone, RequestHandle } from './api.ts';
+import { handleOfAll } from './api.ts';
 import type { ReadContext } from './context.ts';
+import { scatterGather } from './scatter-gather.ts';
 import { addBalances, unitsOfParts } from './spread-parts.ts';
 import { WaitingRead } from './waiting-read.ts';
 
@@ -43,41 +46,39 @@ const PENDING_ID = TransferWord.pendingId;
  * Looks up accounts by id in the units that own them. For a spread (sharded) account, it adds the
  * balances of the parts in all other units.
  */
-export class AccountLookup implements RequestHandle {
-  readonly #sent: RequestHandle[] = [];
-
-  constructor(context: ReadContext, ids: Uint32Array, count: number, done: GatewayDone) {
-    const all = Array.from({ length: count }, (_, i) => i);
-    const byUnit = Map.groupBy(all, (i) => context.unitOf(ids, i * 4));
-    const found: RowsById = new Array(count).fill(undefined);
-    const parts: RowsById[] = [];
-    let waiting = 0;
-    const ask = (unit: number, positions: readonly number[], into: RowsById) => {
-      const picked = pickIds(ids, positions);
-      waiting += 1;
-      this.#sent.push(
-        context.router.request(unit, RequestKind.lookupAccounts, picked, (_outcome, accounts) => {
-          storeRows(into, positions, ids, accounts, RECORD_WORDS);
-          waiting -= 1;
-          if (waiting > 0) return;
-          for (const part of parts) addParts(found, part);
-          done(null, join(found));
-        }),
-      );
-    };
-    for (const [unit, positions] of byUnit) ask(unit, positions, found);
-    const spread = [...byUnit.values()].flat().filter((i) => isSpreadId(ids, i * 4));
-    if (spread.length === 0) return;
-    for (const unit of unitsOfParts(context)) {
-      const part: RowsById = [];
-      parts.push(part);
-      ask(unit, spread, part);
-    }
+export function findAccounts(
+  context: ReadContext,
+  ids: Uint32Array,
+  count: number,
+  done: GatewayDone,
+): RequestHandle {
+  const sent: RequestHandle[] = [];
+  const all = Array.from({ length: count }, (_, i) => i);
+  const byUnit = Map.groupBy(all, (i) => context.unitOf(ids, i * 4));
+  const found: RowsById = new Array(count).fill(undefined);
+  const parts: RowsById[] = [];
+  let waiting = 0;
+  const ask = (unit: number, positions: readonly number[], into: RowsById) => {
+    const picked = pickIds(ids, positions);
+    waiting += 1;
+    sent.push(
+      context.router.request(unit, RequestKind.lookupAccounts, picked, (_outcome, accounts) => {
+        storeRows(into, positions, ids, accounts, RECORD_WORDS);
+        waiting -= 1;
+        if (waiting > 0) return;
+        for (const part of parts) addParts(found, part);
+        done(null, join(found));
+      }),
+    );
+  };
+  for (const [unit, positions] of byUnit) ask(unit, positions, found);
+  const spread = [...byUnit.values()].flat().filter((i) => isSpreadId(ids, i * 4));
+  for (const unit of spread.length === 0 ? [] : unitsOfParts(context)) {
+    const part: RowsById = [];
+    parts.push(part);
+    ask(unit, spread, part);
   }
-
-  cancel(): void {
-    for (const sent of this.#sent) sent.cancel();
-  }
+  return handleOfAll(sent);
 }
 
 /**
@@ -85,19 +86,16 @@ export class AccountLookup implements RequestHandle {
  * does not identify a unit, so all units must answer. If some ids are archived, `done` gets an
  * ArchivedError together with the other rows.
  */
-export class TransferLookup implements RequestHandle {
-  readonly #sent: RequestHandle;
-
-  constructor(context: ReadContext, ids: Uint32Array, count: number, done: GatewayDone) {
-    this.#sent = findSides(context, ids, count, (sides, archived) => {
-      const found = sides.map((own, i) => homeOf(own) ?? unarchivedOf(own, archived[i]!));
-      done(errorOf(found, archived), join(found));
-    });
-  }
-
-  cancel(): void {
-    this.#sent.cancel();
-  }
+export function findHomeRows(
+  context: ReadContext,
+  ids: Uint32Array,
+  count: number,
+  done: GatewayDone,
+): RequestHandle {
+  return findSides(context, ids, count, (sides, archived) => {
+    const found = sides.map((own, i) => homeOf(own) ?? unarchivedOf(own, archived[i]!));
+    done(errorOf(found, archived), join(found));
+  });
 }
 
 /**
@@ -229,27 +227,18 @@ export function findSides(
   done: (sides: SidesById, archived: SidesById) => void,
 ): RequestHandle {
   const units = context.units();
-  const answers: Uint32Array[] = [];
-  let waiting = units.length;
-  const sent = units.map((unit, i) =>
-    context.router.request(unit, RequestKind.lookupTransfers, ids, (_outcome, rows) => {
-      answers[i] = rows;
-      waiting -= 1;
-      if (waiting > 0) return;
-      const all = sidesIn(units, answers, ids, count);
-      for (const sides of all)
-        if (sides.length > 1 && homesOf(sides).length > 1) context.countReusedId?.();
-      done(
-        all.map((sides) => sides.filter(({ row }) => rowKindOf(row) !== ARCHIVED_KIND)),
-        all.map((sides) => sides.filter(({ row }) => rowKindOf(row) === ARCHIVED_KIND)),
-      );
-    }),
-  );
-  return {
-    cancel: () => {
-      for (const one of sent) one.cancel();
-    },
-  };
+  const ask = (unit: number, answered: RouterDone) =>
+    context.router.request(unit, RequestKind.lookupTransfers, ids, answered);
+  const sent = scatterGather(units, ask, (answers) => {
+    const all = sidesIn(units, answers, ids, count);
+    for (const sides of all)
+      if (sides.length > 1 && homesOf(sides).length > 1) context.countReusedId?.();
+    done(
+      all.map((sides) => sides.filter(({ row }) => rowKindOf(row) !== ARCHIVED_KIND)),
+      all.map((sides) => sides.filter(({ row }) => rowKindOf(row) === ARCHIVED_KIND)),
+    );
+  });
+  return handleOfAll(sent);
 }
 
 function sidesIn(
@@ -356,7 +345,7 @@ export function addSpreadParts(
     return [];
   }
   const ids = concat(spread.map((record) => record.subarray(AccountWord.id, AccountWord.id + 4)));
-  const lookup = new AccountLookup(context, ids, spread.length, (_error, sums) => {
+  const lookup = findAccounts(context, ids, spread.length, (_error, sums) => {
     const summed = new Map(
       spread.map((record, i) => [record, sums.subarray(i * RECORD_WORDS, (i + 1) * RECORD_WORDS)]),
     );

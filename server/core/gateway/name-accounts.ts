@@ -6,7 +6,7 @@ import { ArchivedError } from '../reads/archived.ts';
 import type { GatewayDone, RequestHandle } from './api.ts';
 import type { GatewayContext } from './context.ts';
 import { findHomes } from './find-homes.ts';
-import { TransferLookup } from './lookups.ts';
+import { findHomeRows } from './lookups.ts';
 
 const { debitAccountId, creditAccountId, id, pendingId } = TransferWord;
 
@@ -71,8 +71,7 @@ export function nameAccounts(
         unnamed.filter((_, i) => homes[i]!.holds.length > 1),
       );
     };
-    const lookUp = (then: GatewayDone) =>
-      keep(new TransferLookup(context, ids, unnamed.length, then));
+    const lookUp = (then: GatewayDone) => keep(findHomeRows(context, ids, unnamed.length, then));
     lookUp((error, rows) => {
       if (!(error instanceof ArchivedError)) return found(error, rows);
       for (const i of error.positions) copy(records, unnamed[i]! * RECORD_WORDS + id, ids, i * 4);

@@ -41,7 +41,7 @@ import {
 } from './api.ts';
 import { NoteErasure } from './note-erasure.ts';
 import { readNotes } from './note-lookup.ts';
-import { QueryPage } from './pages.ts';
+import { readQueryPage } from './pages.ts';
 import { ScopedGateway } from './scoped-gateway.ts';
 import { BareCluster } from './testing/bare-cluster.ts';
 import { ClusterWorld } from './testing/cluster-world.ts';
@@ -112,9 +112,8 @@ function search(cluster: BareCluster, reference: string, more: Partial<TransferQ
   const found: Uint32Array[] = [];
   let token: Uint8Array = new Uint8Array(0);
   do {
-    const [words, next] = awaited<[Uint32Array, Uint8Array]>(
-      cluster,
-      (done) => new QueryPage(cluster.context, 'transfers', { filter, token }, done),
+    const [words, next] = awaited<[Uint32Array, Uint8Array]>(cluster, (done) =>
+      readQueryPage(cluster.context, 'transfers', { filter, token }, done),
     );
     found.push(...rowsOf(words));
     token = next;
@@ -286,7 +285,7 @@ it('refills a page of a search, so that its length reveals no hidden transfer', 
   const grant = { ...unlimitedGrant('cards', 'reader'), ledger: 1, codes: [{ first: 7, last: 7 }] };
   const queryTransfers = (query: TransferQuery, done: PageDone): RequestHandle => {
     const page = { filter: packTransferQuery(query), token: query.pageToken ?? new Uint8Array(0) };
-    return new QueryPage(cluster.context, 'transfers', page, done);
+    return readQueryPage(cluster.context, 'transfers', page, done);
   };
   const scoped = new ScopedGateway(
     { queryTransfers } as LedgerGateway,

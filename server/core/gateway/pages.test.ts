@@ -13,7 +13,7 @@ import { rowKindOf, rowTimestampOf } from '../reads/row.ts';
 import { steps } from '../reads/testing/arbitrary.ts';
 import type { ModelUnit } from '../reads/testing/model.ts';
 import { ALL, accountIdOf } from '../reads/testing/query.ts';
-import { AccountPage, QueryPage, UnitAccountsPage, unitLimit } from './pages.ts';
+import { readAccountPage, readQueryPage, readUnitAccounts, unitLimit } from './pages.ts';
 import { contextOf, unitsOf } from './testing/model-units.ts';
 
 interface Page {
@@ -28,7 +28,7 @@ function pageOf(
 ): Promise<Page> {
   return new Promise((resolve) => {
     const filter = packTransferQuery(query);
-    new QueryPage(contextOf(units), 'transfers', { filter, token }, (_error, words, next) =>
+    readQueryPage(contextOf(units), 'transfers', { filter, token }, (_error, words, next) =>
       resolve({ words, token: next }),
     );
   });
@@ -54,7 +54,7 @@ describe("pages of one unit's accounts", () => {
   const ask = (asked: AccountsRequest, token: Uint8Array) =>
     new Promise<Page>((resolve) => {
       const page = { filter: packAccountQuery(asked), token };
-      new UnitAccountsPage(context, page, (_error, words, next) => resolve({ words, token: next }));
+      readUnitAccounts(context, page, (_error, words, next) => resolve({ words, token: next }));
     });
 
   it.each([
@@ -145,7 +145,7 @@ describe('pages over units', () => {
     let token = new Uint8Array(0) as Uint8Array;
     do {
       const page = await new Promise<Page>((resolve) => {
-        new AccountPage(contextOf([unit]), { filter, token }, (_error, words, next) =>
+        readAccountPage(contextOf([unit]), { filter, token }, (_error, words, next) =>
           resolve({ words, token: next }),
         );
       });
@@ -160,7 +160,7 @@ describe('pages over units', () => {
     const { token } = await pageOf(units, { ...ALL, limit: 1 }, new Uint8Array(0));
     expect(token.length).toBeGreaterThan(0);
     const filter = packTransferQuery({ ...ALL, code: 2 });
-    expect(() => new QueryPage(contextOf(units), 'transfers', { filter, token }, () => {})).toThrow(
+    expect(() => readQueryPage(contextOf(units), 'transfers', { filter, token }, () => {})).toThrow(
       EvenkeelError,
     );
   });

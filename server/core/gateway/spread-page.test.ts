@@ -7,7 +7,7 @@ import { isTransfer, rowTimestampOf } from '../reads/row.ts';
 import { steps } from '../reads/testing/arbitrary.ts';
 import type { ModelUnit } from '../reads/testing/model.ts';
 import { ALL, accountIdOf, fourOf } from '../reads/testing/query.ts';
-import { SpreadPage } from './spread-page.ts';
+import { readSpreadPage } from './spread-page.ts';
 import { contextOf, unitsOf } from './testing/model-units.ts';
 
 const PAIR_WORDS = TRANSFER_ROW_WORDS + 16;
@@ -30,7 +30,7 @@ function pageOf(
 ): Promise<Page> {
   return new Promise((resolve) => {
     const filter = packAccountTransfers(query);
-    new SpreadPage(contextOf(units), { filter, token }, (_error, words, next) => {
+    readSpreadPage(contextOf(units), { filter, token }, (_error, words, next) => {
       const lines: Line[] = [];
       for (let at = RECORD_WORDS; at < words.length; at += PAIR_WORDS) {
         const timestamp = rowTimestampOf(words.subarray(at, at + TRANSFER_ROW_WORDS));

@@ -7,7 +7,6 @@ import {
 import { NO_WORDS } from '../../../ledger/words.ts';
 import { READ_UNIT_ROWS_MIN } from '../limits.ts';
 import { RequestKind } from '../peers/messages.ts';
-import type { SentRequest } from '../peers/router.ts';
 import { ArchivedError } from '../reads/archived.ts';
 import {
   boundsOf,
@@ -22,7 +21,7 @@ import { PAGE_HEADER_WORDS, type UnitPage, unpackPage } from '../reads/page.ts';
 import { TIMESTAMP_MAX } from '../reads/source.ts';
 import { decodeToken, type PageCursor } from '../reads/token.ts';
 import { concat, putU64 } from '../words.ts';
-import { NO_TOKEN, type PageDone, type RequestHandle } from './api.ts';
+import { handleOfAll, NO_TOKEN, type PageDone, type RequestHandle } from './api.ts';
 import type { GatewayContext } from './context.ts';
 import { isPast, mergeOptions, type PageRequest, tokenOf, unitFilter, unitLimit } from './pages.ts';
 import { addBalances } from './spread-parts.ts';
@@ -52,36 +51,32 @@ const NOTHING: PartResponse = {
  * Reads one page of a spread (sharded) account's transfers, by merging those of its parts in all
  * units by time. If balances are requested, each unit returns all rows of its part, unfiltered,
  * with the part's running balances. The balances after a listed row are the sums over all parts at
- * that point.
+ * that point. Throws EvenkeelError if the page token does not match the query.
  */
-export class SpreadPage implements RequestHandle {
-  readonly #sent: SentRequest[];
-
-  /** Starts the read. Throws EvenkeelError if the page token does not match the query. */
-  constructor(context: GatewayContext, { filter, token }: PageRequest, done: PageDone) {
-    const kind = RequestKind.accountTransfers;
-    const units = context.units();
-    const cursors = decodeToken(token, kind, filter, units);
-    const own = units.indexOf(context.unitOf(filter, FilterWord.accountId));
-    const responses: PartResponse[] = cursors.map(() => NOTHING);
-    let waiting = units.length;
-    this.#sent = cursors.map((cursor, i) => {
-      const isOver = isPast(filter, cursor);
-      const limit = unitLimit(context, filter, i, units.length);
-      const query = isOver ? edgeFilter(filter) : partFilter(filter, cursor, limit);
-      return context.router.request(cursor.unit, kind, query, (_outcome, words) => {
-        if (words.length > 0) responses[i] = read(words, filter, isOver);
-        waiting -= 1;
-        if (waiting > 0) return;
-        if (responses[own]!.record === null) done(null, NO_WORDS, NO_TOKEN);
-        else finish(filter, cursors, responses, own, done);
-      });
+export function readSpreadPage(
+  context: GatewayContext,
+  { filter, token }: PageRequest,
+  done: PageDone,
+): RequestHandle {
+  const kind = RequestKind.accountTransfers;
+  const units = context.units();
+  const cursors = decodeToken(token, kind, filter, units);
+  const own = units.indexOf(context.unitOf(filter, FilterWord.accountId));
+  const responses: PartResponse[] = cursors.map(() => NOTHING);
+  let waiting = units.length;
+  const sent = cursors.map((cursor, i) => {
+    const isOver = isPast(filter, cursor);
+    const limit = unitLimit(context, filter, i, units.length);
+    const query = isOver ? edgeFilter(filter) : partFilter(filter, cursor, limit);
+    return context.router.request(cursor.unit, kind, query, (_outcome, words) => {
+      if (words.length > 0) responses[i] = read(words, filter, isOver);
+      waiting -= 1;
+      if (waiting > 0) return;
+      if (responses[own]!.record === null) done(null, NO_WORDS, NO_TOKEN);
+      else finish(filter, cursors, responses, own, done);
     });
-  }
-
-  cancel(): void {
-    for (const sent of this.#sent) sent.cancel();
-  }
+  });
+  return handleOfAll(sent);
 }
 
 /**

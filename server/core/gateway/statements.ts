@@ -1,5 +1,6 @@
 import type { AccountTransfersRequest } from '../reads/query.ts';
 import type { LedgerGateway, RequestHandle, StatementPage, StatementsDone } from './api.ts';
+import { handleOfAll } from './api.ts';
 
 /**
  * Reads one statement page for each query, in parallel. `done` is called once: with the pages of
@@ -16,7 +17,7 @@ export function readStatements(
   const handles = queries.map((query, i) =>
     gateway.accountTransfers(query, (error, words, token) => {
       if (error !== null) {
-        cancel();
+        all.cancel();
         done(error, []);
         return;
       }
@@ -25,8 +26,6 @@ export function readStatements(
       if (waiting === 0) done(null, pages.filter(exists));
     }),
   );
-  function cancel(): void {
-    for (const handle of handles) handle.cancel();
-  }
-  return { cancel };
+  const all = handleOfAll(handles);
+  return all;
 }

@@ -1,0 +1,22 @@
+import type { RouterDone } from '../peers/router.ts';
+import type { RequestHandle } from './api.ts';
+
+/**
+ * Sends one request to each unit, and calls `done` once all have answered, with the answers in the
+ * order of `units`.
+ */
+export function scatterGather(
+  units: readonly number[],
+  send: (unit: number, answered: RouterDone) => RequestHandle,
+  done: (answers: readonly Uint32Array[]) => void,
+): RequestHandle[] {
+  const answers: Uint32Array[] = [];
+  let waiting = units.length;
+  return units.map((unit, i) =>
+    send(unit, (_outcome, words) => {
+      answers[i] = words;
+      waiting -= 1;
+      if (waiting === 0) done(answers);
+    }),
+  );
+}
