@@ -11,3 +11,8 @@ export class EvenkeelError extends Error {
     this.code = code;
   }
 }
+
+/** Returns an error whose message starts with its code, as in `disk_full: the disk …`. */
+export function codedError(code: string, text: string): EvenkeelError {
+  return new EvenkeelError(code, `${code}: ${text}`);
+}

@@ -6,7 +6,7 @@ import {
   TransferRowWord,
 } from '../../../ledger/layout.ts';
 import { fitsHash, NOTE_BODY_WORDS, NoteForm, NoteWord, noteEnd } from '../../../ledger/note.ts';
-import { EvenkeelError } from '../error.ts';
+import { codedError, type EvenkeelError } from '../error.ts';
 import { safeIntegerAt, u64At } from '../words.ts';
 import { type BooksBase, decodeBase, KeptTotals } from './base.ts';
 import { sequenceOfNote } from './notes.ts';
@@ -212,5 +212,5 @@ function mustAgree(found: readonly [string, number | bigint, number | bigint][])
 
 /** Returns the error `copy_differs`: a received snapshot doesn't match its source. */
 export function snapshotDiffers(what: string): EvenkeelError {
-  return new EvenkeelError('copy_differs', `copy_differs: ${what}`);
+  return codedError('copy_differs', what);
 }

@@ -1,7 +1,7 @@
 import { isUpToDate } from '../../../consensus/log.ts';
 import { decodeMembership } from '../../../consensus/membership.ts';
 import type { BooksImage } from '../../../ledger/write-batch.ts';
-import { EvenkeelError } from '../error.ts';
+import { codedError, EvenkeelError } from '../error.ts';
 import type { Log } from '../log/log.ts';
 import type { UnitLog } from '../log/unit-log.ts';
 
@@ -22,21 +22,19 @@ const LOG_LOST = 'log_lost';
  */
 export function startLog(log: Log, { unit, index, term, membership }: BooksImage): void {
   if (log.wasEmpty && index > 0) {
-    throw new EvenkeelError(
-      LOG_LOST,
-      `${LOG_LOST}: the books of unit ${unit} end at entry ${index}, but there is no log: the record of this server's votes ` +
-        `is gone with it; ${REPLACE}`,
-    );
+    const text =
+      `the books of unit ${unit} end at entry ${index}, but there is no log: the record of this server's votes ` +
+      `is gone with it; ${REPLACE}`;
+    throw codedError(LOG_LOST, text);
   }
   const stored = log.unit(unit);
   // Corruption can resurrect the entries of a deleted replica, under the books of its successor.
   if (index < stored.firstIndex() - 1 && stored.recovering) log.empty(unit);
   if (index < stored.firstIndex() - 1) {
-    throw new EvenkeelError(
-      'books_behind',
-      `books_behind: the books of unit ${unit} end at entry ${index}, the log begins after ` +
-        `${stored.firstIndex() - 1}: the disk has lost commits, or the books were put back from an older copy`,
-    );
+    const text =
+      `the books of unit ${unit} end at entry ${index}, the log begins after ` +
+      `${stored.firstIndex() - 1}: the disk has lost commits, or the books were put back from an older copy`;
+    throw codedError('books_behind', text);
   }
   if (index <= stored.lastIndex() && stored.term(index) === term) {
     // The announced snapshot was never activated. It is fetched again if it is still needed.
@@ -48,12 +46,11 @@ export function startLog(log: Log, { unit, index, term, membership }: BooksImage
   // corrupt.
   if (held !== null && index <= held.index && index !== installing.index) log.confirmLoss(unit);
   if (!mayBeAhead(stored, index, term)) {
-    throw new EvenkeelError(
-      'books_ahead',
-      `books_ahead: the books of unit ${unit} end at entry ${index} of term ${term}, which the log, up to entry ` +
-        `${stored.lastIndex()} of term ${stored.term(stored.lastIndex())}, does not have: the log was restored from an ` +
-        `older backup, or the books from elsewhere, so votes and acknowledged entries are lost; ${REPLACE}`,
-    );
+    const text =
+      `the books of unit ${unit} end at entry ${index} of term ${term}, which the log, up to entry ` +
+      `${stored.lastIndex()} of term ${stored.term(stored.lastIndex())}, does not have: the log was restored from an ` +
+      `older backup, or the books from elsewhere, so votes and acknowledged entries are lost; ${REPLACE}`;
+    throw codedError('books_ahead', text);
   }
   if (membership === null) throw new Error(`unit ${unit}: the books don't say who replicates it`);
   log.reset(unit, { index, term, membership: decodeMembership(membership) });
@@ -84,11 +81,10 @@ export function lostEntriesError(
   commit: number,
   last: number,
 ): EvenkeelError {
-  return new EvenkeelError(
-    LOG_LOST,
-    `${LOG_LOST}: server ${leader} has counted on entries of unit ${unit} up to ${commit} that this one acknowledged, and its ` +
-      `log ends at ${last}: the disk lost data that it had reported as synced; check the disk, ${REPLACE}`,
-  );
+  const text =
+    `server ${leader} has counted on entries of unit ${unit} up to ${commit} that this one acknowledged, and its ` +
+    `log ends at ${last}: the disk lost data that it had reported as synced; check the disk, ${REPLACE}`;
+  return codedError(LOG_LOST, text);
 }
 
 export function isLogLost(error: unknown): boolean {

@@ -12,7 +12,7 @@ import {
 } from '../../../ledger/layout.ts';
 import { LINKED_EVENT_CHAIN_OPEN, needsRetry, TransferStatus } from '../../../ledger/status.ts';
 import { copyWords, NO_WORDS } from '../../../ledger/words.ts';
-import { EvenkeelError } from '../error.ts';
+import { codedError, EvenkeelError } from '../error.ts';
 import { UNDECIDED_MS_MAX } from '../limits.ts';
 import { ReplyOutcome } from '../peers/messages.ts';
 import { AccountCompletion } from './account-completion.ts';
@@ -430,8 +430,6 @@ export function diskFull(unit: number, mayBeDone: boolean): EvenkeelError {
 }
 
 function undecided(): EvenkeelError {
-  return new EvenkeelError(
-    'unavailable',
-    `unavailable: the result of a transfer depends on another one between units, which has not been decided for ${UNDECIDED_MS_MAX / 1_000} s; a unit may be down (see 'evenkeel status'). No id is used up by waiting: send the request again with the same ids`,
-  );
+  const text = `the result of a transfer depends on another one between units, which has not been decided for ${UNDECIDED_MS_MAX / 1_000} s; a unit may be down (see 'evenkeel status'). No id is used up by waiting: send the request again with the same ids`;
+  return codedError('unavailable', text);
 }

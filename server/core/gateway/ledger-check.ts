@@ -1,5 +1,5 @@
 import { AccountWord, RECORD_WORDS, TransferWord } from '../../../ledger/layout.ts';
-import { EvenkeelError } from '../error.ts';
+import { codedError, EvenkeelError } from '../error.ts';
 import type { LedgerDefinition } from '../topology.ts';
 import type { RequestHandle } from './api.ts';
 import type { Ledgers } from './ledgers.ts';
@@ -101,8 +101,6 @@ function noSuchLedger(
     .slice(0, LEDGERS_NAMED_MAX)
     .map((known) => `${known.ledger} (${known.currency})`);
   if (ledgers.length > names.length) names.push('more');
-  return new EvenkeelError(
-    'unknown_ledger',
-    `unknown_ledger: ${field}: there is no ledger ${ledger}; known are ${names.join(', ')}`,
-  );
+  const text = `${field}: there is no ledger ${ledger}; known are ${names.join(', ')}`;
+  return codedError('unknown_ledger', text);
 }

@@ -17,7 +17,7 @@ import { slotOf } from '../../../ledger/slot.ts';
 import { isSpreadId } from '../../../ledger/spread.ts';
 import { toBigInt } from '../../../ledger/u128.ts';
 import { readU64 } from '../../../ledger/words.ts';
-import { EvenkeelError } from '../error.ts';
+import { codedError } from '../error.ts';
 import { notAllUnits, type StoppedUnit, type Survivor } from './survivor.ts';
 import { hasEveryCommit } from './two-cities.ts';
 
@@ -178,11 +178,10 @@ function checkedLedgers(self: number, machines: readonly Machine[]): number[] {
     faults = [...wrong];
   }
   const named = faults.slice(0, FAULTS_NAMED).join('; ');
-  throw new EvenkeelError(
-    'books_beyond_cut',
-    `books_beyond_cut: some books of server ${self} hold entries whose counterparts in other units it never got (${named}). ` +
-      "This happens to a server that was catching up, or is not in the far city; promote another one, or run 'evenkeel restore'",
-  );
+  const text =
+    `some books of server ${self} hold entries whose counterparts in other units it never got (${named}). ` +
+    "This happens to a server that was catching up, or is not in the far city; promote another one, or run 'evenkeel restore'";
+  throw codedError('books_beyond_cut', text);
 }
 
 function partialAccounts(machines: readonly Machine[]): bigint[] {

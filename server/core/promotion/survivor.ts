@@ -7,7 +7,7 @@ import { Machine } from '../../../ledger/machine/machine.ts';
 import { EntryUnpacker } from '../../../ledger/packed-entry.ts';
 import type { Books } from '../books/books.ts';
 import { startLog } from '../catch-up/start-log.ts';
-import { EvenkeelError } from '../error.ts';
+import { codedError, type EvenkeelError } from '../error.ts';
 import { ID_FILTER_WINDOW_IDS } from '../limits.ts';
 import type { Log, UnitLog } from '../log/log.ts';
 import { decodeRegistryEntry } from '../registry/entry.ts';
@@ -114,7 +114,7 @@ export function loadSurvivor(
   if (log.recovering.length > 0) {
     const units = log.recovering.map(({ id }) => id).join(', ');
     const text = `the log of server ${self} is corrupt, and may lack entries of units ${units}; ${RESTORE}`;
-    throw new EvenkeelError('log_damaged', `log_damaged: ${text}`);
+    throw codedError('log_damaged', text);
   }
   const registryLog = log.unit(REGISTRY_UNIT);
   const registry = new RegistryState();
@@ -139,7 +139,7 @@ export function loadSurvivor(
 }
 
 export function notAllUnits(self: ServerId, what: string): EvenkeelError {
-  return new EvenkeelError('not_all_units', `not_all_units: server ${self} ${what}; ${RESTORE}`);
+  return codedError('not_all_units', `server ${self} ${what}; ${RESTORE}`);
 }
 
 function commitOf(log: UnitLog): number {

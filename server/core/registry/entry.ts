@@ -1,4 +1,4 @@
-import { EvenkeelError } from '../error.ts';
+import { codedError } from '../error.ts';
 import type { LayoutRevision } from '../placement/revision.ts';
 import type { LedgerDefinition, Topology } from '../topology.ts';
 import type { AccessRequest } from './access-change.ts';
@@ -126,10 +126,8 @@ export function decodeRegistryEntry(payload: Uint8Array): RegistryEntry {
   const stored = JSON.parse(new TextDecoder().decode(payload)) as RegistryEntry | WithSpareUnits;
   const decoded = stored.entry === 'withSpareUnits' ? stored.first : stored;
   if (KNOWN.includes(decoded.entry)) return decoded;
-  throw new EvenkeelError(
-    'registry_entry_unknown',
-    "registry_entry_unknown: the registry's log was written by another release; run that one",
-  );
+  const text = "the registry's log was written by another release; run that one";
+  throw codedError('registry_entry_unknown', text);
 }
 
 export function plainTopology(topology: Topology): Topology {

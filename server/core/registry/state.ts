@@ -1,5 +1,5 @@
 import type { ServerId } from '../../../consensus/types.ts';
-import { EvenkeelError } from '../error.ts';
+import { codedError, type EvenkeelError } from '../error.ts';
 import { LAYOUT_REQUESTS_KEPT, LEDGERS_MAX } from '../limits.ts';
 import { isSameSet } from '../placement/lists.ts';
 import { type LayoutRevision, revised } from '../placement/revision.ts';
@@ -308,8 +308,6 @@ export function missingLedgers(state: RegistryState, configured: Topology): Ledg
 }
 
 function differs(made: string, says: string): EvenkeelError {
-  return new EvenkeelError(
-    'topology_differs',
-    `topology_differs: the cluster was made with ${made}, but this server's configuration says ${says}`,
-  );
+  const text = `the cluster was made with ${made}, but this server's configuration says ${says}`;
+  return codedError('topology_differs', text);
 }
