@@ -1,3 +1,5 @@
+import { mixWord } from './index.ts';
+
 /**
  * Words per block of the split-block Bloom filter. An id sets 1 bit in each word of one block, so a
  * query costs 1 cache line per layer. With BITS_PER_ID, about 1 in 1,000 answers is a false
@@ -131,11 +133,4 @@ function hashId(seed: number, words: Uint32Array, at: number): number {
   const low = mixWord(mixWord(seed, words[at]!), words[at + 1]!);
   const high = mixWord(mixWord(seed ^ 0x5bd1_e995, words[at + 2]!), words[at + 3]!);
   return mixWord(low, high) >>> 0;
-}
-
-function mixWord(hash: number, word: number): number {
-  let mixed = Math.imul(hash + word, 0x9e37_79b1);
-  mixed ^= mixed >>> 16;
-  mixed = Math.imul(mixed, 0x85eb_ca6b);
-  return mixed ^ (mixed >>> 15);
 }

@@ -199,7 +199,8 @@ export function hashId(seed: number, words: Uint32Array, at: number): number {
   return mixWord(low, high) | 0;
 }
 
-function mixWord(hash: number, word: number): number {
+/** Mixes one word into a hash, by 2 multiply-mix rounds. */
+export function mixWord(hash: number, word: number): number {
   let mixed = Math.imul(hash + word, 0x9e37_79b1);
   mixed ^= mixed >>> 16;
   mixed = Math.imul(mixed, 0x85eb_ca6b);

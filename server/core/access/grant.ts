@@ -18,6 +18,8 @@
  * gateway/scoped-gateway.ts and feed/scoped-events.ts apply its scopes. Until access control is
  * enabled, every caller has `ALL_RIGHTS`. docs/operate/security.md is the operator's manual.
  */
+
+import { isIntegerIn } from '../integer.ts';
 import { CODE_RANGES_MAX, GRANTS_PER_NAME_MAX, NAME_CHARS_MAX } from '../limits.ts';
 
 /**
@@ -129,7 +131,7 @@ export function holderProblem(holder: Pick<Grants, 'name' | 'role' | 'ledgers'>)
   if (ledgers.length > GRANTS_PER_NAME_MAX) {
     return `ledgers: at most ${GRANTS_PER_NAME_MAX}; name none for all`;
   }
-  if (!ledgers.every((ledger) => isWithin(ledger, 1, U32_MAX))) {
+  if (!ledgers.every((ledger) => isIntegerIn(ledger, 1, U32_MAX))) {
     return `ledgers: each is 1 to ${U32_MAX}; name none for all`;
   }
   return ledgers.length > 0 && !hasScope(role)
@@ -143,8 +145,8 @@ export function holderProblem(holder: Pick<Grants, 'name' | 'role' | 'ledgers'>)
  */
 export function grantsProblem(grants: Grants): string | null {
   const { role, transfersPerSecond, connections } = grants;
-  if (!isWithin(connections, 0, U32_MAX)) return `connections: must be 0 to ${U32_MAX}`;
-  if (!isWithin(transfersPerSecond, 0, U32_MAX)) {
+  if (!isIntegerIn(connections, 0, U32_MAX)) return `connections: must be 0 to ${U32_MAX}`;
+  if (!isIntegerIn(transfersPerSecond, 0, U32_MAX)) {
     return `transfers_per_second: must be 0 to ${U32_MAX}`;
   }
   if (transfersPerSecond > 0 && role !== 'writer' && role !== 'lender') {
@@ -159,7 +161,7 @@ function codesProblem({ role, codes }: Grants): string | null {
   }
   if (codes.length > CODE_RANGES_MAX) return `codes: at most ${CODE_RANGES_MAX} ranges`;
   for (const { first, last } of codes) {
-    if (!isWithin(first, 1, CODE_MAX) || !isWithin(last, 1, CODE_MAX)) {
+    if (!isIntegerIn(first, 1, CODE_MAX) || !isIntegerIn(last, 1, CODE_MAX)) {
       return `codes: ${first}-${last}, but a code is 1 to ${CODE_MAX}`;
     }
     if (first > last)
@@ -176,8 +178,4 @@ export function hasScope(role: Role): boolean {
 /** Whether a grant of the role can be limited to account codes. */
 export function hasCodes(role: Role): boolean {
   return role === 'reader' || role === 'writer' || role === 'overdrawer';
-}
-
-function isWithin(value: number, min: number, max: number): boolean {
-  return Number.isInteger(value) && value >= min && value <= max;
 }

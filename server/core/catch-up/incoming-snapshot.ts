@@ -5,6 +5,7 @@ import { SNAPSHOT_REFUSED_MS, SNAPSHOT_RETRY_MS, SNAPSHOT_SILENCE_MS_MAX } from 
 import type { LogLine } from '../log-line.ts';
 import { SnapshotKind, type SnapshotMessage } from '../peers/messages.ts';
 import { IncomingPart } from './incoming-part.ts';
+import { messageOf } from './message.ts';
 import type { ReceivingUnit } from './receiving-unit.ts';
 import { SnapshotThrottle } from './snapshot-throttle.ts';
 import type { SnapshotSourceOptions, SnapshotSources } from './sources.ts';
@@ -68,7 +69,6 @@ type Phase =
   | 'ready'
   | 'ended';
 
-const NO_BODY = new Uint8Array(0);
 /**
  * Maximum size of a snapshot's final part, in ordinary parts, when those don't catch up with new
  * bookings.
@@ -449,17 +449,9 @@ export class IncomingSnapshot {
     else this.#acknowledge();
   }
 
-  #send(kind: number, sequence: number, body: Uint8Array = NO_BODY): SnapshotMessage {
-    const message: SnapshotMessage = {
-      type: 'copy',
-      unit: this.unit.unit,
-      kind,
-      session: this.#part.id,
-      sequence,
-      table: 0,
-      crc: 0,
-      body,
-    };
+  #send(kind: number, sequence: number, body: Uint8Array = new Uint8Array(0)): SnapshotMessage {
+    const key = { unit: this.unit.unit, id: this.#part.id };
+    const message = messageOf(key, { kind, sequence, body });
     this.#options.send(this.#from, message);
     return message;
   }

@@ -17,6 +17,7 @@ import {
 } from '../limits.ts';
 import type { LogLine } from '../log-line.ts';
 import { SnapshotKind, type SnapshotMessage } from '../peers/messages.ts';
+import { messageOf, type SnapshotKey } from './message.ts';
 import { SnapshotThrottle } from './snapshot-throttle.ts';
 import { asciiBytes, decodeState, encodeState, type SnapshotHandshake } from './state-text.ts';
 
@@ -77,7 +78,6 @@ interface OutgoingSnapshot {
   ended: boolean;
 }
 
-const NO_BODY = new Uint8Array(0);
 const NO_BOOKS = 'this server has no sound books of the unit';
 const NO_LEADER = 'this server does not lead the unit';
 
@@ -313,13 +313,6 @@ export class SnapshotSender {
   #refuse(to: ServerId, { unit, session }: SnapshotMessage, reason: string): void {
     this.#options.send(to, refusalOf({ unit, id: session }, reason));
   }
-}
-
-type SnapshotKey = Pick<OutgoingSnapshot, 'unit' | 'id'>;
-
-function messageOf({ unit, id }: SnapshotKey, parts: Partial<SnapshotMessage>): SnapshotMessage {
-  const nothing = { kind: 0, sequence: 0, table: 0, crc: 0, body: NO_BODY };
-  return { type: 'copy', unit, session: id, ...nothing, ...parts };
 }
 
 function refusalOf(copy: SnapshotKey, reason: string): SnapshotMessage {

@@ -2,6 +2,7 @@ import { decodeMembership } from '../../../consensus/membership.ts';
 import { HORIZON_WORDS } from '../../../ledger/horizon.ts';
 import { SLOT_COUNT } from '../../../ledger/layout.ts';
 import { type BooksState, SNAPSHOT_FORMS, type SnapshotForm } from '../books/snapshot.ts';
+import { isIntegerIn } from '../integer.ts';
 
 const U64S = ['lastTimestamp', 'lastRowTimestamp'] as const;
 const COUNTS = [
@@ -132,8 +133,5 @@ function isMembership(value: unknown): boolean {
 }
 
 function isNumbers(value: unknown, end: number): boolean {
-  return (
-    Array.isArray(value) &&
-    value.every((word) => Number.isInteger(word) && (word as number) >= 0 && (word as number) < end)
-  );
+  return Array.isArray(value) && value.every((word) => isIntegerIn(word, 0, end - 1));
 }

@@ -1,4 +1,5 @@
 import { SERVER_ID_MAX, type ServerId } from '../../../consensus/types.ts';
+import { isIntegerIn } from '../integer.ts';
 import { ARBITER_URL_CHARS_MAX, CITY_CHARS_MAX, LEADER_WEIGHT_MAX, ZONES_MAX } from '../limits.ts';
 import { type Survives, ZONE_NAME } from '../topology.ts';
 import { KEEPERS_MAX } from './keepers.ts';
@@ -181,8 +182,4 @@ function keepersProblem(keepers: readonly ServerId[]): string | null {
   if (!Array.isArray(keepers) || keepers.length > KEEPERS_MAX) return 'keepers: name at most two';
   if (new Set(keepers).size < keepers.length) return 'keepers: one is given twice';
   return keepers.map((id) => serverProblem('keepers', id)).find(Boolean) ?? null;
-}
-
-function isIntegerIn(value: unknown, min: number, max: number): boolean {
-  return Number.isInteger(value) && (value as number) >= min && (value as number) <= max;
 }

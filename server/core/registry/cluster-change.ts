@@ -1,5 +1,6 @@
 import { SERVER_ID_MAX, type ServerId } from '../../../consensus/types.ts';
 import { isAddress, isCertName } from '../address.ts';
+import { isIntegerIn } from '../integer.ts';
 import type { Topology, TopologyServer } from '../topology.ts';
 
 /**
@@ -95,5 +96,5 @@ function serverProblem(server: TopologyServer): string | null {
 }
 
 function isServerId(id: unknown): id is ServerId {
-  return Number.isInteger(id) && (id as number) >= 1 && (id as number) <= SERVER_ID_MAX;
+  return isIntegerIn(id, 1, SERVER_ID_MAX);
 }

@@ -6,6 +6,7 @@ import {
   KEEP_RULES_MAX,
   type KeepRule,
 } from '../../../ledger/horizon.ts';
+import { isIntegerIn } from '../integer.ts';
 import { isoTime } from '../iso-time.ts';
 
 /**
@@ -76,7 +77,7 @@ export function horizonProblem(horizon: ClusterHorizon): string | null {
   const isTime = (text: string): boolean => /^\d{1,19}$/.test(text) && BigInt(text) < 2n ** 63n;
   const isHash = (text: string): boolean => /^[\da-f]{64}$/.test(text);
   const isUpTo = (max: number, ...values: number[]): boolean =>
-    values.every((value) => Number.isInteger(value) && value >= 0 && value <= max);
+    values.every((value) => isIntegerIn(value, 0, max));
   if (epoch === 0 || !isUpTo(0xffff_ffff, epoch)) return 'epoch: must be 1 or more';
   if (!isTime(time)) return 'time: not a timestamp';
   if (!isUpTo(Number(BigInt(time) / 1_000_000n), idsFromMs, idsToMs))

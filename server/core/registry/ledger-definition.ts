@@ -1,5 +1,6 @@
 import { currencyCodeOf } from '../../../proto/currency.ts';
 import { isoScale } from '../../../proto/iso-4217.ts';
+import { isIntegerIn } from '../integer.ts';
 import type { LedgerDefinition } from '../topology.ts';
 
 /**
@@ -22,14 +23,14 @@ const NAME =
  */
 export function ledgerProblem(definition: LedgerDefinition): string | null {
   const { ledger, currency, scale } = definition;
-  if (!Number.isInteger(ledger) || ledger < 1 || ledger > U32_MAX) {
+  if (!isIntegerIn(ledger, 1, U32_MAX)) {
     return `number: ${ledger}, must be 1 .. ${U32_MAX}`;
   }
   const characters = Array.from(currency).length;
   if (characters < 1 || characters > LEDGER_NAME_CHARACTERS_MAX || !NAME.test(currency)) {
     return `currency: must be 1 .. ${LEDGER_NAME_CHARACTERS_MAX} printable characters, and neither begin nor end with a space`;
   }
-  if (!Number.isInteger(scale) || scale < 0 || scale > LEDGER_SCALE_MAX) {
+  if (!isIntegerIn(scale, 0, LEDGER_SCALE_MAX)) {
     return `scale: ${scale}, must be 0 .. ${LEDGER_SCALE_MAX}`;
   }
   const standard = isoScale(currency);
