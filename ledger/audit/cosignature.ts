@@ -1,6 +1,5 @@
 import { sign, verify } from 'node:crypto';
-import { publicKeyObject, type SignerKey, type VerifierKey } from './key.ts';
-import type { NoteSignature } from './note.ts';
+import { type NoteSignature, publicKeyObject, type SignerKey, type VerifierKey } from './key.ts';
 
 const TIME_BYTES = 8;
 const SIGNATURE_BYTES = 64;

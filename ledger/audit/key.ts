@@ -89,3 +89,11 @@ export function isKeyName(name: string): boolean {
 function hexId(id: number): string {
   return id.toString(16).padStart(8, '0');
 }
+
+/** One signature of a signed note. */
+export interface NoteSignature {
+  readonly name: string;
+  readonly keyId: number;
+  /** The signature bytes, without the key id that precedes them in the text form. */
+  readonly signature: Uint8Array;
+}

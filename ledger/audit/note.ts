@@ -2,20 +2,20 @@ import { sign, verify } from 'node:crypto';
 import { fromBase64, toBase64 } from './base64.ts';
 import { verifyCosignature } from './cosignature.ts';
 import { AuditError } from './error.ts';
-import { isKeyName, KEY_TYPE, publicKeyObject, type SignerKey, type VerifierKey } from './key.ts';
+import {
+  isKeyName,
+  KEY_TYPE,
+  type NoteSignature,
+  publicKeyObject,
+  type SignerKey,
+  type VerifierKey,
+} from './key.ts';
 
 /** A text with its signatures, as in C2SP signed-note. */
 export interface SignedNote {
   /** The signed text, which ends with a line feed. Signatures cover its UTF-8 encoding. */
   readonly text: string;
   readonly signatures: readonly NoteSignature[];
-}
-
-export interface NoteSignature {
-  readonly name: string;
-  readonly keyId: number;
-  /** The signature bytes, without the key id that precedes them in the text form. */
-  readonly signature: Uint8Array;
 }
 
 /** A key whose signature on a signed note has been verified. */

@@ -700,3 +700,6 @@ export const COMPARE_AGAIN_MS = 100;
  * each, to answer other replicas' comparisons.
  */
 export const COMPARE_ENTRIES = 4_096;
+
+/** Maximum number of full replicas (keepers) that a cluster may name. */
+export const KEEPERS_MAX = 2;

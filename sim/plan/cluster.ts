@@ -1,9 +1,8 @@
 import { z } from 'zod';
 import { SERVER_ID_MAX } from '../../consensus/types.ts';
-import { SERVERS_MAX, ZONES_MAX } from '../../server/core/limits.ts';
+import { KEEPERS_MAX, SERVERS_MAX, ZONES_MAX } from '../../server/core/limits.ts';
 import { decide } from '../../server/core/placement/decide.ts';
 import { isRefusal, type LayoutDecision } from '../../server/core/placement/decision.ts';
-import { KEEPERS_MAX } from '../../server/core/placement/keepers.ts';
 import { Planner } from '../../server/core/placement/planner.ts';
 import type { LayoutChange } from '../../server/core/placement/request.ts';
 import { revised } from '../../server/core/placement/revision.ts';

@@ -1,5 +1,5 @@
-import type { VerifierKey } from '../../ledger/audit/key.ts';
-import { formatNote, type NoteSignature, parseNote, signersOf } from '../../ledger/audit/note.ts';
+import type { NoteSignature, VerifierKey } from '../../ledger/audit/key.ts';
+import { formatNote, parseNote, signersOf } from '../../ledger/audit/note.ts';
 import { FailedError } from '../terminal/exit.ts';
 
 /** Size limit on a witness's response. It fits 10 ML-DSA-44 cosignatures. */

@@ -1,8 +1,13 @@
 import { SERVER_ID_MAX, type ServerId } from '../../../consensus/types.ts';
 import { isIntegerIn } from '../integer.ts';
-import { ARBITER_URL_CHARS_MAX, CITY_CHARS_MAX, LEADER_WEIGHT_MAX, ZONES_MAX } from '../limits.ts';
+import {
+  ARBITER_URL_CHARS_MAX,
+  CITY_CHARS_MAX,
+  KEEPERS_MAX,
+  LEADER_WEIGHT_MAX,
+  ZONES_MAX,
+} from '../limits.ts';
 import { type Survives, ZONE_NAME } from '../topology.ts';
-import { KEEPERS_MAX } from './keepers.ts';
 
 /** An operator's change of the zones, the placement of units, or the commit rule. */
 export type LayoutChange =
