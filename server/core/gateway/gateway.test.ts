@@ -49,11 +49,11 @@ function setUp() {
     proposeOrFail: (unit: number, words: Uint32Array, done: RouterDone) =>
       request(unit, RequestKind.propose, words, done),
   } as unknown as Router;
-  const open = new OpenRequests();
+  const open = new OpenRequests(() => {});
   const gateway = new UnitGateway({
     registry: registry as unknown as RegistryUnit,
     router,
-    ledgers: new RegistryLedgers(router, open, () => {}),
+    ledgers: new RegistryLedgers(router, open),
     open,
     nowMs: () => clock.nowMs,
     random: () => 0,

@@ -12,7 +12,13 @@ type Fail = (error: EvenkeelError) => void;
  * the cluster, all of them are failed at once, so that the clients try another server.
  */
 export class OpenRequests {
+  readonly #wake: () => void;
   #fails = new Set<Fail>();
+
+  /** `wake` schedules an iteration of the server, which delivers what `send` has queued. */
+  constructor(wake: () => void) {
+    this.#wake = wake;
+  }
 
   /** Registers a request by its failure callback, which must end the request and call `delete`. */
   add(fail: Fail): void {
@@ -63,6 +69,7 @@ export class OpenRequests {
       done(error, NO_WORDS);
     };
     this.add(fail);
+    this.#wake();
     return { cancel };
   }
 }

@@ -9,6 +9,7 @@ import { equal, isZero } from '../../../ledger/u128.ts';
 import { NO_WORDS } from '../../../ledger/words.ts';
 import { mayBeBarred, type Rights } from '../access/rights.ts';
 import type { IsInScope, Scope } from '../access/scope.ts';
+import { filterRows } from '../books/row.ts';
 import { EvenkeelError } from '../error.ts';
 import { SCOPED_PAGES_MAX } from '../limits.ts';
 import { ArchivedError } from '../reads/archived.ts';
@@ -195,7 +196,7 @@ export class ScopedGateway implements LedgerGateway {
     const found: GatewayDone = (error, records) =>
       done(
         error,
-        rowsWhere(
+        filterRows(
           records,
           RECORD_WORDS,
           (at) => reads.hasAccount(records, at) || complies.hasAccount(records, at),
@@ -333,7 +334,7 @@ export class ScopedGateway implements LedgerGateway {
       (isBlocking(rows, at) && complies.touches(rows[at + TransferWord.ledger]!)) ||
       SIDES.some((side) => search.isInside(reads, rows, at + side));
     const sides = sidesOf(rows.length / TRANSFER_ROW_WORDS, TRANSFER_ROW_WORDS);
-    search.find(rows, sides, () => done(rowsWhere(rows, TRANSFER_ROW_WORDS, shows)));
+    search.find(rows, sides, () => done(filterRows(rows, TRANSFER_ROW_WORDS, shows)));
   }
 
   /**
@@ -416,18 +417,6 @@ function firstOutside(
 /** Returns the word offsets of the debit and credit account ids of `count` transfers. */
 function sidesOf(count: number, rowWords: number): number[] {
   return Array.from({ length: 2 * count }, (_, i) => (i >> 1) * rowWords + SIDES[i & 1]!);
-}
-
-function rowsWhere(
-  rows: Uint32Array,
-  rowWords: number,
-  stays: (at: number) => boolean,
-): Uint32Array {
-  const staying: Uint32Array[] = [];
-  for (let at = 0; at < rows.length; at += rowWords) {
-    if (stays(at)) staying.push(rows.subarray(at, at + rowWords));
-  }
-  return staying.length * rowWords === rows.length ? rows : concat(staying);
 }
 
 function refused(done: GatewayDone, error: EvenkeelError): RequestHandle {
