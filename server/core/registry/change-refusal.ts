@@ -2,6 +2,7 @@ import { majority } from '../../../consensus/quorum.ts';
 import type { ServerId } from '../../../consensus/types.ts';
 import { SERVERS_MAX } from '../limits.ts';
 import { farServersOf } from '../placement/decide-arbiter.ts';
+import { refusal, unknownServer, unknownZone } from '../placement/decision.ts';
 import { canCommit, countOf } from '../placement/risk.ts';
 import { zoneSafeVoters } from '../replication/voters.ts';
 import { sitesOf, type Topology, type TopologyServer } from '../topology.ts';
@@ -47,14 +48,12 @@ export function refusalByState(topology: Topology, change: ClusterChange): Chang
     case 'removeServers':
       return removeRefusal(topology, change.ids);
     default:
-      return zoneRefusal(topology, change.zone);
+      return unknownZone(topology, change.zone);
   }
 }
 
-function addRefusal(
-  { servers, zones, removed }: Topology,
-  server: TopologyServer,
-): ChangeRefusal | null {
+function addRefusal(topology: Topology, server: TopologyServer): ChangeRefusal | null {
+  const { servers, removed } = topology;
   const { id, zone } = server;
   const there = servers.find((member) => member.id === id);
   if (there !== undefined)
@@ -65,8 +64,8 @@ function addRefusal(
       `server ${id} was removed, and an id is never used again: its votes were lost with its disk; use a new id`,
     );
   }
-  if (!zones.some(({ name }) => name === zone))
-    return refusal('zone_unknown', `there is no zone ${zone}, only ${names(zones)}`);
+  const unknown = unknownZone(topology, zone);
+  if (unknown !== null) return unknown;
   if (servers.length >= SERVERS_MAX)
     return refusal('too_many_servers', `there are ${servers.length} servers, which is the maximum`);
   const taken = servers.find(
@@ -77,14 +76,10 @@ function addRefusal(
   return null;
 }
 
-function removeRefusal({ servers }: Topology, ids: readonly ServerId[]): ChangeRefusal | null {
-  for (const id of ids) {
-    if (!servers.some((member) => member.id === id))
-      return refusal(
-        'member_unknown',
-        `server ${id} is not a member: the members are ${idsOf(servers)}`,
-      );
-  }
+function removeRefusal(topology: Topology, ids: readonly ServerId[]): ChangeRefusal | null {
+  const { servers } = topology;
+  const unknown = ids.map((id) => unknownServer(topology, id)).find(Boolean);
+  if (unknown) return unknown;
   const left = servers.length - ids.length;
   if (left < 1)
     return refusal('last_voter', 'the last server cannot be removed: nobody would hold the books');
@@ -95,11 +90,6 @@ function removeRefusal({ servers }: Topology, ids: readonly ServerId[]): ChangeR
     );
   }
   return null;
-}
-
-function zoneRefusal({ zones }: Topology, zone: string): ChangeRefusal | null {
-  if (zones.some(({ name }) => name === zone)) return null;
-  return refusal('zone_unknown', `there is no zone ${zone}, only ${names(zones)}`);
 }
 
 /**
@@ -223,10 +213,6 @@ function drainRefusal(
     'quorum_at_risk',
     `without ${names(drained)} only ${stuck.filter(isAnswering).length} of ${stuck.length} servers that vote would answer, and ${needOf(topology, stuck, isAnswering)}; bring the others back, or restore their zones, first`,
   );
-}
-
-function refusal(code: ChangeRefusal['code'], message: string): ChangeRefusal {
-  return { code, message };
 }
 
 function names(zones: readonly { readonly name: string }[]): string {
