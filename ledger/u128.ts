@@ -308,3 +308,8 @@ export function toBigInt(words: Uint32Array, at: number, limbs = 4): bigint {
 export function idKey(words: Uint32Array, at: number): string {
   return `${words[at]},${words[at + 1]},${words[at + 2]},${words[at + 3]}`;
 }
+
+/** Returns a u128 as 4 words, lowest first. It allocates, so keep it off hot paths. */
+export function u128Words(value: bigint): number[] {
+  return [0n, 32n, 64n, 96n].map((shift) => Number(BigInt.asUintN(32, value >> shift)));
+}

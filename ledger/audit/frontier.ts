@@ -1,10 +1,8 @@
 import { AUDIT_RECORD_WORDS, HASH_BYTES, SALT_BYTES } from '../audit-layout.ts';
 import { emptyRoot, nodeHash } from './hash.ts';
-import { HASHER_START, type Hasher } from './hasher.ts';
+import { HASHER_START, type Hasher, LEAF } from './hasher.ts';
 import { saltsFrom } from './salts.ts';
 
-const LEAF = 0;
-const NODE = 1;
 /** Maximum number of leaves in a subtree that is hashed in one batch. */
 const SUBTREE_MAX = 1_024;
 // Layout of the hasher's memory: the hashes of a subtree and some padding, then its salts, then its
@@ -62,9 +60,6 @@ export class Frontier {
     hasher.bytes.set(saltsFrom(this.#saltKey, this.#size, count), SALTS);
     hasher.words.set(records, RECORDS / 4);
     hasher.hashEntries(LEAF, SALTS, RECORDS, HASHER_START, count);
-    for (let pairs = count / 2; pairs >= 1; pairs /= 2) {
-      hasher.hash(NODE, 2 * HASH_BYTES, HASHER_START, HASHER_START, pairs);
-    }
-    return hasher.bytes.slice(HASHER_START, HASHER_START + HASH_BYTES);
+    return hasher.reduceToRoot(count);
   }
 }

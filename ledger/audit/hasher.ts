@@ -1,3 +1,4 @@
+import { HASH_BYTES } from '../audit-layout.ts';
 import { hasherModule, type Lanes, RESERVED_BYTES } from './hasher-code.ts';
 import { writeTables } from './sha256-code.ts';
 
@@ -12,6 +13,11 @@ declare const WebAssembly: {
 };
 
 type Procedures = Pick<Hasher, 'hash' | 'hashEntries' | 'link' | 'linkSingly'>;
+
+/** The byte that precedes a leaf in its hash (RFC 6962). */
+export const LEAF = 0;
+/** The byte that precedes the two children of an inner node in its hash (RFC 6962). */
+export const NODE = 1;
 
 const MEMORY_PAGES = 20;
 /** First byte of a hasher's memory that callers may use. The hasher's tables come before it. */
@@ -66,6 +72,17 @@ export class Hasher {
    */
   hashEntries(prefix: number, salts: number, records: number, to: number, count: number): void {
     if (count > 0) this.#run.hashEntries(prefix << 24, salts, records, to, count);
+  }
+
+  /**
+   * Returns the Merkle root over the `count` hashes at HASHER_START, which it overwrites. `count`
+   * must be a power of 2.
+   */
+  reduceToRoot(count: number): Uint8Array {
+    for (let pairs = count / 2; pairs >= 1; pairs /= 2) {
+      this.hash(NODE, 2 * HASH_BYTES, HASHER_START, HASHER_START, pairs);
+    }
+    return this.bytes.slice(HASHER_START, HASHER_START + HASH_BYTES);
   }
 
   /**

@@ -1,12 +1,10 @@
 import { AUDIT_RECORD_WORDS, ENTRY_BYTES, HASH_BYTES, SALT_BYTES } from '../audit-layout.ts';
 import { bytesOf } from '../words.ts';
 import { type HashStore, TILE_HASHES } from './hash-store.ts';
-import { HASHER_START, type Hasher } from './hasher.ts';
+import { HASHER_START, type Hasher, LEAF } from './hasher.ts';
 import { addHashes } from './tree.ts';
 
 const HASH_WORDS = HASH_BYTES / 4;
-const LEAF = 0;
-const NODE = 1;
 
 // Layout of the hasher's memory: the hashes of a tile, then its salts, then its records.
 const SALTS = HASHER_START + TILE_HASHES * HASH_BYTES;
@@ -64,12 +62,8 @@ export class LeafHashes {
   }
 
   #closeTile(): void {
-    const { bytes } = this.#hasher;
-    bytes.set(this.#tileBytes, HASHER_START);
-    for (let pairs = TILE_HASHES / 2; pairs >= 1; pairs /= 2) {
-      this.#hasher.hash(NODE, 2 * HASH_BYTES, HASHER_START, HASHER_START, pairs);
-    }
-    const root = bytes.slice(HASHER_START, HASHER_START + HASH_BYTES);
+    this.#hasher.bytes.set(this.#tileBytes, HASHER_START);
+    const root = this.#hasher.reduceToRoot(TILE_HASHES);
     addHashes(this.#store, 1, this.#size / TILE_HASHES - 1, root);
   }
 }

@@ -2,12 +2,10 @@ import { HASH_BYTES, SEALED_ACCOUNT_WORDS } from '../audit-layout.ts';
 import { copyWords } from '../words.ts';
 import { type AccountStates, copyState } from './account-states.ts';
 import { type NodeRow, ROW_NODES } from './changing-tree.ts';
-import { HASHER_START, type Hasher } from './hasher.ts';
+import { HASHER_START, type Hasher, LEAF, NODE } from './hasher.ts';
 import type { NodePages } from './node-pages.ts';
 import { addSums, SUM_NODE_WORDS, SumNodeWord, writeAccountSums } from './sum-node.ts';
 
-const LEAF = 0;
-const NODE = 1;
 const SUM_NODE = 3;
 const HASH_WORDS = HASH_BYTES / 4;
 

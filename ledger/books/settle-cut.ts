@@ -19,6 +19,7 @@ import {
 import { balancesBoth, startsAtCredit } from '../row-kind.ts';
 import { creditHome, debitHome } from '../spread.ts';
 import type { Seal } from '../state/seals.ts';
+import { u128Words } from '../u128.ts';
 import { readSafeU64, readU64 } from '../words.ts';
 
 /** Returns the unit of the account whose id is at that offset. */
@@ -211,8 +212,4 @@ function unitOfSide(record: Uint32Array, side: Side, unitOf: UnitOf): number {
 
 export function u128At(words: Uint32Array, at: number): bigint {
   return readU64(words, at) | (readU64(words, at + 2) << 64n);
-}
-
-export function u128Words(value: bigint): number[] {
-  return [0n, 32n, 64n, 96n].map((shift) => Number(BigInt.asUintN(32, value >> shift)));
 }

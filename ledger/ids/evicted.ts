@@ -1,4 +1,4 @@
-import { copy, greater, toBigInt } from '../u128.ts';
+import { copy, greater, toBigInt, u128Words } from '../u128.ts';
 import { IdFilter } from './filter.ts';
 import { IdGaps, isFarAbove } from './gaps.ts';
 
@@ -206,15 +206,16 @@ export class EvictedIds {
       if (had <= least && greatest <= hadTo && !isSpent) return;
     }
     const filter = new IdFilter(this.#hashSeed, this.#options.bytesMax);
-    this.#planned = { filter, from: wordsOf(from), to: wordsOf(to), filledTo: wordsOf(from) };
+    this.#planned = {
+      filter,
+      from: Uint32Array.from(u128Words(from)),
+      to: Uint32Array.from(u128Words(to)),
+      filledTo: Uint32Array.from(u128Words(from)),
+    };
     this.#fills = FILLS_A_PROBE;
   }
 }
 
 function isIn({ from, to }: RangeFilter, id: Uint32Array, at: number): boolean {
   return greater(id, at, from, 0) && !greater(id, at, to, 0);
-}
-
-function wordsOf(id: bigint): Uint32Array {
-  return Uint32Array.from([0n, 32n, 64n, 96n], (shift) => Number(BigInt.asUintN(32, id >> shift)));
 }

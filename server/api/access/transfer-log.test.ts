@@ -1,9 +1,9 @@
 import { status } from '@grpc/grpc-js';
 import { expect, it } from 'vitest';
 import { BorrowerCode, borrowerAccountId, TransferCode } from '../../../bank/basics/chart.ts';
-import { u128Words } from '../../../ledger/books/settle-cut.ts';
 import { RECORD_WORDS, RESULT_WORDS, ResultWord, TransferWord } from '../../../ledger/layout.ts';
 import { TransferStatus } from '../../../ledger/status.ts';
+import { u128Words } from '../../../ledger/u128.ts';
 import { ALL_RIGHTS } from '../../core/access/rights.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { GatewayDone } from '../../core/gateway/api.ts';

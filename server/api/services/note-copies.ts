@@ -1,8 +1,7 @@
-import { u128Words } from '../../../ledger/books/settle-cut.ts';
 import { EVENTS_PER_REQUEST_MAX, TransferWord } from '../../../ledger/layout.ts';
 import { isNoted } from '../../../ledger/note.ts';
 import { resolves } from '../../../ledger/row-kind.ts';
-import { toBigInt } from '../../../ledger/u128.ts';
+import { toBigInt, u128Words } from '../../../ledger/u128.ts';
 import { isBanksTransfer, mayBeginOrder, orderIdOf } from '../../../proto/bank/transfers.ts';
 import { rowsOf } from '../../core/codec/read-responses.ts';
 import type { Gateway } from '../../core/gateway/api.ts';

@@ -21,6 +21,7 @@ import {
   TransferRowWord,
 } from '../../../ledger/layout.ts';
 import { NoteForm, NoteWord, noteEnd } from '../../../ledger/note.ts';
+import { isZeroU64 } from '../../../ledger/words.ts';
 import { CLOSED_ROW_WORDS, type WriteBatch } from '../../../ledger/write-batch.ts';
 import { safeIntegerAt } from '../words.ts';
 import { sequenceOfNote } from './notes.ts';
@@ -41,22 +42,7 @@ export function assertWriteBatch(batch: WriteBatch, unit: number): void {
   check(batch, batch.throughIndex > batch.afterIndex, 'does not advance');
   check(batch, /^[0-9a-f]{16}$/.test(batch.digest), `has the digest '${batch.digest}'`);
   check(batch, batch.slots === null || batch.slots.length === SLOT_COUNT, 'has a short slot table');
-  const tables: [string, Uint32Array, number][] = [
-    ['accounts', batch.accounts, ACCOUNT_ROW_WORDS],
-    ['balances', batch.balances, BALANCE_ROW_WORDS],
-    ['transfers', batch.transfers, TRANSFER_ROW_WORDS],
-    ['pendings', batch.pendings, PENDING_ROW_WORDS],
-    ['requested', batch.requested, REQUESTED_ROW_WORDS],
-    ['history', batch.history, HISTORY_ROW_WORDS],
-    ['burnt', batch.failedIds, FAILED_ID_ROW_WORDS],
-    ['opened', batch.opened, OPEN_ROW_WORDS],
-    ['closed', batch.closed, CLOSED_ROW_WORDS],
-    ['decisions', batch.decisions, DECISION_ROW_WORDS],
-    ['channels', batch.channels, CHANNEL_ROW_WORDS],
-    ['seals', batch.seals, SEAL_ROW_WORDS],
-    ['events', batch.events, EVENT_ROW_WORDS],
-  ];
-  for (const [name, words, rowWords] of tables) {
+  for (const [name, words, rowWords] of tablesOf(batch)) {
     check(batch, words.length % rowWords === 0, `has a broken row in ${name}`);
   }
   assertAscending(batch, 'transfers', TRANSFER_ROW_WORDS, TransferRowWord.rowTimestamp);
@@ -89,7 +75,7 @@ export function assertDenseEvents(batch: WriteBatch, eventCount: number): void {
   let next = eventCount;
   for (let at = EventRowWord.sequence; at < batch.events.length; at += EVENT_ROW_WORDS) {
     next += 1;
-    const sequence = batch.events[at + 1]! * 2 ** 32 + batch.events[at]!;
+    const sequence = safeIntegerAt(batch.events, at);
     if (sequence !== next) check(batch, false, `has event ${sequence}, where ${next} is the next`);
   }
 }
@@ -151,8 +137,7 @@ function assertPendings(batch: WriteBatch): void {
       state >= PendingState.pending && state <= PendingState.expired,
       `has the pending state ${state}`,
     );
-    const resolvedAt = at + PendingRowWord.resolved;
-    const resolved = rows[resolvedAt] !== 0 || rows[resolvedAt + 1] !== 0;
+    const resolved = !isZeroU64(rows, at + PendingRowWord.resolved);
     check(
       batch,
       resolved === (state !== PendingState.pending),
@@ -174,28 +159,29 @@ function check(batch: WriteBatch, holds: boolean, text: string): void {
   }
 }
 
-/** Returns every array of the write batch. Several may share one buffer. */
-function arraysOf(batch: WriteBatch): (Uint32Array | Uint16Array)[] {
-  const { accounts, balances, transfers, pendings, requested, history, failedIds, slots } = batch;
-  const { opened, closed, decisions, channels, seals, events, notes } = batch;
-  const arrays = [
-    accounts,
-    balances,
-    transfers,
-    pendings,
-    requested,
-    history,
-    failedIds,
-    seals,
-    events,
-    notes,
+/** Returns the write batch's tables of fixed-size rows. */
+function tablesOf(batch: WriteBatch): [name: string, words: Uint32Array, rowWords: number][] {
+  return [
+    ['accounts', batch.accounts, ACCOUNT_ROW_WORDS],
+    ['balances', batch.balances, BALANCE_ROW_WORDS],
+    ['transfers', batch.transfers, TRANSFER_ROW_WORDS],
+    ['pendings', batch.pendings, PENDING_ROW_WORDS],
+    ['requested', batch.requested, REQUESTED_ROW_WORDS],
+    ['history', batch.history, HISTORY_ROW_WORDS],
+    ['burnt', batch.failedIds, FAILED_ID_ROW_WORDS],
+    ['opened', batch.opened, OPEN_ROW_WORDS],
+    ['closed', batch.closed, CLOSED_ROW_WORDS],
+    ['decisions', batch.decisions, DECISION_ROW_WORDS],
+    ['channels', batch.channels, CHANNEL_ROW_WORDS],
+    ['seals', batch.seals, SEAL_ROW_WORDS],
+    ['events', batch.events, EVENT_ROW_WORDS],
   ];
-  return [...arrays, opened, closed, decisions, channels, ...(slots === null ? [] : [slots])];
 }
 
 /** Returns the size of a write batch in bytes, which is used to limit the write-back backlog. */
 export function writeBackBytes(batch: WriteBatch): number {
-  return arraysOf(batch).reduce((bytes, array) => bytes + array.byteLength, 0);
+  const inTables = tablesOf(batch).reduce((bytes, [, words]) => bytes + words.byteLength, 0);
+  return inTables + batch.notes.byteLength + (batch.slots?.byteLength ?? 0);
 }
 
 export function wrongIndex(batch: WriteBatch, index: number): Error {

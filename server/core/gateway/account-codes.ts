@@ -1,6 +1,7 @@
-import { type Settlement, u128At, u128Words } from '../../../ledger/books/settle-cut.ts';
+import { type Settlement, u128At } from '../../../ledger/books/settle-cut.ts';
 import { codeOf } from '../../../ledger/fields.ts';
 import { AccountWord, RECORD_WORDS } from '../../../ledger/layout.ts';
+import { u128Words } from '../../../ledger/u128.ts';
 import { READ_ROWS_MAX } from '../limits.ts';
 import { RequestKind } from '../peers/messages.ts';
 import type { SentRequest } from '../peers/router.ts';

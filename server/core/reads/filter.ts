@@ -6,7 +6,7 @@ import {
   TransferWord,
   WORD_BYTES,
 } from '../../../ledger/layout.ts';
-import { equal, greater } from '../../../ledger/u128.ts';
+import { equal, greater, u128Words } from '../../../ledger/u128.ts';
 import { equalU64 } from '../../../ledger/words.ts';
 import { NOTE_CHARACTERS_MAX } from '../../../proto/note.ts';
 import { SCOPE_RANGE_WORDS, Scope } from '../access/scope.ts';
@@ -119,8 +119,8 @@ export function packAccountTransfers(query: AccountTransfersRequest): Uint32Arra
 }
 
 function putAmounts(words: Uint32Array, query: AmountBounds): void {
-  putU128(words, FilterWord.amountMin, query.amountMin ?? 0n);
-  if (query.amountMax !== undefined) putU128(words, FilterWord.amountMax, query.amountMax);
+  words.set(u128Words(query.amountMin ?? 0n), FilterWord.amountMin);
+  if (query.amountMax !== undefined) words.set(u128Words(query.amountMax), FilterWord.amountMax);
 }
 
 export function packTransferQuery(query: TransferQuery): Uint32Array {
@@ -154,7 +154,7 @@ function packShared(query: AccountQuery): Uint32Array {
   words.fill(0xffff_ffff, FilterWord.amountMax, FilterWord.amountMax + 4);
   if (query.userData128 !== undefined) {
     bits |= FilterBit.userData128;
-    putU128(words, FilterWord.userData128, query.userData128);
+    words.set(u128Words(query.userData128), FilterWord.userData128);
   }
   if (query.userData64 !== undefined) {
     bits |= FilterBit.userData64;
@@ -284,9 +284,4 @@ export function filterProblem(words: Uint32Array): string | null {
   if (wantedReference(words)?.length === 0) return 'its reference is empty';
   const limit = words[FilterWord.limit]!;
   return limit >= 1 && limit <= READ_ROWS_MAX ? null : `its limit is ${limit}`;
-}
-
-function putU128(words: Uint32Array, offset: number, value: bigint): void {
-  putU64(words, offset, value & 0xffff_ffff_ffff_ffffn);
-  putU64(words, offset + 2, value >> 64n);
 }

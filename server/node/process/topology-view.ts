@@ -1,7 +1,7 @@
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
 import { votersOf } from '../../../consensus/membership.ts';
 import type { RaftStatus } from '../../../consensus/raft.ts';
-import { u128Words } from '../../../ledger/books/settle-cut.ts';
+import { u128Words } from '../../../ledger/u128.ts';
 import { OwnCode } from '../../../proto/bank/codes.ts';
 import { ownAccountId } from '../../../proto/bank/ids.ts';
 import {
