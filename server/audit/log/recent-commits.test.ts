@@ -11,9 +11,9 @@ import { booksFile } from '../../books/file/connection.ts';
 import { AuditReader } from '../../books/read/audit-reader.ts';
 import { type FeedCommit, openFeed } from '../../books/storage/commit-feed.ts';
 import { StorageThread } from '../../books/storage/storage-thread.ts';
-import { commit } from '../../core/books/books.conformance.ts';
 import { WriteBatchMaker } from '../../core/books/books.fixture.ts';
 import { someWriteBatches } from '../../core/books/snapshot.conformance.ts';
+import { commit } from '../../core/books/under-test.fixture.ts';
 import { RecentCommits } from './recent-commits.ts';
 
 const UNIT = 6;

@@ -1,4 +1,5 @@
 import { BALANCE_ROW_WORDS, BalanceRowWord, withClosedBit } from '../../../ledger/balance-row.ts';
+import { addFlags, clearFlags, hasFlag } from '../../../ledger/fields.ts';
 import {
   ACCOUNT_ROW_WORDS,
   AccountFlag,
@@ -11,7 +12,7 @@ import {
 } from '../../../ledger/layout.ts';
 import { equal } from '../../../ledger/u128.ts';
 import type { WriteBatch } from '../../../ledger/write-batch.ts';
-import { putU64, u64At } from '../words.ts';
+import { concat, putU64, u64At } from '../words.ts';
 
 /** The change that a row makes to the two balance columns of one of its accounts. */
 export interface Effect {
@@ -59,15 +60,12 @@ export class MadeAccounts {
   }
 
   setClosed(handle: number, closed: boolean): void {
-    const bit = AccountFlag.closed << 16;
-    const row = this.#rows[handle]!;
-    if (closed) row[AccountWord.codeAndFlags]! |= bit;
-    else row[AccountWord.codeAndFlags]! &= ~bit;
+    if (closed) addFlags(this.#rows[handle]!, 0, AccountFlag.closed);
+    else clearFlags(this.#rows[handle]!, 0, AccountFlag.closed);
   }
 
   isClosed(handle: number): boolean {
-    const flags = this.#rows[handle]![AccountWord.codeAndFlags]! >>> 16;
-    return (flags & AccountFlag.closed) !== 0;
+    return hasFlag(this.#rows[handle]!, 0, AccountFlag.closed);
   }
 
   /** Books a row, which must already have its transfer, row kind and row timestamp. */
@@ -77,12 +75,8 @@ export class MadeAccounts {
   }
 
   rowsOf(handles: Iterable<number>): Uint32Array {
-    const ascending = Float64Array.from(handles).sort();
-    const rows = new Uint32Array(ascending.length * ACCOUNT_ROW_WORDS);
-    for (const [position, handle] of ascending.entries()) {
-      rows.set(this.#rows[handle]!, position * ACCOUNT_ROW_WORDS);
-    }
-    return rows;
+    const ascending = [...handles].sort((a, b) => a - b);
+    return concat(ascending.map((handle) => this.#rows[handle]!));
   }
 
   takeChanged(): Pick<WriteBatch, 'accounts' | 'balances'> {
@@ -126,9 +120,8 @@ export class MadeAccounts {
     addTo(account, pendingWord, pending);
     addTo(account, pendingWord + 4, posted);
     this.#changed.add(handle);
-    const flags = account[AccountWord.codeAndFlags]! >>> 16;
     const due = account[AccountRowWord.transferCount]! % HISTORY_EVERY === 0;
-    if (!due && (flags & AccountFlag.history) === 0) return;
+    if (!due && !hasFlag(account, 0, AccountFlag.history)) return;
     const entry = new Uint32Array(HISTORY_ROW_WORDS);
     entry[HistoryRowWord.handle] = handle;
     putU64(entry, HistoryRowWord.rowTimestamp, timestamp);

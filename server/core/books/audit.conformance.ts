@@ -17,10 +17,10 @@ import {
 } from '../../../ledger/layout.ts';
 import type { WriteBatch } from '../../../ledger/write-batch.ts';
 import { u64At } from '../words.ts';
-import { type BooksUnderTest, commit } from './books.conformance.ts';
 import { WriteBatchMaker } from './books.fixture.ts';
 import type { Books } from './books.ts';
 import { copyBooks, someWriteBatches } from './snapshot.conformance.ts';
+import { type BooksUnderTest, commit } from './under-test.fixture.ts';
 
 const UNIT = 6;
 const BEGINNING: AuditCursor = { row: 0n, event: 0 };

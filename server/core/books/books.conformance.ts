@@ -10,7 +10,7 @@ import {
   TransferRowWord,
 } from '../../../ledger/layout.ts';
 import type { BooksImage, WriteBatch } from '../../../ledger/write-batch.ts';
-import { concat, u64At } from '../words.ts';
+import { concat } from '../words.ts';
 import {
   channelRow,
   clearingAccountId,
@@ -26,16 +26,11 @@ import {
   WriteBatchMaker,
 } from './books.fixture.ts';
 import type { AccountTransfersQuery, Books } from './books.ts';
+import { rowTimestamp } from './crossings.fixture.ts';
 import { hasOwnId } from './row.ts';
 import { describeRowReads } from './rows.conformance.ts';
-
-/** One server's means to keep books, and to start again over the same ones. */
-export interface BooksUnderTest {
-  open(unit: number): Books;
-  /** Closes all books and makes them ready to be opened by the next server. */
-  restart(): Promise<void>;
-  dispose(): Promise<void>;
-}
+import { split } from './rows.fixture.ts';
+import { type BooksUnderTest, commit } from './under-test.fixture.ts';
 
 const UNIT = 3;
 const LAST = 2n ** 63n - 1n;
@@ -403,7 +398,7 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
         all = [];
         for (let part = 0; part < 3; part++) {
           const batch = maker.next({ transfers: COUNT / 3 });
-          all.push(...split(batch.transfers));
+          all.push(...split(batch.transfers, TRANSFER_ROW_WORDS));
           await commit(books, batch);
         }
         all = all.map((row) => maker.withState(row));
@@ -420,15 +415,15 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
           const handle = below(8);
           const [a, b] = [below(COUNT), below(COUNT)].sort((x, y) => x - y) as [number, number];
           // The range begins at a row, or between two rows.
-          const fromTimestamp = timestampOf(all[a]!) + BigInt(below(3) - 1);
-          const toTimestamp = timestampOf(all[b]!) + BigInt(below(3) - 1);
+          const fromTimestamp = rowTimestamp(all[a]!) + BigInt(below(3) - 1);
+          const toTimestamp = rowTimestamp(all[b]!) + BigInt(below(3) - 1);
           const limit = [1, 63, 64, 65, 200, COUNT][below(6)]!;
           const reversed = below(2) === 1;
           const expected = all.filter(
             (row, at) =>
               sides[at]!.includes(handle) &&
-              timestampOf(row) >= fromTimestamp &&
-              timestampOf(row) <= toTimestamp,
+              rowTimestamp(row) >= fromTimestamp &&
+              rowTimestamp(row) <= toTimestamp,
           );
           if (reversed) expected.reverse();
           const found = books.accountTransfers(
@@ -449,7 +444,7 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
       test('leave out those newer than the row to start from', () => {
         const own = all.filter((_, at) => sides[at]!.includes(3));
         const start = own[own.length - 100]!;
-        const newestRowTimestamp = timestampOf(start);
+        const newestRowTimestamp = rowTimestamp(start);
         for (const reversed of [true, false]) {
           const found = books.accountTransfers(query(3, { newestRowTimestamp, reversed }));
           expect(found[reversed ? 0 : found.length - 1]).toEqual(start);
@@ -466,20 +461,13 @@ export function describeBooks(name: string, make: () => BooksUnderTest): void {
       });
 
       test('are an error, not an end, where a row is missing or belongs to other accounts', () => {
-        const missing = timestampOf(all[COUNT - 1]!) + 1n;
+        const missing = rowTimestamp(all[COUNT - 1]!) + 1n;
         const foreign = all.find((_, at) => !sides[at]!.includes(2));
-        for (const newestRowTimestamp of [missing, timestampOf(foreign!)]) {
+        for (const newestRowTimestamp of [missing, rowTimestamp(foreign!)]) {
           expect(() => books.accountTransfers(query(2, { newestRowTimestamp }))).toThrow();
         }
       });
     });
-  });
-}
-
-/** Commits a copy of the write batch; rejects if the books refuse it. */
-export function commit(books: Books, batch: WriteBatch): Promise<void> {
-  return new Promise((resolve, reject) => {
-    books.commit(structuredClone(batch), (error) => (error === null ? resolve() : reject(error)));
   });
 }
 
@@ -505,31 +493,16 @@ function withFirstTimestamp(batch: WriteBatch, row: Uint32Array): WriteBatch {
 
 /** Each row has its id at word 0. */
 export function idsOf(rows: Uint32Array, rowWords: number): Uint32Array {
-  const ids = new Uint32Array((rows.length / rowWords) * 4);
-  for (let row = 0; row * rowWords < rows.length; row++) {
-    ids.set(rows.subarray(row * rowWords, row * rowWords + 4), row * 4);
-  }
-  return ids;
+  return concat(split(rows, rowWords).map((row) => row.subarray(0, 4)));
 }
 
 /** Lists the ids of those rows that can be found by their id. */
 export function transferIdsOf(rows: Uint32Array): Uint32Array {
   return Uint32Array.from(
-    split(rows)
+    split(rows, TRANSFER_ROW_WORDS)
       .filter((row) => hasOwnId(row))
       .flatMap((row) => [...row.subarray(0, 4)]),
   );
-}
-
-function split(rows: Uint32Array): Uint32Array[] {
-  const count = rows.length / TRANSFER_ROW_WORDS;
-  return Array.from({ length: count }, (_, row) =>
-    rows.slice(row * TRANSFER_ROW_WORDS, (row + 1) * TRANSFER_ROW_WORDS),
-  );
-}
-
-function timestampOf(row: Uint32Array): bigint {
-  return u64At(row, TransferRowWord.rowTimestamp);
 }
 
 /** The handle is found by hand, not by the code under test. Handle 0 is the clearing account. */

@@ -11,7 +11,7 @@ import {
   WORD_BYTES,
 } from '../../../ledger/layout.ts';
 import { ERASURE_WORDS, NOTE_BODY_WORDS, NoteForm, NoteWord } from '../../../ledger/note.ts';
-import { putU64 } from '../words.ts';
+import { concat, putU64 } from '../words.ts';
 
 /** The events that a machine notes beside its transfer rows. */
 export class MadeEvents {
@@ -57,8 +57,7 @@ export class MadeEvents {
   }
 
   take(): Uint32Array {
-    const rows = new Uint32Array(this.#rows.length * EVENT_ROW_WORDS);
-    for (const [i, row] of this.#rows.entries()) rows.set(row, i * EVENT_ROW_WORDS);
+    const rows = concat(this.#rows);
     this.#rows = [];
     return rows;
   }

@@ -2,12 +2,12 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { EventRowWord } from '../../../ledger/layout.ts';
 import { ErasureReason, NoteWord } from '../../../ledger/note.ts';
 import { concat, u64At } from '../words.ts';
-import { type BooksUnderTest, commit } from './books.conformance.ts';
 import { WriteBatchMaker } from './books.fixture.ts';
 import type { Books } from './books.ts';
 import { erasureOf, headOf, keyOf, madeNote } from './notes.fixture.ts';
 import { NOTE_KEY_WORDS, type ReferenceQuery } from './notes.ts';
 import { copyBooks } from './snapshot.conformance.ts';
+import { type BooksUnderTest, commit } from './under-test.fixture.ts';
 
 const UNIT = 8;
 const ALL = Number.MAX_SAFE_INTEGER;

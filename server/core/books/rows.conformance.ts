@@ -13,9 +13,11 @@ import {
   TransferWord,
 } from '../../../ledger/layout.ts';
 import { putU64, u64At } from '../words.ts';
-import { type BooksUnderTest, commit } from './books.conformance.ts';
 import { emptyWriteBatch, pendingRow, WriteBatchMaker } from './books.fixture.ts';
 import type { Books, ScanQuery } from './books.ts';
+import { rowTimestamp } from './crossings.fixture.ts';
+import { split } from './rows.fixture.ts';
+import { type BooksUnderTest, commit } from './under-test.fixture.ts';
 
 const UNIT = 3;
 const COUNT = 2_400;
@@ -73,7 +75,7 @@ export function describeRowReads(name: string, make: () => BooksUnderTest): void
     });
 
     test('are found by row timestamp, or not', () => {
-      const asked = [...rows.map(timestampOf), timestampOf(rows[5]!), 0n, 2n ** 64n - 1n];
+      const asked = [...rows.map(rowTimestamp), rowTimestamp(rows[5]!), 0n, 2n ** 64n - 1n];
       const found = books.rowsAt(u64s(asked));
       expect(found).toEqual([...rows, rows[5], null, null]);
       expect(books.rowsAt(new Uint32Array(0))).toEqual([]);
@@ -82,8 +84,8 @@ export function describeRowReads(name: string, make: () => BooksUnderTest): void
     test('return the requested amount, where it differs from the booked one', () => {
       const { requested } = maker.pendings;
       expect(requested.size).toBeGreaterThan(50);
-      const expected = rows.map((row) => requested.get(timestampOf(row)) ?? null);
-      expect(books.requestedAt(u64s(rows.map(timestampOf)))).toEqual(expected);
+      const expected = rows.map((row) => requested.get(rowTimestamp(row)) ?? null);
+      expect(books.requestedAt(u64s(rows.map(rowTimestamp)))).toEqual(expected);
     });
 
     test('come by time in both directions, from any range, up to the limit', () => {
@@ -127,7 +129,7 @@ export function describeRowReads(name: string, make: () => BooksUnderTest): void
 
     test('may be booked and resolved in one write batch', async () => {
       const row = new Uint32Array(TRANSFER_ROW_WORDS);
-      const timestamp = timestampOf(rows.at(-1)!) + 100n;
+      const timestamp = rowTimestamp(rows.at(-1)!) + 100n;
       row[TransferWord.id] = 77;
       row[TransferWord.codeAndFlags] = (TransferFlag.pending << 16) | 1;
       putU64(row, TransferRowWord.rowTimestamp, timestamp);
@@ -163,7 +165,9 @@ export function describeRowReads(name: string, make: () => BooksUnderTest): void
     test('leave timeouts and the newest timestamp to start from, before and after a restart', async () => {
       const open = maker.pendings.open.filter(({ deadline }) => deadline > 0n);
       expect(open.length).toBeGreaterThan(10);
-      const expected = open.flatMap(({ row, deadline }) => [...u64s([timestampOf(row), deadline])]);
+      const expected = open.flatMap(({ row, deadline }) => [
+        ...u64s([rowTimestamp(row), deadline]),
+      ]);
       for (const restarted of [false, true]) {
         if (restarted) {
           await host.restart();
@@ -171,7 +175,7 @@ export function describeRowReads(name: string, make: () => BooksUnderTest): void
         }
         const image = books.load();
         expect([...image.timeouts].flatMap((piece) => [...piece])).toEqual(expected);
-        expect(image.lastRowTimestamp).toBe(timestampOf(rows.at(-1)!));
+        expect(image.lastRowTimestamp).toBe(rowTimestamp(rows.at(-1)!));
       }
     });
 
@@ -213,10 +217,10 @@ export function describeRowReads(name: string, make: () => BooksUnderTest): void
             [1n, 0n],
             [0n, -1n],
           ] as const) {
-            const fromTimestamp = timestampOf(expected[from]!) + early;
-            const toTimestamp = timestampOf(expected[to]!) + late;
+            const fromTimestamp = rowTimestamp(expected[from]!) + early;
+            const toTimestamp = rowTimestamp(expected[to]!) + late;
             const own = inOrder.filter(
-              (row) => timestampOf(row) >= fromTimestamp && timestampOf(row) <= toTimestamp,
+              (row) => rowTimestamp(row) >= fromTimestamp && rowTimestamp(row) <= toTimestamp,
             );
             for (const limit of [0, 1, 50, 100_000]) {
               const query = { source, fromTimestamp, toTimestamp, reversed, limit };
@@ -247,10 +251,6 @@ function hasOwnId(row: Uint32Array): boolean {
   return isTransfer(row) && !(rowKindOf(row) === RowKind.creditSide && (flags & resolves) !== 0);
 }
 
-function timestampOf(row: Uint32Array): bigint {
-  return u64At(row, TransferRowWord.rowTimestamp);
-}
-
 function idNumber(words: Uint32Array): bigint {
   return u64At(words, 0) + u64At(words, 2) * 2n ** 64n;
 }
@@ -265,11 +265,4 @@ function u64s(values: readonly bigint[]): Uint32Array {
   const words = new Uint32Array(values.length * 2);
   for (const [i, value] of values.entries()) putU64(words, i * 2, value);
   return words;
-}
-
-function split(rows: Uint32Array, rowWords: number): Uint32Array[] {
-  const count = rows.length / rowWords;
-  return Array.from({ length: count }, (_, row) =>
-    rows.slice(row * rowWords, (row + 1) * rowWords),
-  );
 }

@@ -133,3 +133,11 @@ export function requestedRow(timestamp: bigint, amount: ArrayLike<number>): Uint
   row.set(amount, RequestedRowWord.amount);
   return row;
 }
+
+/** Returns a copy of each row. */
+export function split(rows: Uint32Array, rowWords: number): Uint32Array[] {
+  const count = rows.length / rowWords;
+  return Array.from({ length: count }, (_, row) =>
+    rows.slice(row * rowWords, (row + 1) * rowWords),
+  );
+}

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { HISTORY_ROW_WORDS, HistoryRowWord, SLOT_COUNT } from '../../../ledger/layout.ts';
 import type { WriteBatch } from '../../../ledger/write-batch.ts';
-import { accountsOf, type BooksUnderTest, commit, transferIdsOf } from './books.conformance.ts';
+import { accountsOf, transferIdsOf } from './books.conformance.ts';
 import { WriteBatchMaker } from './books.fixture.ts';
 import type { Books } from './books.ts';
 import {
@@ -15,6 +15,7 @@ import {
   type SnapshotOffer,
   SnapshotTable,
 } from './snapshot.ts';
+import { type BooksUnderTest, commit } from './under-test.fixture.ts';
 
 const UNIT = 5;
 const PART_ROWS = 1_000;
