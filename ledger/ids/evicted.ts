@@ -206,16 +206,15 @@ export class EvictedIds {
       if (had <= least && greatest <= hadTo && !isSpent) return;
     }
     const filter = new IdFilter(this.#hashSeed, this.#options.bytesMax);
-    this.#planned = {
-      filter,
-      from: Uint32Array.from(u128Words(from)),
-      to: Uint32Array.from(u128Words(to)),
-      filledTo: Uint32Array.from(u128Words(from)),
-    };
+    this.#planned = { filter, from: wordsOf(from), to: wordsOf(to), filledTo: wordsOf(from) };
     this.#fills = FILLS_A_PROBE;
   }
 }
 
 function isIn({ from, to }: RangeFilter, id: Uint32Array, at: number): boolean {
   return greater(id, at, from, 0) && !greater(id, at, to, 0);
+}
+
+function wordsOf(id: bigint): Uint32Array {
+  return Uint32Array.from(u128Words(id));
 }

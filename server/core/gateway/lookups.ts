@@ -10,7 +10,7 @@ import {
 import { omitsAccount } from '../../../ledger/provisional-refusal.ts';
 import { otherUnitOf, resolves, rowKindOf } from '../../../ledger/row-kind.ts';
 import { creditHome, debitHome, isSpreadId } from '../../../ledger/spread.ts';
-import { equal } from '../../../ledger/u128.ts';
+import { copy, equal } from '../../../ledger/u128.ts';
 import { RequestKind } from '../peers/messages.ts';
 import type { RouterDone } from '../peers/router.ts';
 import { ArchivedError } from '../reads/archived.ts';
@@ -370,9 +370,7 @@ function addParts(found: RowsById, parts: RowsById): void {
 
 function pickIds(ids: Uint32Array, positions: readonly number[]): Uint32Array {
   const picked = new Uint32Array(positions.length * 4);
-  positions.forEach((position, i) => {
-    picked.set(ids.subarray(position * 4, position * 4 + 4), i * 4);
-  });
+  for (const [i, position] of positions.entries()) copy(ids, position * 4, picked, i * 4);
   return picked;
 }
 

@@ -1,7 +1,7 @@
 import { RECORD_WORDS, TRANSFER_ROW_WORDS, TransferWord } from '../../../ledger/layout.ts';
 import { omitsAccount } from '../../../ledger/provisional-refusal.ts';
 import { creditHome, debitHome } from '../../../ledger/spread.ts';
-import { copy, equal, isZero } from '../../../ledger/u128.ts';
+import { copy, equal, idKey, isZero } from '../../../ledger/u128.ts';
 import { ArchivedError } from '../reads/archived.ts';
 import type { GatewayDone, RequestHandle } from './api.ts';
 import type { GatewayContext } from './context.ts';
@@ -86,15 +86,14 @@ export function nameAccounts(
  * map avoids a quadratic search, since a request can have thousands of events.
  */
 function nameByChains(records: Uint32Array, events: readonly number[]): void {
-  const idAt = (at: number) => records.subarray(at, at + 4).join();
   const made = new Map<string, number>();
   for (const event of events) {
     const at = event * RECORD_WORDS;
-    const pending = omitsAccount(records, event * RECORD_WORDS)
-      ? made.get(idAt(at + pendingId))
+    const pending = omitsAccount(records, at)
+      ? made.get(idKey(records, at + pendingId))
       : undefined;
     if (pending !== undefined) name(records, event, records, pending);
-    made.set(idAt(at + id), at);
+    made.set(idKey(records, at + id), at);
   }
 }
 

@@ -5,7 +5,7 @@ import { farServersOf } from '../placement/decide-arbiter.ts';
 import { refusal, unknownServer, unknownZone } from '../placement/decision.ts';
 import { canCommit, countOf } from '../placement/risk.ts';
 import { zoneSafeVoters } from '../replication/voters.ts';
-import { sitesOf, type Topology, type TopologyServer } from '../topology.ts';
+import { sitesOf, type Topology, type TopologyServer, zoneOfServer } from '../topology.ts';
 import type { ChangeRefusal, ClusterChange } from './cluster-change.ts';
 
 /**
@@ -177,10 +177,6 @@ function canCommitIn(
   return canCommit(voters, isAnswering, sitesOf(topology), topology.layout?.survives ?? 'zone');
 }
 
-function zoneNameOf({ servers }: Topology, server: ServerId): string | undefined {
-  return servers.find(({ id }) => id === server)?.zone;
-}
-
 /** Returns text for an error message that says what the responding voters lack for a quorum. */
 function needOf(
   topology: Topology,
@@ -192,7 +188,7 @@ function needOf(
   if (answering.length < needed) return `a quorum is ${needed}`;
   if (countOf('zone', answering, sitesOf(topology)) > 1)
     return 'the others are all in one city, while each commit needs two';
-  return `the others are all in zone ${zoneNameOf(topology, answering[0]!)}, while each commit needs two zones`;
+  return `the others are all in zone ${zoneOfServer(topology, answering[0]!)?.name}, while each commit needs two zones`;
 }
 
 /**
@@ -206,7 +202,7 @@ function drainRefusal(
 ): ChangeRefusal | null {
   const drained = topology.zones.filter((one) => one.drained === true || one.name === zone);
   const isAnswering = (id: ServerId) =>
-    isHeard(id) && !drained.some(({ name }) => name === zoneNameOf(topology, id));
+    isHeard(id) && !drained.some(({ name }) => name === zoneOfServer(topology, id)?.name);
   const stuck = voterSets.find((voters) => !canCommitIn(topology, voters, isAnswering));
   if (stuck === undefined) return null;
   return refusal(
