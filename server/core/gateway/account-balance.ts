@@ -1,4 +1,5 @@
 import { isSpreadId } from '../../../ledger/spread.ts';
+import { NO_WORDS } from '../../../ledger/words.ts';
 import { RequestKind } from '../peers/messages.ts';
 import { BALANCE_QUERY_WORDS, BalanceQueryWord, BalanceWord } from '../reads/account-balance.ts';
 import { ArchivedError } from '../reads/archived.ts';
@@ -31,7 +32,7 @@ export function readBalance(
       if (answers.length < units.length) return;
       const archived = answers.find(({ length }) => length === PAGE_HEADER_WORDS);
       if (archived === undefined) done(null, sumOf(answers));
-      else done(new ArchivedError(u64At(archived, PageWord.position)), new Uint32Array(0));
+      else done(new ArchivedError(u64At(archived, PageWord.position)), NO_WORDS);
     }),
   );
   return handleOfAll(sent);
@@ -43,7 +44,7 @@ export function readBalance(
  */
 function sumOf(answers: readonly Uint32Array[]): Uint32Array {
   const [first, ...others] = answers.filter(({ length }) => length > 0);
-  if (first === undefined) return new Uint32Array(0);
+  if (first === undefined) return NO_WORDS;
   const sum = first.slice();
   if (others.length + 1 < answers.length) sum[BalanceWord.final] = 0;
   for (const part of others) {

@@ -73,7 +73,8 @@ export function findAccounts(
   };
   for (const [unit, positions] of byUnit) ask(unit, positions, found);
   const spread = [...byUnit.values()].flat().filter((i) => isSpreadId(ids, i * 4));
-  for (const unit of spread.length === 0 ? [] : unitsOfParts(context)) {
+  if (spread.length === 0) return handleOfAll(sent);
+  for (const unit of unitsOfParts(context)) {
     const part: RowsById = [];
     parts.push(part);
     ask(unit, spread, part);
