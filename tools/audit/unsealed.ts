@@ -2,8 +2,8 @@ import type { ExportedLogs } from '../../server/audit/export/bundle.ts';
 import { newestEpoch, sealAt } from '../../server/audit/export/period.ts';
 
 /**
- * Returns a warning that counts, by unit, the transfers booked after the newest signed seal
- * (balance snapshot), which no audit bundle can include yet. Returns null if there are none.
+ * Returns a warning that counts, by unit, the transfers booked after the newest signed balance
+ * snapshot (seal), which no audit export can include yet. Returns null if there are none.
  */
 export function unsealedWarning(logs: ExportedLogs): string | null {
   const epoch = newestEpoch(logs);

@@ -66,8 +66,9 @@ export class Backup {
   }
 
   /**
-   * Resolves a `ChainStart` to the epoch of the base backup from which the chain to `last` starts,
-   * or 0 for the beginning. `horizon` is the epoch of `last`'s archive horizon. Throws `no_base`.
+   * Returns the snapshot number (epoch) of the base (full) backup from which the increments up to
+   * `last` are read, or 0 to read all history. `start` is a given point, the oldest available
+   * ('first'), or `horizon`, the snapshot up to which the cluster had archived. Throws `no_base`.
    */
   async startEpoch(
     start: 'horizon' | 'first' | CutPoint,
@@ -84,7 +85,8 @@ export class Backup {
     }
     if (start === 'horizon' && horizon !== undefined && (await this.hasBaseAt(horizon)))
       return horizon;
-    // Cuts are deleted oldest first, so a cut before a gap means that something was lost.
+    // Old increments are deleted oldest first, so an increment before a gap means that something
+    // was lost.
     const path = await Array.fromAsync(folders.lineage(last));
     const reached = path.findLast(({ isBase }) => !isBase)?.fromEpoch ?? last.epoch;
     if (reached === 0) return 0;
@@ -101,9 +103,9 @@ export class Backup {
   }
 
   /**
-   * Returns the base backup at an epoch: the one whose `hash` these increments have signed as their
-   * archive horizon, or else the newest. Throws `base_differs` if none matches, and the errors of
-   * reading a base.
+   * Returns the base (full) backup at a snapshot number (epoch). Of several it takes the one with
+   * `hash`, by default the hash that the increments `cuts` have signed, or without a hash the
+   * newest. Throws `base_differs` if none matches, and the errors of reading a base.
    */
   async baseAt(
     epoch: number,
@@ -126,8 +128,9 @@ export class Backup {
 }
 
 /**
- * Returns the hash of the base backup at `epoch`, as signed by an increment whose archive horizon
- * is at that epoch. Undefined if none of `cuts` has that horizon.
+ * Returns the signed hash of the base (full) backup at snapshot number `epoch`. An increment signs
+ * that hash if the cluster has archived its transfers up to that base. Undefined if none of `cuts`
+ * does.
  */
 export function signedBaseHash(epoch: number, cuts: readonly BackupCut[]): string | undefined {
   const horizons = cuts.map(({ about }) => about.registry.horizon);

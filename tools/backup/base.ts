@@ -1,10 +1,10 @@
-// A base backup is a starting point for restores, which makes the earlier increments (cuts)
-// unnecessary. For each unit it has a snapshot (server/core/books/snapshot.ts) of the books at one
-// cut, with everything archivable removed. Its folder also has that cut's metadata files, so it is
-// self-contained.
-// The cut's signed seal covers the balances and hashes. Everything else depends on base.json, which
-// is signed only once the cluster has adopted the base as its archive horizon.
-// docs/reference/storage-formats.md lists the files.
+// A base (full) backup is a starting point for restores, which makes the earlier increments (cuts)
+// unnecessary. For each unit it has a snapshot (server/core/books/snapshot.ts) of the database at
+// the end of one increment, with everything archivable removed. Its folder also has that
+// increment's metadata files, so it is self-contained.
+// The increment's signed balance snapshot (seal) covers the balances and hashes. Everything else
+// depends on base.json, which is signed only once the cluster has archived its transfers up to this
+// base. docs/reference/storage-formats.md lists the files.
 
 import { hash } from 'node:crypto';
 import { z } from 'zod';
@@ -54,8 +54,9 @@ const aboutSchema = z.strictObject({
 export type BaseAbout = z.output<typeof aboutSchema>;
 
 /**
- * The archive horizon that a new base backup will have, without the per-unit positions and the
- * hash, which are known only once it is built.
+ * The archiving parameters of a new base (full) backup: up to which snapshot transfers are
+ * archived, which ids are dropped and which transfers are kept. The per-unit positions and the hash
+ * are known only once it is built.
  */
 export type BasePlan = Omit<ClusterHorizon, 'units' | 'baseHash'>;
 
@@ -129,9 +130,9 @@ export class BaseBackup {
 }
 
 /**
- * Returns the time of an archive horizon at this increment (cut), in ns as a decimal string. The
- * cut's time has only milliseconds and no seal may be later than the horizon, so it is the last ns
- * of that millisecond.
+ * Returns the time up to which transfers are archived (horizon) by a full backup at this increment,
+ * in ns as a decimal string. The increment's time has only milliseconds, and must not precede any
+ * unit's snapshot, so this is the last ns of that millisecond.
  */
 export function horizonTimeOf({ about }: BackupCut): string {
   return `${BigInt(Date.parse(about.time) + 1) * 1_000_000n - 1n}`;
@@ -167,9 +168,9 @@ export function chunksIn(file: BaseFile): BooksChunk[] {
 }
 
 /**
- * Returns the SHA-256 of snapshot chunks without the texts of transfer notes, so that erasing a
- * text does not change a base backup's hash. Each text is covered by the hash in its note; one that
- * does not match that hash is left in.
+ * Returns the SHA-256 of database snapshot chunks without the transfers' remittance texts (notes),
+ * so that erasing a text does not change a base backup's hash. Each text is covered by a hash
+ * stored beside it; one that does not match that hash is left in.
  */
 export function baseFileHash(chunks: readonly BooksChunk[]): string {
   const isIntact = (note: Uint32Array): boolean => isErased(note, 0) || fitsHash(note, 0);

@@ -27,10 +27,12 @@ import { ChainVerifier, type CutPart, partsOfCuts } from './unit-records.ts';
 import { verifyOrVouch } from './vouch.ts';
 
 /**
- * Where a chain of backup increments starts:
- * - `horizon`: at the base backup of the last increment's archive horizon, or else as `first`;
+ * Where a restore or verification starts reading a backup:
+ * - `horizon`: at the base (full) backup up to which the cluster had archived its transfers, or if
+ *   there is none as `first`;
  * - `first`: at the oldest point that the backup still has;
- * - an epoch or a time: at that base backup. Epoch 0 is the beginning of the books.
+ * - a snapshot number (epoch) or a time: at that base backup. Epoch 0 is the beginning of all
+ *   history.
  */
 export type ChainStart = 'horizon' | 'first' | NonNullable<CutPoint>;
 
@@ -64,12 +66,12 @@ export class BackupChain {
   }
 
   /**
-   * Builds the chain that ends at `chosen`: reads every increment's metadata files, and checks
-   * their signatures. Only the last checkpoint, or a later one, must satisfy the policy, because
-   * its Merkle roots cover all records. Everything else depends on each increment's signed
-   * manifest.
-   * If the chain starts at the epoch of `adopted` (the cluster's archive horizon), its base backup
-   * must have that horizon's hash.
+   * Builds the sequence of backup increments that ends at `chosen`: reads each one's metadata
+   * files, and checks their signatures. Only the last audit-log checkpoint, or a later one, must be
+   * signed by the user's trusted keys, because its Merkle roots cover all records. Everything else
+   * depends on each increment's signed manifest.
+   * `adopted` names the base (full) backup up to which the cluster has archived. A chain that
+   * starts there must find a base with that hash.
    * Throws `no_base`, `base_differs`, `backup_cut_short`, `backup_changed`, `backup_unsigned`,
    * `backup_foreign`, `backup_encrypted` and `store_failed`.
    */
@@ -112,8 +114,8 @@ export class BackupChain {
   }
 
   /**
-   * Returns the base backup at an epoch of this chain. Throws `base_differs` if none matches the
-   * chain's increments.
+   * Returns the base (full) backup at a snapshot number (epoch) within this chain. Throws
+   * `base_differs` if none matches the chain's increments.
    */
   baseAt(epoch: number): Promise<BaseBackup> {
     return this.backup.baseAt(epoch, [...this.#cuts, this.last]);
@@ -129,16 +131,16 @@ export class BackupChain {
   }
 
   /**
-   * Whether the chain starts at a base backup whose manifest no signature covers, because the
-   * cluster has not archived up to it.
+   * Whether the chain starts at a base (full) backup whose manifest is unsigned. The cluster signs
+   * a base only when it archives its transfers up to it.
    */
   get hasUnsignedBase(): boolean {
     return this.base !== null && signedBaseHash(this.base.epoch, this.#cuts) === undefined;
   }
 
   /**
-   * Paths of the files read so far from which texts of transfer notes were erased. No signature
-   * covers such an erasure.
+   * Paths of the files read so far from which transfers' remittance texts (notes) were erased after
+   * the backup was made. No signature covers such an erasure.
    */
   get rewritten(): string[] {
     return this.#cuts.flatMap((cut) => [...cut.rewritten].map((path) => `${cut.folder}/${path}`));
@@ -180,8 +182,8 @@ export class BackupChain {
   }
 
   /**
-   * Returns the number of spare (nearly empty) units, from the hash slot map in the base backup or
-   * at the start of unit 1's records.
+   * Returns how many units the backed-up cluster kept nearly empty for growth (spare units),
+   * judging by its map from hash slots to units.
    */
   async spareUnits(): Promise<number> {
     const owners = this.base?.stateOf(1).slots ?? (await this.#firstSlots());
@@ -189,8 +191,9 @@ export class BackupChain {
   }
 
   /**
-   * Returns the hash slot map in unit 1's records. It is the first attached content, because only
-   * seals have one too, and a unit seals nothing before it has its slots.
+   * Returns the map from hash slots to units, from unit 1's audit-log records. It is the first
+   * attachment in them: the only other records with one are balance snapshots, which always come
+   * later.
    */
   async #firstSlots(): Promise<Uint16Array> {
     for await (const { contents } of this.blocksOf(1))
@@ -199,10 +202,10 @@ export class BackupChain {
   }
 
   /**
-   * Returns, for each unit, the lists of erased transfer notes from the base backup on. Increments
-   * after the chain's end are included, so that a restore to an earlier time brings no erased text
-   * back. An unreadable later increment causes only a warning, because it may be the reason for
-   * going back.
+   * Returns, for each unit, the lists of transfers' remittance texts (notes) that were erased since
+   * the chain's start. Increments after the chain's end are included, so that a restore to an
+   * earlier time brings no erased text back. An unreadable later increment causes only a warning,
+   * because it may be the reason for going back.
    */
   async erasures(warn: (text: string) => void): Promise<Uint32Array[][]> {
     const all = this.units.map((): Uint32Array[] => []);
@@ -241,8 +244,8 @@ export class BackupChain {
   }
 
   /**
-   * Returns each unit's state of cross-unit transfers (channels, open crossings and decisions) at
-   * an increment, by default the last.
+   * Returns each unit's two-phase-commit state for cross-unit transfers (sequence numbers,
+   * transfers in flight and decisions) at a backup increment, by default the last.
    */
   async crossings(cut = this.last): Promise<CrossingRows[]> {
     const all: CrossingRows[] = [];

@@ -46,8 +46,9 @@ export function parseCutAbout(folder: string, bytes: Uint8Array): CutAbout {
 }
 
 /**
- * One increment (cut) of a backup: the audit-log records of all units between two epochs. Its
- * metadata files have been checked against its manifest; `verify` checks the signatures.
+ * One increment (cut) of a backup: the audit-log records of all units between two cluster-wide
+ * snapshots. Its metadata files have been checked against its manifest; `verify` checks the
+ * signatures.
  */
 export class BackupCut {
   readonly folder: string;
@@ -59,8 +60,8 @@ export class BackupCut {
    */
   readonly files: ReadonlyMap<string, string>;
   /**
-   * Paths of the files read by `get` that differ from the signed manifest because texts of transfer
-   * notes were erased from them.
+   * Paths of the files read by `get` that differ from the signed manifest because transfers'
+   * remittance texts (notes) were erased from them.
    */
   readonly rewritten = new Set<string>();
 

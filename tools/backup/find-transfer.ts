@@ -124,8 +124,8 @@ async function findInUnit(
   onFile: (path: string) => void,
 ): Promise<FoundEntry | null> {
   const { saltKey, fromSize } = cut.about.units[unit - 1]!;
-  // `records` holds the leaves from index `first` on: the last block read, and the earlier leaves
-  // of its first Merkle tile.
+  // `records` holds the audit-log records from index `first` on: the last file read, and the
+  // earlier records of the Merkle tile (fixed-size group of leaves) in which that file begins.
   let [first, records]: [number, Uint32Array] = [fromSize, new Uint32Array(0)];
   let [leaf, end] = [-1, fromSize];
   const tileOf = (index: number) => index - (index % TILE_HASHES);
@@ -147,7 +147,8 @@ async function findInUnit(
       index,
       records.subarray(at(index), at(index + 1)),
     );
-  // A tile that extends beyond the cut contains a seal, and servers keep such tiles themselves.
+  // The tile's leaf hashes are sent only if it is wholly in this increment. Any other contains a
+  // balance snapshot, and servers keep such tiles themselves.
   const isWhole = first <= tileOf(leaf) && tileOf(leaf) + TILE_HASHES <= end;
   const length = isWhole ? TILE_HASHES : 0;
   const tile = Buffer.concat(Array.from({ length }, (_, i) => leafHash(entryAt(tileOf(leaf) + i))));
@@ -157,8 +158,9 @@ async function findInUnit(
 }
 
 /**
- * Whether the record at `at` is one by which this transfer is found. As in the books' id index,
- * reservation rows and the credit side of a post or void don't count.
+ * Whether the audit-log record at `at` is a booking of the transfer with this id. As in a server's
+ * lookup by id, records that only reserve an amount, and the credit side of a post or void, don't
+ * count.
  */
 function isOf(transfer: bigint, records: Uint32Array, at: number): boolean {
   const leg = records[at + AuditRecordWord.rowKind]! & 0xff;

@@ -12,15 +12,15 @@ export interface NamedCut extends Pick<CutAbout, 'fromEpoch' | 'epoch' | 'time'>
   readonly folder: string;
   readonly isEncrypted: boolean;
   /**
-   * Whether the folder holds a base backup at this cut. It then has the cut's metadata files, but
-   * not its records.
+   * Whether the folder holds a base (full) backup, not an increment. It has the metadata files of
+   * the increment at which it was made, but not its records.
    */
   readonly isBase: boolean;
 }
 
 /**
- * Selects a backup increment (cut): by its epoch, as the last one up to a time, or with null the
- * newest.
+ * Selects a backup increment (cut): by the number of the snapshot at which it ends (epoch), as the
+ * last one up to a time, or with null the newest.
  */
 export type CutPoint = { readonly epoch: number } | { readonly timeNs: bigint } | null;
 

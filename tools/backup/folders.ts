@@ -24,8 +24,8 @@ const CHECKS_AT_ONCE = 32;
  */
 export class CutFolders {
   /**
-   * All folders, finished or not, oldest first. A base backup comes before the increment of its
-   * epoch.
+   * All folders, finished or not, oldest first. A base (full) backup comes before the increment
+   * that ends at the same snapshot.
    */
   readonly all: readonly NamedCut[];
   readonly #store: FileStore;
@@ -114,9 +114,9 @@ export class CutFolders {
   }
 
   /**
-   * Yields `last` and the finished increments (cuts) and base backups that lead to it, newest
-   * first, back to epoch `from` or to a gap. Where overlapping runs have left branches, it follows
-   * one.
+   * Yields `last` and the finished increments and base (full) backups that lead to it, newest
+   * first, back to snapshot number `from` or to a gap. Where overlapping runs have left branches,
+   * it follows one.
    */
   async *lineage(last: NamedCut, from = 0): AsyncGenerator<NamedCut> {
     // The last cut yielded covers the epochs from `start` to `end`.
@@ -147,8 +147,8 @@ export class CutFolders {
   }
 
   /**
-   * Returns the increments (cuts) from epoch `from` up to `last`, oldest first. Throws
-   * `backup_cut_short` if one is missing.
+   * Returns the backup increments from snapshot number (epoch) `from` up to `last`, oldest first.
+   * Throws `backup_cut_short` if one is missing.
    */
   async chainTo(last: NamedCut, from = 0): Promise<NamedCut[]> {
     const folders = (await Array.fromAsync(this.lineage(last, from + 1))).reverse();

@@ -9,9 +9,9 @@ import { shortKey } from './keys.ts';
 /** Where the next backup run continues. */
 export interface LastCut {
   /**
-   * The end of the newest finished increment (cut), or null if there is none. For a base backup
-   * `cluster` is '', because a restored or promoted cluster may continue from its predecessor's
-   * base.
+   * The end of the newest finished increment, or null if there is none. If the newest is a base
+   * (full) backup, `cluster` is '' (any), because a cluster rebuilt after a disaster has a new id
+   * and may continue from it.
    */
   readonly before: (CutEnd & { readonly time: string }) | null;
   /** The new increment's public keys (recipients) that can also decrypt all earlier increments. */

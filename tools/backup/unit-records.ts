@@ -16,8 +16,8 @@ import { backupChanged } from './errors.ts';
 import { cutName } from './folder-names.ts';
 
 /**
- * The compressed files of one block of audit-log records in a backup: the records, and their
- * transfer notes and erasures if any.
+ * The compressed files of one batch (block) of audit-log records in a backup: the records and, if
+ * any, their transfers' remittance texts (notes) and the list of erased texts.
  */
 export interface BlockFiles {
   readonly block: Uint8Array;

@@ -8,9 +8,10 @@ import { BackupCut, verifyRoots } from './cut.ts';
 import { ChainVerifier, firstBodyOf, partsOfCuts } from './unit-records.ts';
 
 /**
- * Checks a backup increment's signatures against the user's policy. Today's policy may not name the
- * servers that cosigned an old increment, if they have since left or lost their disks. A later
- * increment then vouches for it, because its Merkle roots cover all earlier records.
+ * Checks a backup increment's signatures against the user's trusted public keys (policy). Today's
+ * policy may not name the servers that cosigned an old increment, if they have since left or lost
+ * their disks. A later increment then vouches for it, because its Merkle roots cover all earlier
+ * records.
  */
 export async function verifyOrVouch(
   backup: Backup,
@@ -48,8 +49,8 @@ async function isVouchedFor(backup: Backup, files: StoreReader, cut: BackupCut):
           if (block !== null) seal ??= firstBodyOf(block.records, RECORD_KIND.seal);
         }
         check.finish();
-        // Any prefix of the true records leads to those roots. The next seal says which prefix
-        // belongs to this epoch.
+        // An increment cut short would also lead to those roots. So check its end against the next
+        // balance snapshot (seal), which records the previous snapshot's number and position.
         if (seal?.[SealBodyWord.after] !== epoch) return false;
         if (readSafeU64(seal, SealBodyWord.sealBefore) !== size) return false;
       }

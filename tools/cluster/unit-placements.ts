@@ -14,7 +14,7 @@ export interface UnitPlacement {
   readonly id: number;
   /** Whether the unit has an explicit placement. Without one it is on all servers. */
   readonly isPlaced: boolean;
-  /** Ids of the servers that the cluster registry currently assigns to the unit. */
+  /** Ids of the servers that the cluster's metadata currently assigns to the unit. */
   readonly servers: readonly number[];
   /** Ids of the servers that the unit will have once all moves are done. */
   readonly goal: readonly number[];
@@ -37,8 +37,8 @@ export interface UnitPlacement {
 }
 
 /**
- * Returns the response with the most current view of the cluster registry: its leader's, or else
- * the first.
+ * Returns the response with the most current cluster metadata: that from the leader of the metadata
+ * Raft group (registry), or else the first.
  */
 export function registryViewOf(views: readonly Topology[]): Topology {
   const isLeader = (view: Topology) => view.serverId === view.registryLeaderServerId;

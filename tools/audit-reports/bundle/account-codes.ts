@@ -25,7 +25,7 @@ export class AccountCodes {
 
   #add(words: Uint32Array, at: number): void {
     const id = at + SealedAccountWord.id;
-    // Each unit has its own part of a spread account, and all parts have the same code.
+    // An account that is sharded over all units appears once in each, always with the same code.
     if (this.codeOf(words, id) !== null) return;
     const row = this.#rows.addRow(ROW_WORDS);
     copyWords(words, id, this.#rows.words, row, CODE);

@@ -62,8 +62,8 @@ export interface BundleUnit {
    */
   readonly statesFrom: string | null;
   /**
-   * Time in ns at which the unit sealed (snapshotted) its opening balances, which include
-   * everything booked before it.
+   * Time in ns of the snapshot of the unit's opening balances, which include everything booked
+   * before it.
    */
   readonly fromTime: bigint;
   readonly toTime: bigint;
@@ -82,13 +82,13 @@ export interface Bundle {
   readonly ledgers: ReadonlyMap<number, Ledger>;
   readonly units: readonly BundleUnit[];
   /**
-   * The folders with transfer notes, for `BundleNotes`. Null if the bundle was exported without
-   * notes.
+   * The folders with the transfers' remittance information (notes). Null if the bundle was exported
+   * without it.
    */
   readonly noteFolders: readonly string[] | null;
   /**
-   * Start of the period, in ns: when the first unit sealed (snapshotted) its opening balances, or 0
-   * for the beginning of the books. `toTime` is when the last unit sealed its closing balances.
+   * Start of the period, in ns: the earliest of the units' snapshots of opening balances, or 0 if
+   * it covers all history. `toTime` is the latest snapshot of closing balances.
    */
   readonly fromTime: bigint;
   readonly toTime: bigint;

@@ -19,7 +19,10 @@ import { idKey, textOf } from './record-key.ts';
 import { RowFile } from './row-file.ts';
 import { legsByTime, type TransferCursor } from './transfer-cursor.ts';
 
-/** Size of a row of entries.bin in 32-bit words: an 8-byte leaf index, then the audit-log entry. */
+/**
+ * Size in 32-bit words of a row of entries.bin: an entry's 8-byte index in the audit log, then the
+ * entry.
+ */
 const ROW_WORDS = (8 + ENTRY_BYTES) / WORD_BYTES;
 const RECORD = (8 + SALT_BYTES) / WORD_BYTES;
 
@@ -40,7 +43,8 @@ interface NoteLocation {
 export class BundleNotes {
   readonly #notes = new Map<string, NoteLocation>();
   /**
-   * For each pending transfer with a note: maps its id and debit account to its key in `#notes`.
+   * Lets a post or void find the note (remittance information) of its pending transfer: maps that
+   * transfer's id and debit account to the note's key in `#notes`.
    */
   readonly #holds = new Map<string, string>();
 

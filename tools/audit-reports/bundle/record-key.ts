@@ -1,8 +1,8 @@
 import { TransferWord, WORD_BYTES } from '../../../ledger/layout.ts';
 
 /**
- * Returns a map key made of the id at field offset `id` and the debit account. Two transfers may
- * share an id, but not both.
+ * Returns a map key that identifies a transfer: its id and its debit account, because two transfers
+ * may share an id, but not both. `id` is the offset of the id field to use, such as the pending id.
  */
 export function idKey(words: Uint32Array, body: number, id: number = TransferWord.id): string {
   return textOf(words, body + id, 4) + textOf(words, body + TransferWord.debitAccountId, 4);

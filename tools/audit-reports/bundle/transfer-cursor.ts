@@ -38,7 +38,8 @@ export class TransferCursor {
   next(): boolean {
     while (this.#file.next()) {
       const kind = kindAt(this.words, this.#record);
-      // Row kinds after `creditSide` only move pending amounts, and are not transfers.
+      // Skip the records that only move pending amounts, such as reservations: they are not
+      // transfers.
       if (kind === RECORD_KIND.transfer && this.rowKind <= RowKind.creditSide) return true;
     }
     return false;

@@ -24,8 +24,8 @@ export interface BankRecords {
   readonly names: AccountNames;
   readonly notes: BundleNotes;
   /**
-   * The overdraft limits at the start of the bundle's period, keyed by `ledger/id` of the account
-   * that lends the limit.
+   * The overdraft limits at the start of the audit export's period. A limit is lent to a customer's
+   * account by a companion account, whose `ledger/id` is the key.
    */
   readonly limits: ReadonlyMap<string, bigint>;
 }
@@ -74,8 +74,8 @@ export async function recordsFromBundle(bundle: Bundle, pause: Pause): Promise<B
     const row = bookingOf(leg, notes);
     if (code !== TransferCode.name) onControlAccounts.push(row);
     else if (isClaim(row)) {
-      // The first registration of a name wins. One without the derived id may have lost to a
-      // registration before this period.
+      // The first registration of an IBAN or account number wins, and normally has an id derived
+      // from it. One with another id may have lost to a registration before this period.
       const id = claimId(row.ledger, row);
       if (claimed.has(id) || (row.id !== id && bundle.fromTime > 0n)) continue;
       claimed.add(id);
@@ -94,8 +94,8 @@ function limitsIn(bundle: Bundle): Map<string, bigint> {
 }
 
 /**
- * Asks the cluster for the opening overdraft limit of a single-account bundle, which does not
- * include the account that lends the limit.
+ * Asks the cluster for the overdraft limit at the start of a single-account audit export. The limit
+ * is the balance of a companion account, which such an export does not include.
  */
 async function fetchLimit(client: EvenkeelClient, bundle: Bundle): Promise<Map<string, bigint>> {
   const ids = Array.from(accountsOf(bundle), ({ id }) => limitAccountId(id));

@@ -22,8 +22,8 @@ interface ControlRecords {
 }
 
 /**
- * Codes of the control records (transfers of 0) that define an institution's business days, or are
- * linked in a chain with those that do.
+ * Codes of the zero-amount transfers that store a bank's first day, time zone and day closes, and
+ * of those that are booked atomically with them.
  */
 export const DAY_CODES: readonly number[] = [
   TransferCode.opening,
@@ -41,8 +41,9 @@ export class BusinessDays {
   readonly #controlAccounts = new Map<number, ControlRecords>();
 
   /**
-   * Adds a control record. Add only records that the bank itself booked, in order of booking, and
-   * all of them before the first query.
+   * Adds a zero-amount transfer that stores the bank's calendar or a day's close (control record).
+   * Add only those that the bank itself booked, in order of booking, and all before the first
+   * query.
    */
   add(record: ControlRecord): void {
     const { debitAccountId, ledger, code, userData32, userData64, userData128 } = record;

@@ -38,8 +38,8 @@ export function* camt053(
       namesOf: (id: bigint) => names.of(number, id),
       isInstitution: days.has(number),
     };
-    // The period starts with the unit that sealed its opening balances first, and ends with the
-    // unit that sealed its closing balances last.
+    // Units snapshot their balances at slightly different times. The period runs from the earliest
+    // opening snapshot to the latest closing one.
     const dayAt = (end: 'fromTime' | 'toTime', time: bigint) => {
       const { unit } = bundle.units.find((one) => one[end] === bundle[end])!;
       return days.of(number, unit, time) ?? utcDayOf(time);

@@ -25,8 +25,8 @@ export type PostingKind = 'before' | 'entry' | 'after' | 'limit';
 export class PostingIndex {
   count = 0;
   /**
-   * Ids of the loan orders that reversed a credit line's repayment, by which statements mark the
-   * corrections as reversals.
+   * Ids of the requests that reversed a repayment on a credit line. Statements use them to flag the
+   * resulting correction entries as reversals.
    */
   readonly reversals = new Set<bigint>();
   readonly #db = new Database('');

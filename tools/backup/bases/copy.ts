@@ -17,17 +17,17 @@ import { type BaseListeners, BaseWriter } from './write.ts';
 
 export interface CopyBaseOptions extends BaseListeners {
   /**
-   * Reaches the cluster that will back up to the new location, to learn of recently erased notes.
-   * Undefined if the user named no cluster.
+   * Fetches an increment from the cluster that will back up to the new location, to learn which
+   * remittance texts (notes) were erased recently. Undefined if the user named no cluster.
    */
   readonly ask?: FetchCut | undefined;
 }
 
 /**
- * Starts a new backup in `store` with a copy of the chain's base backup. Texts of transfer notes
- * that later increments or the cluster have erased are left out.
- * Throws `no_base`, `backup_foreign` (the store already has increments, or the cluster has other
- * books), and the errors of reading the chain and of `ask`.
+ * Starts a new backup in `store` with a copy of the chain's base (full) backup. Remittance texts
+ * (notes) that later increments or the cluster have erased are left out.
+ * Throws `no_base`, `backup_foreign` (the store already has increments, or the cluster has a
+ * different history), and the errors of reading the chain and of `ask`.
  */
 export async function copyBase(
   chain: BackupChain,
@@ -75,8 +75,8 @@ async function hasTexts(base: BaseBackup): Promise<boolean> {
 }
 
 /**
- * Asks the cluster for each unit's note erasures after `last`, the old backup's final increment.
- * Without a cluster it warns, and returns none.
+ * Asks the cluster, for each unit, which remittance texts (notes) it erased after `last`, the old
+ * backup's final increment. Without a cluster it warns, and returns none.
  */
 async function laterErasures(
   base: BaseBackup,
@@ -93,7 +93,8 @@ async function laterErasures(
     return await erasuresAfter(last, last.about.cluster, ask);
   } catch (error) {
     if (!/\b(backup_foreign|bad_range): /.test((error as Error).message)) throw error;
-    // A restored or promoted cluster shares the base, but perhaps not the cuts after it.
+    // A cluster rebuilt after a disaster shares the base backup, but perhaps not the increments
+    // after it.
     return erasuresAfter(base.cut, '', ask);
   }
 }

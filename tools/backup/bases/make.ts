@@ -51,8 +51,8 @@ export interface MakeBaseOptions extends BaseListeners {
    */
   readonly rules: readonly NewKeepRule[];
   /**
-   * Whether the ids of archived transfers stay in the id index, instead of being retired (dropped,
-   * and their range refused).
+   * Whether the servers keep the ids of archived transfers, to detect duplicates. Otherwise they
+   * drop those ids, and refuse every new id from that time range.
    */
   readonly keepsIds: boolean;
   readonly recipients?: Recipients | undefined;
@@ -117,9 +117,9 @@ export async function makeBase(backup: Backup, options: MakeBaseOptions): Promis
 }
 
 /**
- * Chooses the chain of increments from which a new base backup is built. Normally it starts at the
- * previous base. If the cluster has not adopted that base, and it has dropped something that must
- * now be kept, the chain starts where a restore would.
+ * Chooses the increments from which a new base (full) backup is built. Normally they start at the
+ * previous base. If the cluster has not archived up to that base, and it omits transfers or ids
+ * that must now be kept, they start where a restore would.
  */
 async function chooseStart(
   backup: Backup,
@@ -201,8 +201,9 @@ async function firstAccountMs(chain: BackupChain, latest: number): Promise<numbe
 }
 
 /**
- * Throws `ids_not_timed` if most transfer ids don't begin with their time. Retiring a time range of
- * ids would then save little, and would refuse new random ids that fall into it.
+ * Throws `ids_not_timed` if most transfer ids don't begin with a timestamp. Archiving drops old ids
+ * by refusing their whole time range, which would then save little, and would refuse new random ids
+ * that fall into it.
  */
 function assertTimedIds(built: readonly BuiltUnit[]): void {
   const ids = built.reduce((sum, unit) => sum + unit.ids, 0);

@@ -8,8 +8,8 @@ import { type CutPoint, isUpTo } from '../folder-names.ts';
 import { noCut } from '../folders.ts';
 
 /**
- * What a cluster reports about its archiving: its id, the minimum age of what it archives, and its
- * current archive horizon (`epoch` is 0 if it has none).
+ * What a cluster reports about its archiving: its id, the minimum age of what it archives, and the
+ * snapshot up to which it has archived and deleted transfers (`epoch` is its number, 0 if none).
  */
 export interface ArchivingCluster {
   readonly clusterId: string;
@@ -45,12 +45,12 @@ export async function baseToArchive(
     const text = `${store.name} ends with the cut of ${newest.time}, epoch ${newest.epoch}; run 'evenkeel backup' first, or give an earlier date`;
     throw refused('horizon_beyond_backup', text);
   }
-  // Check this first: the cuts before the horizon may have been deleted.
+  // Check this first: the increments before what is already archived may have been deleted.
   if (isEpoch ? point.epoch < cluster.epoch : ms < cluster.timeMs) {
     const text = `the horizon is at ${new Date(cluster.timeMs).toISOString()}, epoch ${cluster.epoch}, and only moves forward; give a later date`;
     throw refused('horizon_goes_back', text);
   }
-  // Overlapping runs leave dead-end cuts, which get no base.
+  // Overlapping runs leave increments that nothing continues from. Those get no base backup.
   const cut = await folders.findAncestor(newest, (one) => isUpTo(one, point));
   if (cut === undefined) throw noCut(store, folders.all[0]);
   const { epoch, time } = cut;

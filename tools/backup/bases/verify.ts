@@ -45,9 +45,10 @@ export async function verifyBases(
 }
 
 /**
- * Verifies a base backup, and all records between the cluster's `current` archive horizon and it,
- * before the cluster archives up to it. Returns the number of records. Adopting a base signs it, so
- * `isDeep` also rebuilds it from the last signed base and compares.
+ * Verifies a base (full) backup before the cluster deletes the transfers up to it, and all records
+ * since `current`, the base up to which it has archived so far. Returns the number of records.
+ * Archiving makes the cluster sign the base, so `isDeep` also rebuilds it from the last signed base
+ * and compares.
  * Throws `base_differs`, and the errors of reading a backup.
  */
 export async function verifyToArchive(

@@ -26,8 +26,8 @@ export class BaseWriter {
   }
 
   /**
-   * Creates the folder by writing its first file, so that a concurrent erasure of notes in the
-   * backup notices this run.
+   * Creates the folder by writing its first file, so that a concurrent job that erases personal
+   * data from the backup notices this run.
    */
   begin(): Promise<void> {
     return this.#put(CutFile.manifest, this.#cut.texts.manifest);

@@ -16,9 +16,9 @@ import { idTest } from './note-copies.ts';
 const DRAFT = /\/(notes|books)-[^/]*\.tmp$/;
 
 /**
- * Erases the texts of these transfers' notes from all increments and base backups, and returns the
- * ids that had one. `unbooked` are ids without a transfer: an increment can still have the note of
- * one that was in flight then, and refused later.
+ * Erases these transfers' remittance texts (notes) from all increments and base backups, and
+ * returns the ids that had one. `unbooked` are ids without a transfer: an increment can still have
+ * the text of one that was in flight then, and refused later.
  * Each file is replaced atomically and is valid by itself, so a killed run can simply be repeated.
  * `recipients` must have passed `Backup.assertRecipients`. Throws `backup_foreign`, and the errors
  * of reading a backup.

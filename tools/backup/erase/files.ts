@@ -5,7 +5,7 @@ import { decompress } from '../decompress.ts';
 import { backupForeign } from '../errors.ts';
 import type { NamedCut } from '../folder-names.ts';
 
-/** The backup, clusters and ledgers in which transfer notes may be erased. */
+/** The backup, clusters and ledgers in which transfers' remittance texts (notes) may be erased. */
 export interface EraseScope {
   readonly backup: Backup;
   /**

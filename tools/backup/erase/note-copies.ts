@@ -21,9 +21,9 @@ import { backupChanged } from '../errors.ts';
 import { type EraseScope, scanFiles } from './files.ts';
 
 /**
- * Returns `ids`, followed by the ids of other transfers that store the same notes, such as the
- * linked transfers of a loan order. It scans the backup, because the cluster can't find archived
- * transfers.
+ * Returns `ids`, followed by the ids of other transfers with a copy of their remittance text
+ * (note), such as the several transfers of one loan repayment. It scans the backup, because the
+ * cluster can't find archived transfers.
  */
 export async function withNoteCopies(scope: EraseScope, ids: readonly bigint[]): Promise<bigint[]> {
   const direct = await recordsNaming(scope, ids);
@@ -57,8 +57,8 @@ function isMemberOf(head: Uint32Array, record: Uint32Array): boolean {
 }
 
 /**
- * Scans the backup for the transfers in allowed ledgers that have one of these ids, or belong to a
- * loan order with one.
+ * Scans the backup for the transfers in allowed ledgers that have one of these ids, or were booked
+ * by a loan command (such as a repayment) that has one.
  */
 async function recordsNaming(scope: EraseScope, ids: readonly bigint[]): Promise<Uint32Array[]> {
   const isNamed = idTest(ids);

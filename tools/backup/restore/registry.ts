@@ -6,9 +6,9 @@ import type { Survives } from '../../../server/core/topology.ts';
 import type { ServerConfig } from '../../../server/system/config/config.ts';
 
 /**
- * Returns the first log entries of a restored cluster's registry (its metadata). Zones and servers
- * come from the new configuration; ledgers, their reservations, grants and the archive horizon from
- * the backup.
+ * Returns the first log entries of a restored cluster's metadata Raft group (registry). Zones and
+ * servers come from the new configuration; ledgers, reserved ledgers, grants and the point up to
+ * which transfers are archived come from the backup.
  * As in any new cluster, access rights are enforced if the configuration names administrators, and
  * units are distributed if there are more servers than replicas.
  */

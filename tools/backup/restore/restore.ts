@@ -56,8 +56,9 @@ function namesIn(folder: string): string[] {
 }
 
 /**
- * Creates a new cluster in an empty folder, with the books as of the backup chain's last increment.
- * Returns warnings about later increments whose note erasures could not be read.
+ * Creates a new cluster in an empty folder, with the data as of the backup chain's last increment.
+ * Returns a warning for each later increment that could not be read, whose erasures of personal
+ * data are thus not applied.
  * On failure it removes what it created, and nothing else. `onProgress` may throw to cancel. Throws
  * `folder_in_use`, `restore_failed`, and the errors of reading a backup.
  */

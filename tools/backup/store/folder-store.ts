@@ -24,7 +24,8 @@ export interface StoreReaders {
 
 /**
  * A file store in a local folder, with atomic and durable writes. Without `readers`, files are
- * private to their owner, because a backup holds all books. With `readers` the umask decides.
+ * private to their owner, because a backup holds all of the bank's data. With `readers` the umask
+ * decides.
  */
 export class FolderStore implements SharedStore {
   readonly name: string;
