@@ -18,7 +18,7 @@ import { unwrap } from '../cluster/bank-calls.ts';
 import { withClient } from '../cluster/connect.ts';
 import { parseBorrower, partyOf } from './borrower-arg.ts';
 import { addPlan, postingJson, postingsTable } from './deposit-plan.ts';
-import { addImport } from './import.ts';
+import { addImport } from './import-command.ts';
 import {
   type InstitutionFlags,
   idFields,

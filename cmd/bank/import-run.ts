@@ -1,19 +1,8 @@
 import { createHash } from 'node:crypto';
 import { renamed } from '../../bank/basics/error.ts';
-import {
-  BankError,
-  type Day,
-  formatDay,
-  IMPORT_BATCH,
-  type Institution,
-  parseDay,
-} from '../../bank/index.ts';
-import { type BankResponse, ClientError, type EvenkeelClient } from '../../client/index.ts';
-import {
-  type Contract,
-  type ContractLayout,
-  readContracts,
-} from '../../tools/migrate/balances/contracts.ts';
+import { BankError, formatDay, IMPORT_BATCH, parseDay } from '../../bank/index.ts';
+import { ClientError } from '../../client/index.ts';
+import { type Contract, readContracts } from '../../tools/migrate/balances/contracts.ts';
 import { parseEncoding } from '../../tools/migrate/csv/encodings.ts';
 import { FileError } from '../../tools/migrate/csv/file-error.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
@@ -22,60 +11,25 @@ import { Progress } from '../../tools/terminal/progress.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
 import { unwrap } from '../cluster/bank-calls.ts';
 import { withClient } from '../cluster/connect.ts';
-import type { ImportFlags } from './import.ts';
-import { idFields, institutionOf, moneyText, plural } from './institutions.ts';
+import type { CsvFlags } from '../options/csv.ts';
+import type { CheckedRow, Importer, RowPlan } from './importer.ts';
+import {
+  type InstitutionFlags,
+  idFields,
+  institutionOf,
+  moneyText,
+  plural,
+} from './institutions.ts';
 import { withFlagName } from './schedule-flags.ts';
 
-/** The result of checking one loan or deposit of an import file. */
-export interface RowPlan {
-  /** Whether an earlier run has already started, or finished, importing this loan or deposit. */
-  readonly isKnown: boolean;
-  /** The business day to which the file's balances refer. */
-  readonly asOf: Day;
-}
-
-/** A row of an import file that has passed the check, with its line number. */
-export interface CheckedRow<Item, Planned> {
-  readonly line: number;
-  readonly item: Item;
-  readonly plan: Planned;
-}
-
-interface ImportRun {
-  /** The account code against which the imported balances are booked. */
-  readonly against: number;
-  /** SHA-256 of the parsed rows, by which a repeated import recognizes its file. */
-  readonly key: string;
-}
-
-/** The steps in which importing loans from CSV differs from importing deposits. */
-export interface Importer<Item extends Contract, Planned extends RowPlan> {
-  readonly layout: ContractLayout<Item>;
-  /**
-   * Returns a function that validates a batch without booking it, with a result or error per item.
-   */
-  checker(
-    institution: Institution,
-    run: ImportRun,
-  ): Promise<(items: readonly Item[]) => Promise<(Planned | BankError)[]>>;
-  send(
-    client: EvenkeelClient,
-    items: readonly Item[],
-    shared: ImportRun & { readonly ledger: number; readonly asOfDay: string },
-  ): Promise<BankResponse<'importLoans' | 'importDeposits'>>;
-  /**
-   * Summarizes the checked rows. `totals` are always printed, `facts` only with `--json`, and
-   * `remarks` only without it.
-   */
-  report(
-    checked: readonly CheckedRow<Item, Planned>[],
-    money: (minor: bigint) => string,
-    isDryRun: boolean,
-  ): {
-    readonly totals: readonly (readonly [key: string, label: string, sum: bigint])[];
-    readonly facts: object;
-    readonly remarks: readonly string[];
-  };
+export interface ImportFlags extends InstitutionFlags, CsvFlags {
+  readonly against: string;
+  readonly product?: string;
+  readonly asOf?: string;
+  readonly column?: readonly string[];
+  readonly ignoreColumn?: readonly string[];
+  readonly minorUnits?: true;
+  readonly dryRun?: true;
 }
 
 /**
@@ -151,13 +105,6 @@ export function runImport<Item extends Contract, Planned extends RowPlan>(
     else if (flags.dryRun) console.log('a dry run: nothing is booked');
     else console.log(`${plural(created, noun)} imported, and ${rows.length - created} before`);
   });
-}
-
-export function sumOf<Row>(
-  rows: readonly Row[],
-  amountOf: (row: Row) => bigint | undefined,
-): bigint {
-  return rows.reduce((sum, row) => sum + (amountOf(row) ?? 0n), 0n);
 }
 
 function columnIn(text: string, columns: readonly string[]): [string, string] {

@@ -5,7 +5,7 @@ import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseAmount, parseId } from '../../tools/terminal/parse.ts';
 import { unwrap } from '../cluster/bank-calls.ts';
 import type { LoanFlags } from './borrower-arg.ts';
-import { addImport } from './import.ts';
+import { addImport } from './import-command.ts';
 import { withInstitution } from './institutions.ts';
 import { addChanges, PREVIEW, showPreview } from './loan-change.ts';
 import { type CostFlags, pricesOf, showCost, withPrices } from './loan-cost.ts';

@@ -2,6 +2,7 @@ import { type Command, Option } from 'commander';
 import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
 import { withConnection } from '../cluster/connect.ts';
 import { exitWith } from '../exit-with.ts';
+import { withCsvFormat } from '../options/csv.ts';
 import type { CompareFlags } from './flags.ts';
 
 /**
@@ -34,71 +35,57 @@ const half = (flags: string, description: string) =>
 export function register(program: Command): void {
   const numberIn = ['id', 'party', 'user-data-128', 'user-data-64', 'user-data-32'];
   const byFile = '(default: detected, if the files leave no doubt)';
-  withConnection(
-    program
-      .command('compare <file...>')
-      .requiredOption('--ledger <ledger>', 'number or currency of the ledger, such as 978 or EUR')
-      .option('--account-column <column>', "the account's number in the old core", 'account')
-      .option('--balance-column <column>', 'its balance at the end of the day', 'balance')
-      .option('--side-column <column>', "the balance's side, such as C or D")
-      .addOption(half('--debit-column <column>', 'debit balances, if the sides have a column each'))
-      .addOption(
-        half('--credit-column <column>', 'credit balances, if the sides have a column each'),
-      )
-      .option('--day-column <column>', 'the day', 'day')
-      .addOption(
-        new Option('--day <date>', 'the day of all rows, if no column has it').conflicts(
-          'dayColumn',
-        ),
-      )
-      .option('--currency-column <column>', 'leave out rows of other currencies')
-      .option('--encoding <name>', `such as gbk, big5 or windows-1250 ${byFile}`)
-      .addOption(choice('--decimal <mark>', `the decimal mark ${byFile}`, ['point', 'comma']))
-      .addOption(
-        choice('--date-order <order>', `how to read a date such as 01/02/26 ${byFile}`, [
-          'dmy',
-          'mdy',
-          'ymd',
-        ]),
-      )
-      .option('--minor-units', 'balances count minor units, such as cents')
-      .addOption(
-        choice('--positive <side>', 'the side of balances without a minus sign', [
-          'credit',
-          'debit',
-        ]).default('credit'),
-      )
-      .addOption(
-        choice(
-          '--number-in <field>',
-          'the field of an account that holds its old number',
-          numberIn,
-        ).default('id'),
-      )
-      .option('--code <codes>', "only the ledger's accounts of these codes, such as 2010,2020")
-      .option('--accounts <ranges>', 'only these old numbers, such as 1000-1999,5000')
-      .option('--listed-only', "don't look for accounts with money that the files leave out")
-      .option(
-        '--time-zone <zone>',
-        "the old core's time zone, such as Europe/Prague or +08:00",
-        'UTC',
-      )
-      .option(
-        '--day-ends <time>',
-        "when the old core's day ends, such as 18:00, or 02:00+1 for the next morning",
-        '24:00',
-      )
-      .addOption(
-        choice(
-          '--day-by <field>',
-          "the field that gives a transfer's day; in user data it is written as 20260131",
-          ['time', 'user-data-32'],
-        ).default('time'),
-      )
-      .option('--tolerance <amount>', 'balances this far apart still agree', '0')
-      .addHelpText('after', HELP),
-    WAIT_SECONDS,
-  ).action(async (files: string[], flags: CompareFlags) => {
+  const command = program
+    .command('compare <file...>')
+    .requiredOption('--ledger <ledger>', 'number or currency of the ledger, such as 978 or EUR')
+    .option('--account-column <column>', "the account's number in the old core", 'account')
+    .option('--balance-column <column>', 'its balance at the end of the day', 'balance')
+    .option('--side-column <column>', "the balance's side, such as C or D")
+    .addOption(half('--debit-column <column>', 'debit balances, if the sides have a column each'))
+    .addOption(half('--credit-column <column>', 'credit balances, if the sides have a column each'))
+    .option('--day-column <column>', 'the day', 'day')
+    .addOption(
+      new Option('--day <date>', 'the day of all rows, if no column has it').conflicts('dayColumn'),
+    )
+    .option('--currency-column <column>', 'leave out rows of other currencies');
+  withCsvFormat(command, 'gbk, big5 or windows-1250', byFile)
+    .option('--minor-units', 'balances count minor units, such as cents')
+    .addOption(
+      choice('--positive <side>', 'the side of balances without a minus sign', [
+        'credit',
+        'debit',
+      ]).default('credit'),
+    )
+    .addOption(
+      choice(
+        '--number-in <field>',
+        'the field of an account that holds its old number',
+        numberIn,
+      ).default('id'),
+    )
+    .option('--code <codes>', "only the ledger's accounts of these codes, such as 2010,2020")
+    .option('--accounts <ranges>', 'only these old numbers, such as 1000-1999,5000')
+    .option('--listed-only', "don't look for accounts with money that the files leave out")
+    .option(
+      '--time-zone <zone>',
+      "the old core's time zone, such as Europe/Prague or +08:00",
+      'UTC',
+    )
+    .option(
+      '--day-ends <time>',
+      "when the old core's day ends, such as 18:00, or 02:00+1 for the next morning",
+      '24:00',
+    )
+    .addOption(
+      choice(
+        '--day-by <field>',
+        "the field that gives a transfer's day; in user data it is written as 20260131",
+        ['time', 'user-data-32'],
+      ).default('time'),
+    )
+    .option('--tolerance <amount>', 'balances this far apart still agree', '0')
+    .addHelpText('after', HELP);
+  withConnection(command, WAIT_SECONDS).action(async (files: string[], flags: CompareFlags) => {
     try {
       // Loaded lazily, to keep the CSV parser out of other commands.
       const { runCompare } = await import('./run.ts');

@@ -1,25 +1,22 @@
 import { type Day, isAmbiguousZone } from '../../bank/basics/dates.ts';
 import type { Ledger } from '../../client/index.ts';
-import type { DateOrder, DecimalMark } from '../../tools/migrate/balances/cells.ts';
 import type { CompareOptions } from '../../tools/migrate/compare/compare.ts';
 import { DayEnds, dayOfNumber } from '../../tools/migrate/compare/days.ts';
 import { MisuseError, misuseOnError } from '../../tools/terminal/exit.ts';
 import { parseAmount, parseId, parseWhole } from '../../tools/terminal/parse.ts';
 import type { ConnectionFlags } from '../cluster/connect.ts';
+import type { CsvFlags } from '../options/csv.ts';
 
-export interface CompareFlags extends ConnectionFlags {
+export interface CompareFlags extends ConnectionFlags, CsvFlags {
   readonly ledger: string;
   readonly accountColumn: string;
   readonly balanceColumn: string;
   readonly sideColumn?: string;
   readonly debitColumn?: string;
   readonly creditColumn?: string;
-  readonly encoding?: string;
   readonly dayColumn: string;
   readonly day?: string;
   readonly currencyColumn?: string;
-  readonly decimal?: DecimalMark;
-  readonly dateOrder?: DateOrder;
   readonly minorUnits?: true;
   readonly positive: 'credit' | 'debit';
   readonly numberIn: CompareOptions['numberIn'];

@@ -1,7 +1,7 @@
 import { BankError, formatDay, importDeposits, type RunningDeposit } from '../../bank/index.ts';
 import { DEPOSITS } from '../../tools/migrate/balances/deposits.ts';
 import { dayField, rateField } from '../cluster/bank-calls.ts';
-import { type Importer, type RowPlan, sumOf } from './import-run.ts';
+import { type Importer, type RowPlan, sumOf } from './importer.ts';
 import { plural } from './institutions.ts';
 
 /** The deposit-specific steps of `deposit import`. */

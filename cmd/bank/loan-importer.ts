@@ -8,7 +8,7 @@ import {
 import { LOANS } from '../../tools/migrate/balances/loans.ts';
 import { table } from '../../tools/terminal/show.ts';
 import { dayField, rateField } from '../cluster/bank-calls.ts';
-import { type CheckedRow, type Importer, sumOf } from './import-run.ts';
+import { type CheckedRow, type Importer, sumOf } from './importer.ts';
 import { plural } from './institutions.ts';
 
 /**
