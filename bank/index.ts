@@ -39,12 +39,10 @@ export {
 } from './deposits/import.ts';
 export { type NewDeposit, openDeposit } from './deposits/open.ts';
 export { type DepositPlan, type DepositPlanRequest, planDeposit } from './deposits/plan.ts';
-export type { ClosingPreview } from './deposits/quote.ts';
+export type { ClosingPreview, Ending, PostedInterest } from './deposits/quote.ts';
 export {
   type DepositStanding,
   depositStandingOf,
-  type Ending,
-  type PostedInterest,
 } from './deposits/standing.ts';
 export type { LoanChange } from './instalments/changes.ts';
 export {

@@ -1,8 +1,7 @@
 import { AdaptiveLimit, CALLS_LIMIT } from '../proto/flow/adaptive-limit.ts';
 import { onAbort } from './abort.ts';
-import { GrpcStatus } from './connection/call-end.ts';
+import { GrpcStatus, type TryResult } from './connection/call-end.ts';
 import { TIMER_MS_MAX } from './options.ts';
-import type { TryResult } from './unary.ts';
 
 interface Waiter {
   readonly timer: NodeJS.Timeout;

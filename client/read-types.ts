@@ -1,7 +1,4 @@
-import type { Account, Balances, Transfer } from './types.ts';
-
-/** What became of a pending transfer. It is `none` for any other transfer. */
-export type PendingState = 'none' | 'pending' | 'posted' | 'voided' | 'expired';
+import type { Account, Balances, PendingState, Transfer } from './types.ts';
 
 /** The options of reads that return one page. */
 export interface PageOptions {

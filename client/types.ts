@@ -1,6 +1,6 @@
 import type { ArbiterStatus, Placement, Survives } from './layout-types.ts';
 import type { Note } from './note.ts';
-import type { PendingState } from './read-types.ts';
+
 import type { AccountStatus, TransferStatus } from './status.ts';
 
 /**
@@ -161,6 +161,9 @@ export interface NewTransfer {
   /** What the transfer is for. Send the same note with every retry. */
   readonly note?: Note | undefined;
 }
+
+/** What became of a pending transfer. It is `none` for any other transfer. */
+export type PendingState = 'none' | 'pending' | 'posted' | 'voided' | 'expired';
 
 export interface Transfer extends Required<Omit<NewTransfer, 'note'>> {
   /**

@@ -7,6 +7,7 @@ import {
   isServerRefusal,
   malformed,
   notSent,
+  type TryResult,
   unavailable,
 } from './connection/call-end.ts';
 import type { Connection } from './connection/connection.ts';
@@ -161,9 +162,6 @@ export async function awaitOpen(
     forgetSignal();
   }
 }
-
-/** The result of one attempt: the decoded response, or how the call failed. */
-export type TryResult<T> = { readonly value: T } | { readonly end: CallEnd };
 
 function tryOnce<T>(
   connection: Connection,

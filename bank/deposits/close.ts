@@ -19,8 +19,14 @@ import {
   transfersOfPosting,
   unlockOf,
 } from './posting.ts';
-import { type ClosingPreview, obstacleToClosing, quoteOf, termsOfTerm } from './quote.ts';
-import { type Ending, endingOf, postingsOf } from './standing.ts';
+import {
+  type ClosingPreview,
+  type Ending,
+  obstacleToClosing,
+  quoteOf,
+  termsOfTerm,
+} from './quote.ts';
+import { endingOf, postingsOf } from './standing.ts';
 import { type DepositState, readDeposit } from './state.ts';
 import { sendChain, workAlone } from './work.ts';
 

@@ -5,7 +5,7 @@ import { earnedOver, postingDayAfter, taxesOn } from '../interest/deposit-intere
 import { assertRules } from '../interest/deposit-product.ts';
 import type { DepositRules } from '../interest/deposit-rules.ts';
 import { DEBTS, type Terms } from '../interest/terms.ts';
-import type { PostedInterest } from './standing.ts';
+import type { PostedInterest } from './quote.ts';
 
 export interface DepositPlanRequest
   extends Partial<Omit<DepositRules, 'codes' | 'payOut' | 'penalty'>>,

@@ -9,8 +9,26 @@ import { type Terms, termsOn } from '../interest/terms.ts';
 import { balanceOf } from '../loans/uncharged.ts';
 import type { Deposit } from './deposit.ts';
 import { postingsUpTo } from './posting.ts';
-import type { Ending, PostedInterest } from './standing.ts';
 import { amountOfTerm, BLOCKED, type DepositState } from './state.ts';
+
+/** One interest posting of a deposit, for the days from `from` to `to` inclusive. */
+export interface PostedInterest {
+  readonly from: Day;
+  readonly to: Day;
+  readonly gross: bigint;
+  /** The tax withheld, including its surcharges, in minor units. */
+  readonly tax: bigint;
+}
+
+/**
+ * How a deposit was closed: the business day, the penalty charged, and the amount paid to the
+ * current account.
+ */
+export interface Ending {
+  readonly day: Day;
+  readonly penalty: bigint;
+  readonly paidOut: bigint;
+}
 
 /** What closing a deposit on the open business day would book. */
 export interface ClosingPreview extends Ending {

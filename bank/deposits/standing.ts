@@ -9,29 +9,17 @@ import { isCharge } from '../loans/charged.ts';
 import { balanceOf } from '../loans/uncharged.ts';
 import type { Deposit } from './deposit.ts';
 import { postingsUpTo } from './posting.ts';
-import { type ClosingPreview, endOfGrace, obstacleToClosing, quoteOf } from './quote.ts';
+import {
+  type ClosingPreview,
+  type Ending,
+  endOfGrace,
+  obstacleToClosing,
+  type PostedInterest,
+  quoteOf,
+} from './quote.ts';
 import { amountOfTerm, isClosing, readDeposit } from './state.ts';
 
 const POSTING_MEMBERS_MAX = 16n;
-
-/** One interest posting of a deposit, for the days from `from` to `to` inclusive. */
-export interface PostedInterest {
-  readonly from: Day;
-  readonly to: Day;
-  readonly gross: bigint;
-  /** The tax withheld, including its surcharges, in minor units. */
-  readonly tax: bigint;
-}
-
-/**
- * How a deposit was closed: the business day, the penalty charged, and the amount paid to the
- * current account.
- */
-export interface Ending {
-  readonly day: Day;
-  readonly penalty: bigint;
-  readonly paidOut: bigint;
-}
 
 /** A deposit's current position: its balance, interest and term. */
 export interface DepositStanding {

@@ -199,3 +199,6 @@ export function endOfReset(http2Code: number): CallEnd {
       return { code: GrpcStatus.internal, details };
   }
 }
+
+/** The result of one attempt: the decoded response, or how the call failed. */
+export type TryResult<T> = { readonly value: T } | { readonly end: CallEnd };

@@ -4,9 +4,9 @@ import { identityOf } from '../../server/system/files/data-folder.ts';
 import { UserCalls } from '../../tools/cluster/user-calls.ts';
 import { type TopologyResult, topologiesOf } from '../../tools/health/topology-result.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
-import type { ServersFlags } from '../cluster/connect.ts';
 import { credentialsOf } from '../cluster/credentials.ts';
 import { queryAll } from '../cluster/query-servers.ts';
+import type { ServersFlags } from '../cluster/servers-flags.ts';
 
 export interface SourceFlags extends ServersFlags {
   readonly data?: readonly string[];

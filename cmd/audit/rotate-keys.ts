@@ -3,9 +3,10 @@ import { AuditCalls } from '../../server/audit/calls.ts';
 import { UserCalls } from '../../tools/cluster/user-calls.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { toJson } from '../../tools/terminal/show.ts';
-import { type ServersFlags, withServers } from '../cluster/connect.ts';
+import { withServers } from '../cluster/connect.ts';
 import { credentialsOf } from '../cluster/credentials.ts';
 import { queryAll, viewsOf } from '../cluster/query-servers.ts';
+import type { ServersFlags } from '../cluster/servers-flags.ts';
 
 /** Timeout of a key rotation, during which all audit logs must be sealed and signed in 2 zones. */
 const ROTATION_MS_MAX = 60_000;

@@ -4,9 +4,9 @@ import type { Recipients } from '../../tools/backup/keys.ts';
 import { type CallError, UserCalls } from '../../tools/cluster/user-calls.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { membersOf } from '../access/log-sources.ts';
-import type { ServersFlags } from '../cluster/connect.ts';
 import { credentialsOf } from '../cluster/credentials.ts';
 import { queryAll } from '../cluster/query-servers.ts';
+import type { ServersFlags } from '../cluster/servers-flags.ts';
 import type { BackupJob } from './backup-flags.ts';
 
 /**

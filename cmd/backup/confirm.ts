@@ -2,8 +2,8 @@ import { GrpcStatus } from '../../client/connection/call-end.ts';
 import { AuditCalls } from '../../server/audit/calls.ts';
 import { type CallError, UserCalls } from '../../tools/cluster/user-calls.ts';
 import { addressesOf } from '../cluster/addresses.ts';
-import type { ServersFlags } from '../cluster/connect.ts';
 import { credentialsOf } from '../cluster/credentials.ts';
+import type { ServersFlags } from '../cluster/servers-flags.ts';
 
 /**
  * Reports to the cluster that the backup increment (cut) taken at `time` is stored, which archiving

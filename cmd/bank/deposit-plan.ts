@@ -9,7 +9,7 @@ import {
   type DepositPlanRequest,
   planDeposit,
 } from '../../bank/deposits/plan.ts';
-import type { PostedInterest } from '../../bank/deposits/standing.ts';
+import type { PostedInterest } from '../../bank/deposits/quote.ts';
 import {
   COMPOUNDINGS,
   DEPOSIT_DAY_COUNTS,

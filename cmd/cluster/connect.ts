@@ -2,21 +2,17 @@ import { type Command, Option } from 'commander';
 import { EvenkeelClient } from '../../client/index.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { addressesOf } from './addresses.ts';
-import { type CredentialFlags, credentialsOf, withCredentials } from './credentials.ts';
+import { credentialsOf, withCredentials } from './credentials.ts';
 import { withHint } from './hints.ts';
 import { withOutage } from './outage.ts';
 import { type RetryWait, withProbe } from './probe.ts';
+import type { ServersFlags } from './servers-flags.ts';
 
 /** Default `--wait`: how long a command retries against a cluster that does not respond. */
 const DEFAULT_WAIT_SECONDS = 10;
 
 /** Heading in `--help` for the options shared by all commands that connect to a cluster. */
 export const CONNECTION_OPTIONS = 'Connection options:';
-
-export interface ServersFlags extends CredentialFlags {
-  readonly servers?: string;
-  readonly json?: true;
-}
 
 export interface ConnectionFlags extends ServersFlags {
   readonly wait: RetryWait;

@@ -1,8 +1,8 @@
 import type { EvenkeelClient } from '../../client/index.ts';
 import { topologiesOf } from '../../tools/health/topology-result.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
-import type { ServersFlags } from './connect.ts';
 import { queryServer } from './query-servers.ts';
+import type { ServersFlags } from './servers-flags.ts';
 import { isSettledIn, type PollState, unitsLeft } from './watch-cluster.ts';
 
 /**

@@ -2,9 +2,9 @@ import { ClientError } from '../../client/index.ts';
 import { type TopologyResult, topologiesOf } from '../../tools/health/topology-result.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { addressesOf } from './addresses.ts';
-import type { ServersFlags } from './connect.ts';
 import { NoServerError, OUTAGE_HINT } from './probe.ts';
 import { othersIn, queryServer } from './query-servers.ts';
+import type { ServersFlags } from './servers-flags.ts';
 
 /**
  * Describes the outage if the responding servers are not a majority of the members, or else returns

@@ -2,10 +2,10 @@ import { ClientError, EvenkeelClient, type Topology } from '../../client/index.t
 import { type TopologyResult, topologiesOf } from '../../tools/health/topology-result.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { addressesOf } from './addresses.ts';
-import type { ServersFlags } from './connect.ts';
 import { credentialsOf } from './credentials.ts';
 import { withHint } from './hints.ts';
 import { OUTAGE_HINT, withProbe } from './probe.ts';
+import type { ServersFlags } from './servers-flags.ts';
 
 /** How long to retry one server before it is reported as not responding. */
 const TIMEOUT_MS = 2_000;

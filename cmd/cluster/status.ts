@@ -21,12 +21,13 @@ import { coloured } from '../../tools/terminal/colour.ts';
 import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
 import { ageText, table, timeText, toJson } from '../../tools/terminal/show.ts';
 import { archiveLines } from './archive-text.ts';
-import { type ServersFlags, withServers } from './connect.ts';
+import { withServers } from './connect.ts';
 import { forecastLines } from './forecast-text.ts';
 import { layoutLines, layoutReport } from './layout-text.ts';
 import { outageText } from './outage.ts';
 import { NoServerError, OUTAGE_HINT } from './probe.ts';
 import { failureTexts, queryAll } from './query-servers.ts';
+import type { ServersFlags } from './servers-flags.ts';
 
 /**
  * `status` warns when the ledger's time is at least this far ahead of a server's clock. Less is

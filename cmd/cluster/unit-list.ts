@@ -4,8 +4,8 @@ import { replicasOf, unitPlacements } from '../../tools/cluster/unit-placements.
 import { topologiesOf } from '../../tools/health/topology-result.ts';
 import { ageText, table, toJson } from '../../tools/terminal/show.ts';
 import type { ListFlags } from '../options/list.ts';
-import type { ServersFlags } from './connect.ts';
 import { failureTexts, queryAll, queryServer, viewsOf } from './query-servers.ts';
+import type { ServersFlags } from './servers-flags.ts';
 
 /** The interval over which `unit list` measures each unit's transfer rate. */
 const SAMPLE_MS = 1_000;

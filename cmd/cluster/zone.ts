@@ -8,9 +8,9 @@ import { table, toJson } from '../../tools/terminal/show.ts';
 import type { ListFlags } from '../options/list.ts';
 import { asList } from '../options/list.ts';
 import { type ChangeFlags, changingLayout, printOut, withChange } from './change.ts';
-import type { ServersFlags } from './connect.ts';
 import { type ConnectionFlags, withClient, withConnection, withServers } from './connect.ts';
 import { getViews } from './query-servers.ts';
+import type { ServersFlags } from './servers-flags.ts';
 import { watchCluster } from './watch-cluster.ts';
 import { handOversLeft, leadersDueIn, serversIn, unitsLedIn } from './zone-leaders.ts';
 

@@ -7,8 +7,9 @@ import type { ClusterSpec } from '../../sim/plan/cluster.ts';
 import { pairsOfZones, type RoundTrip, type TopologySpec } from '../../sim/world/topologies.ts';
 import { registryViewOf, unitPlacements } from '../../tools/cluster/unit-placements.ts';
 import { MisuseError, misuseOnError } from '../../tools/terminal/exit.ts';
-import { type ServersFlags, withServers } from '../cluster/connect.ts';
+import { withServers } from '../cluster/connect.ts';
 import { getViews } from '../cluster/query-servers.ts';
+import type { ServersFlags } from '../cluster/servers-flags.ts';
 
 export interface ClusterFlags extends ServersFlags {
   readonly config?: string;

@@ -1,4 +1,4 @@
-import type { HelpText } from './help.ts';
+import type { HelpText } from './help-text.ts';
 
 /** Help for the commands that set up, run and change a cluster. */
 export const CLUSTER_HELP: Readonly<Record<string, HelpText>> = {

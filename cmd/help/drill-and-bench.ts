@@ -1,4 +1,4 @@
-import type { HelpText } from './help.ts';
+import type { HelpText } from './help-text.ts';
 
 /** Help texts of `drill` (failure rehearsals) and `bench`, with their subcommands. */
 export const TESTING_HELP: Readonly<Record<string, HelpText>> = {

@@ -1,14 +1,9 @@
 import type { Command } from 'commander';
 import { CLUSTER_HELP } from './cluster.ts';
 import { TESTING_HELP } from './drill-and-bench.ts';
+import type { HelpText } from './help-text.ts';
 import { LEDGER_HELP } from './ledger-and-bank.ts';
 import { DATA_HELP } from './security-and-data.ts';
-
-/**
- * A command's help: one-line summary, description, and examples without the leading `evenkeel`.
- * Options are described where they are defined.
- */
-export type HelpText = readonly [summary: string, description: string, ...examples: string[]];
 
 /** The help of every command, keyed by the words after `evenkeel`, such as `account create`. */
 export const HELP_TEXTS: Readonly<Record<string, HelpText>> = {

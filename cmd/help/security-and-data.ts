@@ -1,4 +1,4 @@
-import type { HelpText } from './help.ts';
+import type { HelpText } from './help-text.ts';
 
 /**
  * Help texts of the commands for certificates, access control, audit, backup and recovery, feeds
