@@ -1,7 +1,6 @@
 import type { Command } from 'commander';
 import type { EvenkeelClient } from '../../client/index.ts';
-import { toJson } from '../../tools/terminal/show.ts';
-import { printOut } from '../cluster/change.ts';
+import { printOut, toJson } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { asList, type ListFlags } from '../options/list.ts';
 import { register as approveAndReject } from './approval.ts';

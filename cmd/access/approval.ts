@@ -1,7 +1,8 @@
 import type { Command } from 'commander';
 import type { ApprovedChange, EvenkeelClient } from '../../client/index.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
-import { type ChangeFlags, MOVE_TIMEOUT_SECONDS, printOut, withChange } from '../cluster/change.ts';
+import { printOut } from '../../tools/terminal/show.ts';
+import { type ChangeFlags, MOVE_TIMEOUT_SECONDS, withChange } from '../cluster/change.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { awaitAddition, awaitRemoval } from '../cluster/member.ts';
 import { awaitRule } from '../cluster/survive.ts';

@@ -5,7 +5,7 @@ import { callsOf } from '../../server/api/access/rules.ts';
 import { ROLES, type Role } from '../../server/core/access/grant.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { addValue } from '../../tools/terminal/parse.ts';
-import { printOut } from '../cluster/change.ts';
+import { printOut } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { type GrantFlags, ledgersOf, limitsOf, parseGrant } from './grant-flags.ts';
 import { groupsText, identityIn, identityText } from './grant-text.ts';

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { AuditCalls } from '../../server/audit/calls.ts';
 import { UserCalls } from '../../tools/cluster/user-calls.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
-import { toJson } from '../../tools/terminal/show.ts';
+import { printOut } from '../../tools/terminal/show.ts';
 import { withServers } from '../cluster/connect.ts';
 import { credentialsOf } from '../cluster/credentials.ts';
 import { queryAll, viewsOf } from '../cluster/query-servers.ts';
@@ -22,7 +22,7 @@ async function rotateKeys(flags: ServersFlags): Promise<void> {
   try {
     const generation = await calls.rotateKeys(address, ROTATION_MS_MAX);
     const text = `line ${generation + 1} of the secret file signs from now on: give auditors what 'evenkeel audit policy' prints`;
-    console.log(flags.json ? toJson({ generation }) : text);
+    printOut(flags, { generation }, text);
   } catch (error) {
     throw new FailedError((error as Error).message, { cause: error });
   } finally {

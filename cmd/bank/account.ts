@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { parseName } from '../../bank/index.ts';
 import { formatId, parseId } from '../../tools/terminal/parse.ts';
-import { toJson } from '../../tools/terminal/show.ts';
+import { printOut } from '../../tools/terminal/show.ts';
 import { unwrap } from '../cluster/bank-calls.ts';
 import { withClient } from '../cluster/connect.ts';
 import { addAccountCommands } from '../ledger/account.ts';
@@ -46,10 +46,11 @@ function open(
     };
     const { status, ...opened } = await unwrap(client.bank.openAccount(request));
     const [accountId, name] = [BigInt(opened.accountId), opened.name || null];
-    console.log(
-      flags.json
-        ? toJson({ ...idFields(institution), customer: party, accountId, name, status, ok: true })
-        : `customer ${party}: ${status}, with the current account ${formatId(accountId)}${name === null ? '' : `, ${name}`}`,
+    const text = `customer ${party}: ${status}, with the current account ${formatId(accountId)}${name === null ? '' : `, ${name}`}`;
+    printOut(
+      flags,
+      { ...idFields(institution), customer: party, accountId, name, status, ok: true },
+      text,
     );
   });
 }
@@ -70,10 +71,7 @@ function close(
     const { status, day } = closed;
     const result = { customer: party, accountId, day, interest, paidOut, to, status, ok: true };
     const after = interest === 0n ? '' : `, after ${moneyText(institution, interest)} of interest`;
-    console.log(
-      flags.json
-        ? toJson({ ...idFields(institution), ...result })
-        : `customer ${party}: ${status === 'created' ? 'closed' : 'was closed'} on ${day}; ${moneyText(institution, paidOut)} went to ${payee === null ? 'cash' : `account ${formatId(to)}`}${after}`,
-    );
+    const text = `customer ${party}: ${status === 'created' ? 'closed' : 'was closed'} on ${day}; ${moneyText(institution, paidOut)} went to ${payee === null ? 'cash' : `account ${formatId(to)}`}${after}`;
+    printOut(flags, { ...idFields(institution), ...result }, text);
   });
 }

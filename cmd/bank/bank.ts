@@ -15,7 +15,7 @@ import { readJsonFile } from '../../server/system/text/text-file.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { formatId, parseWhole } from '../../tools/terminal/parse.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
-import { toJson } from '../../tools/terminal/show.ts';
+import { printOut, toJson } from '../../tools/terminal/show.ts';
 import { unwrap } from '../cluster/bank-calls.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { register as demo } from './demo.ts';
@@ -75,17 +75,18 @@ export function register(program: Command): void {
 async function endYear(
   institution: Institution,
   { year, code }: { readonly year: number; readonly code: number },
-  { json }: InstitutionFlags,
+  flags: InstitutionFlags,
 ): Promise<void> {
   const { client, ledger } = institution;
   const { status, day, ...closed } = await unwrap(
     client.bank.closeYear({ ledger: ledger.number, year, into: code }),
   );
   const [accountId, result] = [BigInt(closed.accountId), BigInt(closed.result)];
-  console.log(
-    json
-      ? toJson({ ...idFields(institution), year, code, accountId, result, day, status, ok: true })
-      : `${ledger.currency} ${year}: ${status === 'created' ? 'closed' : 'was closed'} on ${day}; a result of ${moneyText(institution, result)} went to code ${code}, account ${formatId(accountId)}`,
+  const text = `${ledger.currency} ${year}: ${status === 'created' ? 'closed' : 'was closed'} on ${day}; a result of ${moneyText(institution, result)} went to code ${code}, account ${formatId(accountId)}`;
+  printOut(
+    flags,
+    { ...idFields(institution), year, code, accountId, result, day, status, ok: true },
+    text,
   );
 }
 

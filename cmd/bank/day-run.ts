@@ -12,7 +12,7 @@ import {
 } from '../../bank/index.ts';
 import { giveWayToServers } from '../../server/system/priority.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
-import { toJson } from '../../tools/terminal/show.ts';
+import { printOut } from '../../tools/terminal/show.ts';
 import { needingService, workByService } from './day-service.ts';
 import {
   type InstitutionsFlags,
@@ -51,7 +51,7 @@ export async function runDays(
 async function run(
   institution: Institution,
   pace: WorkPace | null,
-  { json }: InstitutionsFlags,
+  flags: InstitutionsFlags,
   progress: Progress,
 ): Promise<void> {
   const name = institution.ledger.currency;
@@ -64,18 +64,20 @@ async function run(
     const { loans, charges, totals, refusals } = worked;
     const day = formatDay(worked.day);
     const interest = totals.reduce((sum, { amount }) => sum + amount, 0n);
-    console.log(
-      json
-        ? toJson({ ...idFields(institution), ...worked, day, interest, ok: refusals.count === 0 })
-        : `${name} ${day}: ${moneyText(institution, interest)} of interest on ${plural(loans, 'loan')}, ${chargesText(institution, charges)}${depositsText(institution, worked)}`,
+    const text = `${name} ${day}: ${moneyText(institution, interest)} of interest on ${plural(loans, 'loan')}, ${chargesText(institution, charges)}${depositsText(institution, worked)}`;
+    printOut(
+      flags,
+      { ...idFields(institution), ...worked, day, interest, ok: refusals.count === 0 },
+      text,
     );
-    if (!json) warnOfStrays(`${name} ${day}`, worked.strays);
-    if (!json) warnOfRefusals(`${name} ${day}`, refusals);
+    if (!flags.json) warnOfStrays(`${name} ${day}`, worked.strays);
+    if (!flags.json) warnOfRefusals(`${name} ${day}`, refusals);
     days += 1;
     refused.count += refusals.count;
     refused.first ||= refusals.first;
   }
-  if (days === 0 && !json) console.log(`${name}: all closed days have their interest and charges`);
+  if (days === 0 && !flags.json)
+    console.log(`${name}: all closed days have their interest and charges`);
   if (refused.count === 0) return;
   throw new BankError(
     'refused',

@@ -15,7 +15,7 @@ import { EvenkeelClient } from '../../client/index.ts';
 import { giveWayToServers } from '../../server/system/priority.ts';
 import { EXIT_FAILED } from '../../tools/terminal/exit.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
-import { table, toJson } from '../../tools/terminal/show.ts';
+import { printOut, table, toJson } from '../../tools/terminal/show.ts';
 import { addressesOf } from '../cluster/addresses.ts';
 import { withClient } from '../cluster/connect.ts';
 import { exitWith } from '../exit-with.ts';
@@ -162,11 +162,8 @@ async function check(
 ): Promise<void> {
   const day = target ?? (await institution.today()) - 1;
   if (target === undefined && day < institution.firstDay) {
-    console.log(
-      flags.json
-        ? toJson({ ...idFields(institution), day: null, ok: true })
-        : `${institution.ledger.currency}: no day is closed yet`,
-    );
+    const text = `${institution.ledger.currency}: no day is closed yet`;
+    printOut(flags, { ...idFields(institution), day: null, ok: true }, text);
     return;
   }
   const name = `${institution.ledger.currency} ${formatDay(day)}`;
@@ -182,11 +179,8 @@ async function check(
   const ok = wrong.length === 0;
   const deposits = found.deposits === undefined ? '' : `, ${plural(found.deposits, 'deposit')}`;
   const verdict = `${name}: ${accounts} accounts${deposits} and ${plural(loans, 'loan')} ${ok ? 'add up' : 'do not add up'}`;
-  console.log(
-    flags.json
-      ? toJson({ ...idFields(institution), ...found, wrong, day: formatDay(day), ok })
-      : [verdict, ...wrong, ...skipped].join('\n  '),
-  );
+  const text = [verdict, ...wrong, ...skipped].join('\n  ');
+  printOut(flags, { ...idFields(institution), ...found, wrong, day: formatDay(day), ok }, text);
   if (!flags.json) warnOfStrays(name, found.strays);
   if (!ok) process.exitCode = EXIT_FAILED;
 }

@@ -13,7 +13,7 @@ import {
 } from '../../bank/index.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { formatId, parseAmount, parseWhole } from '../../tools/terminal/parse.ts';
-import { table, toJson } from '../../tools/terminal/show.ts';
+import { printOut, table, toJson } from '../../tools/terminal/show.ts';
 import { unwrap } from '../cluster/bank-calls.ts';
 import { withClient } from '../cluster/connect.ts';
 import { parseBorrower, partyOf } from './borrower-arg.ts';
@@ -139,11 +139,8 @@ function open(customer: string, flags: OpenFlags): Promise<void> {
       console.error(
         `note: this deposit was closed on ${formatDay(standing.ending.day)}; give --deposit another number to open a new one`,
       );
-    console.log(
-      flags.json
-        ? toJson({ ...jsonOf(deposit, standing), status, ok: true })
-        : `${nameOf(deposit)}: ${status}, account ${formatId(deposit.account('principal'))}\n  ${termsText(deposit, standing)}`,
-    );
+    const text = `${nameOf(deposit)}: ${status}, account ${formatId(deposit.account('principal'))}\n  ${termsText(deposit, standing)}`;
+    printOut(flags, { ...jsonOf(deposit, standing), status, ok: true }, text);
   });
 }
 
@@ -164,18 +161,15 @@ async function close(deposit: Deposit, flags: Flags): Promise<void> {
     const { day, ...amounts } = (await unwrap(institution.client.bank.previewCloseDeposit(request)))
       .closing!;
     const text = `${nameOf(deposit)}: closing on ${day} ${closingText(institution, amounts)}`;
-    console.log(flags.json ? toJson({ ...names, day, ...amounts, ok: true }) : text);
+    printOut(flags, { ...names, day, ...amounts, ok: true }, text);
     return;
   }
   const { status, ending } = await unwrap(institution.client.bank.closeDeposit(request));
   const [day, penalty, paidOut] = [ending!.day, BigInt(ending!.penalty), BigInt(ending!.paidOut)];
   const facts = { ...names, day, penalty, paidOut };
   const kept = penalty > 0n ? `, after a penalty of ${moneyText(institution, penalty)}` : '';
-  console.log(
-    flags.json
-      ? toJson({ ...facts, status, ok: true })
-      : `${nameOf(deposit)}: ${status === 'created' ? 'closed' : 'was closed'} on ${day}; ${moneyText(institution, paidOut)} went to the current account${kept}`,
-  );
+  const text = `${nameOf(deposit)}: ${status === 'created' ? 'closed' : 'was closed'} on ${day}; ${moneyText(institution, paidOut)} went to the current account${kept}`;
+  printOut(flags, { ...facts, status, ok: true }, text);
 }
 
 function closingText(

@@ -12,7 +12,7 @@ import { ARREARS_RULES, HOLIDAY_MAX } from '../../bank/schedule/change.ts';
 import type { Ledger } from '../../client/index.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseAmount, parseId, parseWhole } from '../../tools/terminal/parse.ts';
-import { toJson } from '../../tools/terminal/show.ts';
+import { printOut } from '../../tools/terminal/show.ts';
 import { dayField, rateField, unwrap } from '../cluster/bank-calls.ts';
 import { loanName } from './borrower-arg.ts';
 import { idFields } from './institutions.ts';
@@ -179,13 +179,10 @@ export function showPreview(
       due,
       payOff,
     };
-    console.log(
-      flags.json
-        ? toJson({ ...facts, ...scheduleJson(schedule), isPreview: true })
-        : [
-            `${loanName(loan)} would have this schedule; nothing is booked`,
-            ...scheduleLines(loan, { ...schedule, payments: [], fees: [], changes: [] }),
-          ].join('\n'),
-    );
+    const text = [
+      `${loanName(loan)} would have this schedule; nothing is booked`,
+      ...scheduleLines(loan, { ...schedule, payments: [], fees: [], changes: [] }),
+    ].join('\n');
+    printOut(flags, { ...facts, ...scheduleJson(schedule), isPreview: true }, text);
   });
 }

@@ -13,7 +13,7 @@ import type { Topology } from '../../client/index.ts';
 import { topologiesOf } from '../../tools/health/topology-result.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { withProgress } from '../../tools/terminal/progress.ts';
-import { table, timeText, toJson } from '../../tools/terminal/show.ts';
+import { printOut, table, timeText } from '../../tools/terminal/show.ts';
 import { failureTexts, queryAll } from '../cluster/query-servers.ts';
 import { type LoanFlags, loanName } from './borrower-arg.ts';
 import { idFields, plural } from './institutions.ts';
@@ -53,15 +53,12 @@ export async function showCost(loan: Loan, prices: Prices, flags: CostFlags): Pr
   });
   const { used, share } = estimate(footprint, measured, prices);
   const names = { ...idFields(loan.institution), borrower: loan.party, loan: loan.number };
-  console.log(
-    flags.json
-      ? toJson({ ...names, ...footprint, measured, prices, used, share, ok: true })
-      : [
-          `${loanName(loan)} of ${names.institution}, in the currency of your prices`,
-          billsText(used, share, footprint, prices),
-          ...methodLines(footprint, measured),
-        ].join('\n'),
-  );
+  const text = [
+    `${loanName(loan)} of ${names.institution}, in the currency of your prices`,
+    billsText(used, share, footprint, prices),
+    ...methodLines(footprint, measured),
+  ].join('\n');
+  printOut(flags, { ...names, ...footprint, measured, prices, used, share, ok: true }, text);
 }
 
 /**

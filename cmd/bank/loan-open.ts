@@ -14,7 +14,7 @@ import { termsToOpenWith } from '../../bank/loans/open.ts';
 import { accountId, type BankResponse, ClientError } from '../../client/index.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { formatId, parseAmount, parseId, parseWhole } from '../../tools/terminal/parse.ts';
-import { toJson } from '../../tools/terminal/show.ts';
+import { printOut } from '../../tools/terminal/show.ts';
 import { dayField, unwrap } from '../cluster/bank-calls.ts';
 import { withClient } from '../cluster/connect.ts';
 import { type LoanFlags, loanName, loanNumberOf } from './borrower-arg.ts';
@@ -119,11 +119,8 @@ function open(borrower: string | undefined, flags: OpenFlags): Promise<void> {
     const { status, day, accounts } = await opener(institution).catch(failed);
     const currentAccountId = BigInt(accounts!.current);
     const facts = { borrower: party, loan: number, currentAccountId, status, day };
-    console.log(
-      flags.json
-        ? toJson({ ...idFields(institution), ...facts, ok: true })
-        : `${loanName({ party, number })}: ${status}, with the current account ${formatId(currentAccountId)}; counts from ${day}`,
-    );
+    const text = `${loanName({ party, number })}: ${status}, with the current account ${formatId(currentAccountId)}; counts from ${day}`;
+    printOut(flags, { ...idFields(institution), ...facts, ok: true }, text);
     if (!hadAccount)
       console.log(
         "  the current account is new; open customers' accounts with 'evenkeel account open', so that their loans use them",

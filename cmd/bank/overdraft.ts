@@ -3,7 +3,7 @@ import { renamed } from '../../bank/basics/error.ts';
 import { BankError, overdraftOf } from '../../bank/index.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseAmount, parseId, parseWhole } from '../../tools/terminal/parse.ts';
-import { toJson } from '../../tools/terminal/show.ts';
+import { printOut } from '../../tools/terminal/show.ts';
 import { unwrap } from '../cluster/bank-calls.ts';
 import { withClient } from '../cluster/connect.ts';
 import { parseBorrower, partyOf } from './borrower-arg.ts';
@@ -56,11 +56,8 @@ function overdraft(customer: string, limit: string | undefined, flags: Flags): P
       now.product === null
         ? 'no interest'
         : `${money(now.interest)} of interest so far, by product ${now.product}`;
-    console.log(
-      flags.json
-        ? toJson({ ...idFields(institution), customer: party, ...now, status, ok: true })
-        : `customer ${party}: ${status ? `${status}, ` : ''}overdraft limit ${money(now.limit)}\n  balance ${money(now.balance)}, ${interest}`,
-    );
+    const text = `customer ${party}: ${status ? `${status}, ` : ''}overdraft limit ${money(now.limit)}\n  balance ${money(now.balance)}, ${interest}`;
+    printOut(flags, { ...idFields(institution), customer: party, ...now, status, ok: true }, text);
   });
 }
 

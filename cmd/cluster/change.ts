@@ -3,7 +3,6 @@ import { ClientError, type EvenkeelClient } from '../../client/index.ts';
 import { SERVER_ID_MAX } from '../../consensus/types.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
-import { toJson } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient, withConnection } from './connect.ts';
 
 /** Default `--timeout` for changes that may send a snapshot of a unit's whole books to a server. */
@@ -60,9 +59,4 @@ export function changingLayout(
       { cause: error },
     );
   });
-}
-
-/** Prints a command's result: `json` with `--json`, and otherwise `text`. */
-export function printOut(flags: ConnectionFlags, json: object, text: string): void {
-  console.log(flags.json ? toJson(json) : text);
 }

@@ -6,12 +6,12 @@ import type { ServerConfig } from '../../server/system/config/config.ts';
 import { topologiesOf } from '../../tools/health/topology-result.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
+import { printOut } from '../../tools/terminal/show.ts';
 import { addressesOf } from './addresses.ts';
 import {
   type ChangeFlags,
   MOVE_TIMEOUT_SECONDS,
   parseServerId,
-  printOut,
   timeoutMs,
   withChange,
 } from './change.ts';

@@ -2,15 +2,9 @@ import type { Command } from 'commander';
 import type { EvenkeelClient } from '../../client/index.ts';
 import { registryViewOf, unitPlacements } from '../../tools/cluster/unit-placements.ts';
 import { topologiesOf } from '../../tools/health/topology-result.ts';
-import { table, toJson } from '../../tools/terminal/show.ts';
+import { printOut, table, toJson } from '../../tools/terminal/show.ts';
 import { asList } from '../options/list.ts';
-import {
-  type ChangeFlags,
-  MOVE_TIMEOUT_SECONDS,
-  parseServerId,
-  printOut,
-  withChange,
-} from './change.ts';
+import { type ChangeFlags, MOVE_TIMEOUT_SECONDS, parseServerId, withChange } from './change.ts';
 import { type ConnectionFlags, withClient, withConnection } from './connect.ts';
 import { register as replace } from './member-replace.ts';
 import { checkAllKnowCertNames, replicaSummary, unitsBehind } from './new-member.ts';

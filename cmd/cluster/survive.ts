@@ -4,13 +4,8 @@ import { PROBE_MS_MAX } from '../../proto/arbiter.ts';
 import { arbiterProblem } from '../../server/core/placement/request.ts';
 import { coloured } from '../../tools/terminal/colour.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
-import {
-  type ChangeFlags,
-  changingLayout,
-  MOVE_TIMEOUT_SECONDS,
-  printOut,
-  withChange,
-} from './change.ts';
+import { printOut } from '../../tools/terminal/show.ts';
+import { type ChangeFlags, changingLayout, MOVE_TIMEOUT_SECONDS, withChange } from './change.ts';
 import { layoutReport, ruleText } from './layout-text.ts';
 import { getViews } from './query-servers.ts';
 import { isSettledIn, type PollState, unitsLeft, watchCluster } from './watch-cluster.ts';

@@ -8,13 +8,12 @@ import type {
 } from '../../client/index.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
-import { table } from '../../tools/terminal/show.ts';
+import { printOut, table } from '../../tools/terminal/show.ts';
 import {
   type ChangeFlags,
   changingLayout,
   MOVE_TIMEOUT_SECONDS,
   parseServerId,
-  printOut,
   withChange,
 } from './change.ts';
 import { isSettledIn, type PollState, unitsLeft, watchCluster } from './watch-cluster.ts';

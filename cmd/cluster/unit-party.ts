@@ -1,6 +1,6 @@
 import { partyFor } from '../../client/index.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
-import { toJson } from '../../tools/terminal/show.ts';
+import { printOut } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient } from './connect.ts';
 
 const NUMBER_MAX = 2 ** 48 - 1;
@@ -20,6 +20,6 @@ export async function printParty(
     const { units } = await client.topology();
     const unit = parseWhole('unit', unitText, units.length, 1);
     const party = number === null ? await client.partyIn(unit) : partyFor(units, unit, number);
-    console.log(flags.json ? toJson({ unit, party }) : `${party}`);
+    printOut(flags, { unit, party }, `${party}`);
   });
 }

@@ -4,10 +4,10 @@ import { LEADER_WEIGHT_MAX } from '../../server/core/limits.ts';
 import { registryViewOf, unitPlacements } from '../../tools/cluster/unit-placements.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
-import { table, toJson } from '../../tools/terminal/show.ts';
+import { printOut, table, toJson } from '../../tools/terminal/show.ts';
 import type { ListFlags } from '../options/list.ts';
 import { asList } from '../options/list.ts';
-import { type ChangeFlags, changingLayout, printOut, withChange } from './change.ts';
+import { type ChangeFlags, changingLayout, withChange } from './change.ts';
 import { type ConnectionFlags, withClient, withConnection, withServers } from './connect.ts';
 import { getViews } from './query-servers.ts';
 import type { ServersFlags } from './servers-flags.ts';
@@ -142,5 +142,5 @@ async function printZones(flags: ServersFlags & ListFlags): Promise<void> {
     `${leads}`,
   ]);
   const header = ['zone', 'city', 'leader weight', 'servers', 'holds units', 'leads'];
-  console.log(flags.json ? toJson({ zones }) : table([header, ...rows]));
+  printOut(flags, { zones }, table([header, ...rows]));
 }

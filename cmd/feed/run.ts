@@ -4,7 +4,7 @@ import { metricsOf } from '../../tools/feed/metrics.ts';
 import { ProgressReporter, type ReportProgress } from '../../tools/feed/progress-reporter.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
-import { timeText, toJson } from '../../tools/terminal/show.ts';
+import { printOut, timeText } from '../../tools/terminal/show.ts';
 
 interface Display {
   readonly json: boolean;
@@ -133,19 +133,7 @@ function printEnd(status: FeedStatus, seconds: number, reported: boolean, json: 
     cpuSeconds: (userCPUTime + systemCPUTime) / 1e6,
     residentMibMax: Math.round(maxRSS / 1_024),
   };
-  console.log(
-    json
-      ? toJson({
-          ok: true,
-          clusterId,
-          events,
-          seconds,
-          lagSeconds,
-          targetFailures,
-          reported,
-          ...cost,
-          units,
-        })
-      : `${events} events stored in ${seconds.toFixed(1)} s; the lag is ${lagSeconds.toFixed(1)} s`,
-  );
+  const facts = { clusterId, events, seconds, lagSeconds, targetFailures, reported };
+  const text = `${events} events stored in ${seconds.toFixed(1)} s; the lag is ${lagSeconds.toFixed(1)} s`;
+  printOut({ json }, { ok: true, ...facts, ...cost, units }, text);
 }

@@ -21,7 +21,7 @@ import { certsFolderOf } from '../../tools/local/certificates.ts';
 import { CLUSTER_FILE } from '../../tools/local/cluster-folder.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { addValue } from '../../tools/terminal/parse.ts';
-import { table, toJson } from '../../tools/terminal/show.ts';
+import { printOut, table, toJson } from '../../tools/terminal/show.ts';
 import { DEFAULT_UNITS, givenUnits, ONE_UNIT_ADVICE, SPARE_UNITS_HELP } from '../options/units.ts';
 import { askForLayout, DEFAULT_ADMINISTRATOR } from './prompts.ts';
 import { addAdminOrToken, withServices } from './service-flags.ts';
@@ -176,5 +176,5 @@ async function initJoiner(root: string, flags: JoinFlags & { json?: true }): Pro
 1. Copy these files to its machine and start it, as you did with the others. It waits to be added.
 2. Run anywhere:
    ${commands.join('\n   ')}`;
-  console.log(flags.json ? toJson({ server: { ...row, folder }, commands }) : text);
+  printOut(flags, { server: { ...row, folder }, commands }, text);
 }

@@ -7,7 +7,7 @@ import type { Account, EvenkeelClient, Role } from '../../client/index.ts';
 import { ifReadable } from '../../tools/statements/readable.ts';
 import { printing, printLine, printTable } from '../../tools/terminal/output.ts';
 import { formatId, parseLedger } from '../../tools/terminal/parse.ts';
-import { timeText, toJson } from '../../tools/terminal/show.ts';
+import { printOut, timeText, toJson } from '../../tools/terminal/show.ts';
 import { hasRole, unwrap } from '../cluster/bank-calls.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { asList } from '../options/list.ts';
@@ -63,11 +63,8 @@ async function claim(
   const { name } = named;
   const status = isNew ? 'created' : 'exists';
   const use = /^\d+$/.test(name) ? `; in commands write it as name:${name}` : '';
-  console.log(
-    flags.json
-      ? toJson({ ...named, status, ok: true })
-      : `name ${name} of account ${formatId(accountId)}: ${status}${use}`,
-  );
+  const text = `name ${name} of account ${formatId(accountId)}: ${status}${use}`;
+  printOut(flags, { ...named, status, ok: true }, text);
 }
 
 /**

@@ -11,7 +11,7 @@ import {
 import { lookUpConsistent } from '../../tools/statements/consistent-accounts.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { formatId, parseId, parseLedger, parseWhole } from '../../tools/terminal/parse.ts';
-import { amountText, balanceLines, toJson } from '../../tools/terminal/show.ts';
+import { amountText, balanceLines, printOut, toJson } from '../../tools/terminal/show.ts';
 import { parseTimestamp } from '../../tools/terminal/time.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { asList } from '../options/list.ts';
@@ -138,11 +138,8 @@ async function show(
   const named = await namesByAccount(client, accounts);
   for (const account of accounts) {
     const names = named.get(account.id);
-    console.log(
-      flags.json
-        ? toJson({ ...account, available: availableOf(account), names })
-        : accountText(ledgers, account, names),
-    );
+    const text = accountText(ledgers, account, names);
+    printOut(flags, { ...account, available: availableOf(account), names }, text);
   }
   const missing = wanted.filter((id) => !accounts.some((account) => account.id === id));
   if (missing.length > 0) throw noAccount(missing);

@@ -4,8 +4,7 @@ import { isoScale } from '../../proto/iso-4217.ts';
 import { ledgerProblem } from '../../server/core/registry/ledger-definition.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseLedger, parseWhole } from '../../tools/terminal/parse.ts';
-import { table, toJson } from '../../tools/terminal/show.ts';
-import { printOut } from '../cluster/change.ts';
+import { printOut, table, toJson } from '../../tools/terminal/show.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { asList } from '../options/list.ts';
 

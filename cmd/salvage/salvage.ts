@@ -22,7 +22,7 @@ import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { printing, printLine } from '../../tools/terminal/output.ts';
 import { addValue } from '../../tools/terminal/parse.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
-import { toJson } from '../../tools/terminal/show.ts';
+import { printOut, toJson } from '../../tools/terminal/show.ts';
 import { readCheckpoint } from '../audit/export/export-flags.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { asList } from '../options/list.ts';
@@ -208,9 +208,7 @@ async function exportLost(
       `${folder}: ${files} files, ${bytes} bytes, from epoch ${fromEpoch} to epoch ${toEpoch}`,
       `The auditor also needs the successor's books: evenkeel audit export BUNDLE --from ${fromEpoch}`,
     ];
-    console.log(
-      flags.json ? toJson({ folder, files, bytes, fromEpoch, toEpoch }) : text.join('\n'),
-    );
+    printOut(flags, { folder, files, bytes, fromEpoch, toEpoch }, text.join('\n'));
   } finally {
     lost.close();
   }

@@ -10,6 +10,11 @@ export function toJson(value: unknown): string {
   return JSON.stringify(value, jsonReplacer);
 }
 
+/** Prints a command's result: `json` with `--json`, and otherwise `text`. */
+export function printOut(flags: { readonly json?: boolean }, json: object, text: string): void {
+  console.log(flags.json ? toJson(json) : text);
+}
+
 /** Formats an amount in its ledger's currency, or as bare minor units if the ledger is unknown. */
 export function amountText(
   { ledgers }: { readonly ledgers: readonly Ledger[] },
