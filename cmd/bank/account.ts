@@ -3,13 +3,12 @@ import { parseName } from '../../bank/index.ts';
 import { formatId, parseId } from '../../tools/terminal/parse.ts';
 import { printOut } from '../../tools/terminal/show.ts';
 import { unwrap } from '../cluster/bank-calls.ts';
-import { withClient } from '../cluster/connect.ts';
 import { addAccountCommands } from '../ledger/account.ts';
 import { accountIdOf, parseAccount } from '../ledger/account-arg.ts';
 import {
+  forInstitution,
   type InstitutionFlags,
   idFields,
-  institutionOf,
   moneyText,
   withInstitution,
 } from './institutions.ts';
@@ -36,14 +35,9 @@ function open(
   // An IBAN pasted without quotes arrives as several arguments.
   const typed = words.length === 0 ? undefined : words.join(' ');
   if (typed !== undefined) parseName('name', typed);
-  return withClient(flags, async (client) => {
-    const institution = await institutionOf(client, flags);
-    const request = {
-      ledger: institution.ledger.number,
-      customer: party,
-      name: typed,
-      reopen: flags.reopen,
-    };
+  return forInstitution(flags, async (institution) => {
+    const { client, ledger } = institution;
+    const request = { ledger: ledger.number, customer: party, name: typed, reopen: flags.reopen };
     const { status, ...opened } = await unwrap(client.bank.openAccount(request));
     const [accountId, name] = [BigInt(opened.accountId), opened.name || null];
     const text = `customer ${party}: ${status}, with the current account ${formatId(accountId)}${name === null ? '' : `, ${name}`}`;
@@ -61,8 +55,8 @@ function close(
 ): Promise<void> {
   const party = parseId('customer', customer, 2n ** 64n - 1n);
   const payee = flags.to === undefined ? null : parseAccount('--to', flags.to);
-  return withClient(flags, async (client) => {
-    const institution = await institutionOf(client, flags);
+  return forInstitution(flags, async (institution) => {
+    const { client } = institution;
     const ledger = institution.ledger.number;
     const named = payee === null ? undefined : await accountIdOf(client, payee, ledger);
     const closed = await unwrap(client.bank.closeAccount({ ledger, customer: party, to: named }));

@@ -20,9 +20,9 @@ import { unwrap } from '../cluster/bank-calls.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { register as demo } from './demo.ts';
 import {
+  forInstitution,
   type InstitutionFlags,
   idFields,
-  institutionOf,
   moneyText,
   plural,
   withInstitution,
@@ -65,9 +65,7 @@ export function register(program: Command): void {
       year: parseWhole('year', year, 9_999, 1_970),
       code: parseWhole('--into', flags.into, 65_535, 1),
     };
-    return withClient(flags, async (client) =>
-      endYear(await institutionOf(client, flags), request, flags),
-    );
+    return forInstitution(flags, (institution) => endYear(institution, request, flags));
   });
   demo(bank);
 }

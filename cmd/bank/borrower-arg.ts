@@ -4,7 +4,7 @@ import { formatId } from '../../client/index.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
 import { type AccountArg, accountIdOf, parseAccount } from '../ledger/account-arg.ts';
-import type { InstitutionFlags } from './institutions.ts';
+import { forInstitution, type InstitutionFlags } from './institutions.ts';
 
 export interface LoanFlags extends InstitutionFlags {
   readonly loan?: string;
@@ -62,4 +62,17 @@ export async function loanOf(
 
 export function loanName({ party, number }: Pick<Loan, 'party' | 'number'>): string {
   return `${number === 0 ? '' : `loan ${number} of `}borrower ${party}`;
+}
+
+/** Calls `use` with the institution and the party number of a customer argument named `field`. */
+export function withBorrower(
+  text: string,
+  flags: InstitutionFlags,
+  use: (institution: Institution, party: bigint) => Promise<void>,
+  field = 'borrower',
+): Promise<void> {
+  const arg = parseBorrower(text, field);
+  return forInstitution(flags, async (institution) => {
+    await use(institution, await partyOf(institution, arg));
+  });
 }

@@ -8,7 +8,6 @@ import {
   firstUnworkedDay,
   formatDay,
   type Institution,
-  parseDay,
 } from '../../bank/index.ts';
 import { overdueDays } from '../../bank/institution/calendar.ts';
 import { EvenkeelClient } from '../../client/index.ts';
@@ -29,6 +28,7 @@ import {
   idFields,
   institutionsOf,
   LEDGERS_AT_ONCE,
+  optionalDay,
   plural,
   runJobs,
   warnOfStrays,
@@ -53,7 +53,7 @@ export function register(program: Command): void {
         'first close the dates behind the horizon, from this cluster that was restored on this machine',
       ),
   ).action((date: string | undefined, flags: CloseFlags) => {
-    const target = date === undefined ? undefined : parseDay('date', date);
+    const target = optionalDay('date', date);
     const rates = parseRates(flags);
     return forInstitutions(flags, async (all) => {
       if (flags.restored !== undefined) await closeFromRestored(all, flags.restored, flags);
@@ -70,7 +70,7 @@ export function register(program: Command): void {
   );
   withInstitutions(day.command('check [date]')).action(
     (date: string | undefined, flags: InstitutionsFlags) => {
-      const target = date === undefined ? undefined : parseDay('date', date);
+      const target = optionalDay('date', date);
       return forInstitutions(flags, (all) => {
         giveWayToServers();
         const progress = new Progress({ plain: true });

@@ -22,6 +22,7 @@ import { MisuseError } from '../../tools/terminal/exit.ts';
 import { formatMoney } from '../../tools/terminal/money.ts';
 import { addValue, parseAmount, parseWhole } from '../../tools/terminal/parse.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
+import { SCALE_MAX } from './schedule-flags.ts';
 
 interface PlanFlags extends Pick<DepositRules, 'post' | 'compound'> {
   readonly amount: string;
@@ -38,7 +39,6 @@ interface PlanFlags extends Pick<DepositRules, 'post' | 'compound'> {
   readonly json?: true;
 }
 
-const SCALE_MAX = 18;
 const FLAG_OF_FIELD: Readonly<Record<string, string>> = {
   dayCount: 'day-count',
   tiers: 'tier',

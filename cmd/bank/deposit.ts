@@ -15,17 +15,10 @@ import { MisuseError } from '../../tools/terminal/exit.ts';
 import { formatId, parseAmount, parseWhole } from '../../tools/terminal/parse.ts';
 import { printOut, table, toJson } from '../../tools/terminal/show.ts';
 import { unwrap } from '../cluster/bank-calls.ts';
-import { withClient } from '../cluster/connect.ts';
-import { parseBorrower, partyOf } from './borrower-arg.ts';
+import { withBorrower } from './borrower-arg.ts';
 import { addPlan, postingJson, postingsTable } from './deposit-plan.ts';
 import { addImport } from './import-command.ts';
-import {
-  type InstitutionFlags,
-  idFields,
-  institutionOf,
-  moneyText,
-  withInstitution,
-} from './institutions.ts';
+import { type InstitutionFlags, idFields, moneyText, withInstitution } from './institutions.ts';
 import { withFlagName } from './schedule-flags.ts';
 
 interface Flags extends InstitutionFlags {
@@ -97,11 +90,8 @@ function withCustomer(
   flags: Flags,
   use: (institution: Institution, party: bigint) => Promise<void>,
 ): Promise<void> {
-  const arg = parseBorrower(customer, 'customer');
-  return withClient(flags, async (client) => {
-    const institution = await institutionOf(client, flags);
-    await use(institution, await partyOf(institution, arg)).catch(withFlagName);
-  });
+  const run: typeof use = (institution, party) => use(institution, party).catch(withFlagName);
+  return withBorrower(customer, flags, run, 'customer');
 }
 
 function withDeposit(

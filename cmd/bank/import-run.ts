@@ -1,22 +1,20 @@
 import { createHash } from 'node:crypto';
 import { renamed } from '../../bank/basics/error.ts';
 import { BankError, formatDay, IMPORT_BATCH, parseDay } from '../../bank/index.ts';
-import { ClientError } from '../../client/index.ts';
 import { type Contract, readContracts } from '../../tools/migrate/balances/contracts.ts';
 import { parseEncoding } from '../../tools/migrate/csv/encodings.ts';
 import { FileError } from '../../tools/migrate/csv/file-error.ts';
-import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
-import { unwrap } from '../cluster/bank-calls.ts';
-import { withClient } from '../cluster/connect.ts';
+import { unwrap, withRetryHint } from '../cluster/bank-calls.ts';
 import type { CsvFlags } from '../options/csv.ts';
 import type { CheckedRow, Importer, RowPlan } from './importer.ts';
 import {
+  forInstitution,
   type InstitutionFlags,
   idFields,
-  institutionOf,
   moneyText,
   plural,
 } from './institutions.ts';
@@ -57,9 +55,8 @@ export function runImport<Item extends Contract, Planned extends RowPlan>(
     isMinorUnits: flags.minorUnits === true,
   };
   const progress = new Progress({ plain: true });
-  return withClient(flags, async (client) => {
-    const institution = await institutionOf(client, flags);
-    const { ledger } = institution;
+  return forInstitution(flags, async (institution) => {
+    const { client, ledger } = institution;
     progress.step('checking the file');
     const { rows, names, notes } = await readContracts(file, importer.layout, { ...form, ledger });
     if (rows.length === 0) throw new FileError(file, null, `has no ${noun}s`);
@@ -90,10 +87,11 @@ export function runImport<Item extends Contract, Planned extends RowPlan>(
     if (!flags.json) console.log([text, ...remarks].join('\n'));
     let created = 0;
     if (!flags.dryRun) progress.step('importing');
+    const failed = withRetryHint({ hint: 'repeat this command; it goes on where it broke off' });
     const shared = { ...run, ledger: ledger.number, asOfDay: asOf };
     for (const [i, batch] of (flags.dryRun ? [] : batchesOf(rows)).entries()) {
       const items = batch.map(({ item }) => item);
-      const { results } = await unwrap(importer.send(client, items, shared)).catch(addRetryHint);
+      const { results } = await unwrap(importer.send(client, items, shared)).catch(failed);
       created += results.filter(({ status }) => status === 'created').length;
       progress.update(`${i * IMPORT_BATCH + batch.length} of ${rows.length} ${noun}s are imported`);
     }
@@ -128,12 +126,4 @@ function withColumn(error: BankError, names: ReadonlyMap<string, string>): strin
     const column = field.replace('first-due', 'next_due').replaceAll('-', '_');
     return `column ${names.get(column) ?? column}`;
   }).message;
-}
-
-function addRetryHint(error: unknown): never {
-  if (!(error instanceof ClientError)) throw error;
-  throw new FailedError(error.message, {
-    hint: 'repeat this command; it goes on where it broke off',
-    cause: error,
-  });
 }

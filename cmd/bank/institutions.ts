@@ -1,12 +1,12 @@
 import type { Command } from 'commander';
 import { isOfOneInstitution } from '../../bank/basics/error-scope.ts';
 import { inParallel } from '../../bank/basics/in-parallel.ts';
-import { BankError, Institution, type NamedStrays } from '../../bank/index.ts';
-import type { EvenkeelClient, Ledger } from '../../client/index.ts';
+import { BankError, type Day, Institution, type NamedStrays, parseDay } from '../../bank/index.ts';
+import { currencyOf, type EvenkeelClient, type Ledger } from '../../client/index.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { addValue, parseLedger } from '../../tools/terminal/parse.ts';
 import { amountText } from '../../tools/terminal/show.ts';
-import { type ConnectionFlags, withConnection } from '../cluster/connect.ts';
+import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { exitWith } from '../exit-with.ts';
 
 export interface InstitutionFlags extends ConnectionFlags {
@@ -45,6 +45,14 @@ export function withInstitutions(command: Command): Command {
       )
       .option('--all', 'all institutions of the cluster'),
   );
+}
+
+/** Connects to the cluster, and calls `use` with the institution that the flags select. */
+export function forInstitution(
+  flags: InstitutionFlags,
+  use: (institution: Institution) => Promise<void>,
+): Promise<void> {
+  return withClient(flags, async (client) => use(await institutionOf(client, flags)));
 }
 
 export async function institutionOf(
@@ -111,6 +119,12 @@ export function idFields({ ledger }: Institution) {
   return { institution: ledger.currency, ledger: ledger.number };
 }
 
+/** Returns a financial report as JSON output, after its institution, currency and scale. */
+export function reportJson(institution: Institution, report: object): object {
+  const { ledger } = institution;
+  return { ...idFields(institution), currency: currencyOf(ledger), scale: ledger.scale, ...report };
+}
+
 /**
  * Loads the institution of each ledger, omitting ledgers for which `read` returns null. With
  * `skip`, an error specific to one ledger, such as unreadable control records, goes to `skip` and
@@ -169,4 +183,9 @@ export function warnOfStrays(name: string, strays: NamedStrays | undefined): voi
   const lines = [...strays.named, ...(more > 0 ? [`and ${more} more`] : [])];
   const head = `warning: ${name}: skipped ${plural(strays.count, 'stray')} of another program`;
   console.error([head, ...lines].join('\n  '));
+}
+
+/** Parses a date argument that may be left out. `field` names it in the error message. */
+export function optionalDay(field: string, text: string | undefined): Day | undefined {
+  return text === undefined ? undefined : parseDay(field, text);
 }

@@ -1,17 +1,17 @@
 import { type Command, Option } from 'commander';
-import { formatDay, type Institution, type Journal, journal, parseDay } from '../../bank/index.ts';
+import { formatDay, type Institution, type Journal, journal } from '../../bank/index.ts';
 import { currencyOf, formatAmount } from '../../client/index.ts';
 import { parseMonth } from '../../tools/statements/calendar.ts';
 import { csvText } from '../../tools/terminal/csv.ts';
 import { printing, printLine, printTable } from '../../tools/terminal/output.ts';
 import { toJson } from '../../tools/terminal/show.ts';
 import { cellText } from '../../tools/terminal/text.ts';
-import { withClient } from '../cluster/connect.ts';
 import {
+  forInstitution,
   type InstitutionFlags,
-  idFields,
-  institutionOf,
   moneyText,
+  optionalDay,
+  reportJson,
   withInstitution,
 } from './institutions.ts';
 
@@ -51,14 +51,11 @@ export function addJournal(report: Command): void {
       )
       .addOption(new Option('--csv', 'print CSV').conflicts('json')),
   ).action((flags: Flags) => {
-    const dayOf = (flag: string, text: string | undefined) =>
-      text === undefined ? undefined : parseDay(flag, text);
     const [from, to] =
       flags.month === undefined
-        ? [dayOf('--from', flags.from), dayOf('--to', flags.to)]
+        ? [optionalDay('--from', flags.from), optionalDay('--to', flags.to)]
         : parseMonth(flags.month);
-    return withClient(flags, async (client) => {
-      const institution = await institutionOf(client, flags);
+    return forInstitution(flags, async (institution) => {
       const found = await journal(institution, { from, to });
       await printing((signal) => print(institution, found, flags, signal));
     });
@@ -72,16 +69,11 @@ async function print(
   signal: AbortSignal,
 ): Promise<void> {
   const { ledger } = institution;
-  const [currency, rows] = [
-    currencyOf(ledger),
-    lines.map((line) => ({ ...line, day: formatDay(line.day) })),
-  ];
+  const currency = currencyOf(ledger);
+  const rows = lines.map((line) => ({ ...line, day: formatDay(line.day) }));
   const period = { from: formatDay(from), to: formatDay(to) };
   if (flags.json)
-    return printLine(
-      toJson({ ...idFields(institution), currency, scale: ledger.scale, ...period, lines: rows }),
-      signal,
-    );
+    return printLine(toJson(reportJson(institution, { ...period, lines: rows })), signal);
   if (flags.csv) {
     await printLine(COLUMNS.join(), signal);
     for (const { day, kind, code, name, opening, change, closing, ...row } of rows) {

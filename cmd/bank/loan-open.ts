@@ -11,14 +11,13 @@ import {
   parseRounding,
 } from '../../bank/index.ts';
 import { termsToOpenWith } from '../../bank/loans/open.ts';
-import { accountId, type BankResponse, ClientError } from '../../client/index.ts';
-import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
+import { accountId, type BankResponse } from '../../client/index.ts';
+import { MisuseError } from '../../tools/terminal/exit.ts';
 import { formatId, parseAmount, parseId, parseWhole } from '../../tools/terminal/parse.ts';
 import { printOut } from '../../tools/terminal/show.ts';
-import { dayField, unwrap } from '../cluster/bank-calls.ts';
-import { withClient } from '../cluster/connect.ts';
+import { dayField, unwrap, withRetryHint } from '../cluster/bank-calls.ts';
 import { type LoanFlags, loanName, loanNumberOf } from './borrower-arg.ts';
-import { idFields, institutionOf, withInstitution } from './institutions.ts';
+import { forInstitution, idFields, withInstitution } from './institutions.ts';
 import {
   amountsOf,
   COUNT,
@@ -107,13 +106,8 @@ function open(borrower: string | undefined, flags: OpenFlags): Promise<void> {
     { borrower: party, loan: number, product },
     flags,
   );
-  const failed = (error: unknown): never => {
-    if (!(error instanceof ClientError)) throw error;
-    const hint = `repeat this command as 'evenkeel loan open ${party}'`;
-    throw new FailedError(error.message, { hint, cause: error });
-  };
-  return withClient(flags, async (client) => {
-    const institution = await institutionOf(client, flags);
+  const failed = withRetryHint({ hint: `repeat this command as 'evenkeel loan open ${party}'` });
+  return forInstitution(flags, async (institution) => {
     const hadAccount =
       flags.json || (await findCurrent(institution, party).catch(failed)) !== undefined;
     const { status, day, accounts } = await opener(institution).catch(failed);

@@ -1,27 +1,14 @@
 // Options and plumbing shared by the commands that look up a loan or book an order on it.
 
 import type { Command } from 'commander';
-import type { Institution, Loan } from '../../bank/index.ts';
-import {
-  type BankCalls,
-  type BankResponse,
-  ClientError,
-  type Ledger,
-  type Note,
-} from '../../client/index.ts';
-import { FailedError } from '../../tools/terminal/exit.ts';
+import type { Loan } from '../../bank/index.ts';
+import type { BankCalls, BankResponse, Ledger, Note } from '../../client/index.ts';
 import { formatId, parseId } from '../../tools/terminal/parse.ts';
 import { toJson } from '../../tools/terminal/show.ts';
-import { withClient } from '../cluster/connect.ts';
+import { withRetryHint } from '../cluster/bank-calls.ts';
 import { type NoteFlags, noteOf, withNote } from '../options/note.ts';
-import { type LoanFlags, loanNumberOf, loanOf, parseBorrower, partyOf } from './borrower-arg.ts';
-import {
-  type InstitutionFlags,
-  idFields,
-  institutionOf,
-  moneyText,
-  withInstitution,
-} from './institutions.ts';
+import { type LoanFlags, loanNumberOf, loanOf, withBorrower } from './borrower-arg.ts';
+import { idFields, moneyText, withInstitution } from './institutions.ts';
 
 export interface OrderFlags extends LoanFlags, NoteFlags {
   readonly id?: string;
@@ -73,18 +60,6 @@ export function withNumber(command: Command): Command {
   );
 }
 
-export function withBorrower(
-  borrower: string,
-  flags: InstitutionFlags,
-  use: (institution: Institution, party: bigint) => Promise<void>,
-): Promise<void> {
-  const arg = parseBorrower(borrower);
-  return withClient(flags, async (client) => {
-    const institution = await institutionOf(client, flags);
-    await use(institution, await partyOf(institution, arg));
-  });
-}
-
 export function withLoan(
   borrower: string,
   flags: LoanFlags,
@@ -111,12 +86,9 @@ export function runOrder(
   return withLoan(borrower, flags, async (loan) => {
     const { institution, party } = loan;
     const orderId = givenId ?? institution.clock.newId();
-    const failed = (error: unknown): never => {
-      // The server reads after it has booked, so the order may be booked whatever the error is.
-      if (!(error instanceof ClientError)) throw error;
-      const hint = `repeat this command with --id ${formatId(orderId)}`;
-      throw new FailedError(error.message, { hint, transferId: orderId, cause: error });
-    };
+    // The server reads after it has booked, so the order may be booked whatever the error is.
+    const hint = `repeat this command with --id ${formatId(orderId)}`;
+    const failed = withRetryHint({ hint, transferId: orderId });
     const { client, ledger } = institution;
     const order = { ledger: ledger.number, borrower: party, loan: loan.number, id: orderId };
     const outcome = await send(client.bank, { ...order, ...(note && { note }) }, ledger).catch(

@@ -14,6 +14,7 @@ import {
   amountsOf,
   COUNT,
   EVERY,
+  SCALE_MAX,
   type ScheduleFlags,
   scheduleOf,
   withFlagName,
@@ -31,8 +32,6 @@ interface PlanFlags extends ScheduleFlags {
   readonly finalFee?: string;
   readonly json?: true;
 }
-
-const SCALE_MAX = 18;
 
 /** Adds `loan` with only its subcommand `plan`, which avoids loading the other subcommands. */
 export function register(program: Command): void {

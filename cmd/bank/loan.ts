@@ -4,9 +4,9 @@ import type { BankCalls } from '../../client/index.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseAmount, parseId } from '../../tools/terminal/parse.ts';
 import { unwrap } from '../cluster/bank-calls.ts';
-import type { LoanFlags } from './borrower-arg.ts';
+import { type LoanFlags, withBorrower } from './borrower-arg.ts';
 import { addImport } from './import-command.ts';
-import { withInstitution } from './institutions.ts';
+import { optionalDay, withInstitution } from './institutions.ts';
 import { addChanges, PREVIEW, showPreview } from './loan-change.ts';
 import { type CostFlags, pricesOf, showCost, withPrices } from './loan-cost.ts';
 import { listLoans } from './loan-list.ts';
@@ -17,7 +17,6 @@ import {
   type OrderCall,
   type OrderFlags,
   runOrder,
-  withBorrower,
   withId,
   withLoan,
   withNumber,
@@ -65,7 +64,7 @@ export function register(program: Command): void {
       .command('show <borrower>')
       .option('--day <date>', 'give the pay-off figure and the schedule for this day'),
   ).action((borrower: string, flags: LoanFlags & { readonly day?: string }) => {
-    const day = flags.day === undefined ? undefined : parseDay('--day', flags.day);
+    const day = optionalDay('--day', flags.day);
     return withLoan(borrower, flags, (found) => showLoan(found, day, flags));
   });
   withOrder(

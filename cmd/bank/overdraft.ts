@@ -5,12 +5,11 @@ import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseAmount, parseId, parseWhole } from '../../tools/terminal/parse.ts';
 import { printOut } from '../../tools/terminal/show.ts';
 import { unwrap } from '../cluster/bank-calls.ts';
-import { withClient } from '../cluster/connect.ts';
 import { parseBorrower, partyOf } from './borrower-arg.ts';
 import {
+  forInstitution,
   type InstitutionFlags,
   idFields,
-  institutionOf,
   moneyText,
   withInstitution,
 } from './institutions.ts';
@@ -42,9 +41,8 @@ function overdraft(customer: string, limit: string | undefined, flags: Flags): P
   };
   if (limit === undefined && Object.keys(order).length > 0)
     throw new MisuseError('limit is missing: --product and --id belong to an order');
-  return withClient(flags, async (client) => {
-    const institution = await institutionOf(client, flags);
-    const { ledger } = institution;
+  return forInstitution(flags, async (institution) => {
+    const { client, ledger } = institution;
     const party = await partyOf(institution, arg, 'account_unknown');
     const request = { ...order, ledger: ledger.number, customer: party };
     const set = (text: string) =>

@@ -3,25 +3,22 @@ import {
   type BalanceSheet,
   type Band,
   balanceSheet,
-  type Day,
   formatDay,
   type Institution,
   loanBook,
   type ProfitAndLoss,
-  parseDay,
   profitAndLoss,
   type ReportSection,
 } from '../../bank/index.ts';
-import { currencyOf } from '../../client/index.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
-import { table, toJson, widthOf } from '../../tools/terminal/show.ts';
-import { withClient } from '../cluster/connect.ts';
+import { printOut, table, toJson, widthOf } from '../../tools/terminal/show.ts';
 import {
+  forInstitution,
   type InstitutionFlags,
-  idFields,
-  institutionOf,
   moneyText,
+  optionalDay,
   plural,
+  reportJson,
   warnOfStrays,
   withInstitution,
 } from './institutions.ts';
@@ -39,15 +36,11 @@ export function register(program: Command): void {
   const report = program.command('report');
   withInstitution(report.command('balance-sheet [date]')).action(
     (date: string | undefined, flags: InstitutionFlags) => {
-      const day = dayOf('date', date);
-      return withClient(flags, async (client) => {
-        const institution = await institutionOf(client, flags);
+      const day = optionalDay('date', date);
+      return forInstitution(flags, async (institution) => {
         const sheet = await balanceSheet(institution, day);
-        console.log(
-          flags.json
-            ? jsonOf(institution, { ...sheet, day: formatDay(sheet.day) })
-            : textOf(institution, sheetRows(sheet), sheet),
-        );
+        const json = reportJson(institution, { ...sheet, day: formatDay(sheet.day) });
+        printOut(flags, json, textOf(institution, sheetRows(sheet), sheet));
       });
     },
   );
@@ -60,41 +53,20 @@ export function register(program: Command): void {
     if (date !== undefined && flags.to !== undefined)
       command.error('the date and --to exclude each other');
     const period = {
-      from: dayOf('--from', flags.from),
-      to: dayOf('date', date) ?? dayOf('--to', flags.to),
+      from: optionalDay('--from', flags.from),
+      to: optionalDay('date', date) ?? optionalDay('--to', flags.to),
     };
-    return withClient(flags, async (client) => {
-      const institution = await institutionOf(client, flags);
+    return forInstitution(flags, async (institution) => {
       const account = await profitAndLoss(institution, period);
-      console.log(
-        flags.json
-          ? jsonOf(institution, {
-              ...account,
-              from: formatDay(account.from),
-              to: formatDay(account.to),
-            })
-          : textOf(institution, profitRows(account), account),
-      );
+      const days = { from: formatDay(account.from), to: formatDay(account.to) };
+      const json = reportJson(institution, { ...account, ...days });
+      printOut(flags, json, textOf(institution, profitRows(account), account));
     });
   });
   addJournal(report);
   withInstitution(report.command('loan-book')).action((flags: InstitutionFlags) =>
-    withClient(flags, async (client) => showLoanBook(await institutionOf(client, flags), flags)),
+    forInstitution(flags, (institution) => showLoanBook(institution, flags)),
   );
-}
-
-function dayOf(field: string, text: string | undefined): Day | undefined {
-  return text === undefined ? undefined : parseDay(field, text);
-}
-
-function jsonOf(institution: Institution, report: object): string {
-  const { ledger } = institution;
-  return toJson({
-    ...idFields(institution),
-    currency: currencyOf(ledger),
-    scale: ledger.scale,
-    ...report,
-  });
 }
 
 function sheetRows({ day, assets, liabilities, equity, memo }: BalanceSheet): Line[] {
@@ -165,7 +137,7 @@ async function showLoanBook(institution: Institution, { json }: InstitutionFlags
   const { bands, writtenOff } = book;
   const day = formatDay(book.day);
   if (json) {
-    console.log(jsonOf(institution, { ...book, day }));
+    console.log(toJson(reportJson(institution, { ...book, day })));
     return;
   }
   const money = (minor: bigint) => moneyText(institution, minor);

@@ -36,6 +36,9 @@ export function withShape(command: Command): Command {
     );
 }
 
+/** The most decimal places that a currency may have. */
+export const SCALE_MAX = 18;
+
 export const COUNT = ['--count <n>', `the number of instalments, 1 to ${INSTALMENTS_MAX}`] as const;
 export const EVERY = [
   '--every <time>',

@@ -5,6 +5,7 @@ import { type Day, formatDay } from '../../bank/basics/dates.ts';
 import { BankError, libraryField, renamed } from '../../bank/basics/error.ts';
 import { formatRate } from '../../bank/interest/rate.ts';
 import { type BankResponse, ClientError, type Identity, type Role } from '../../client/index.ts';
+import { type ErrorFacts, FailedError } from '../../tools/terminal/exit.ts';
 
 type Status = Pick<BankResponse<'draw'>, 'status' | 'message' | 'ok'>;
 
@@ -46,4 +47,15 @@ export function hasRole({ inForce, grants }: Identity, role: Role, ledger: numbe
       (one) => one.role === role && one.codes.length === 0 && [0, ledger].includes(one.ledger),
     )
   );
+}
+
+/**
+ * Returns a rejection handler that rethrows a `ClientError` with `facts`, whose hint says how to
+ * repeat the command safely. It rethrows other errors unchanged.
+ */
+export function withRetryHint(facts: ErrorFacts): (error: unknown) => never {
+  return (error) => {
+    if (!(error instanceof ClientError)) throw error;
+    throw new FailedError(error.message, { ...facts, cause: error });
+  };
 }
