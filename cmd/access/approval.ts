@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { ApprovedChange, EvenkeelClient } from '../../client/index.ts';
-import { parseWhole } from '../../tools/terminal/parse.ts';
+import { parseWhole, U32_MAX } from '../../tools/terminal/parse.ts';
 import { printOut } from '../../tools/terminal/show.ts';
 import { type ChangeFlags, MOVE_TIMEOUT_SECONDS, withChange } from '../cluster/change.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
@@ -8,7 +8,6 @@ import { awaitAddition, awaitRemoval } from '../cluster/member.ts';
 import { awaitRule } from '../cluster/survive.ts';
 import { awaitFullReplicas, movesLeft } from '../cluster/unit-moves.ts';
 import { watchCluster } from '../cluster/watch-cluster.ts';
-import { U32_MAX } from './grant-flags.ts';
 
 /**
  * Default `--wait` of `access approve`. It is long because carrying out the request may involve

@@ -7,9 +7,7 @@ import {
   ROLES,
 } from '../../server/core/access/grant.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
-import { parseLedger, parseWhole } from '../../tools/terminal/parse.ts';
-
-export const U32_MAX = 0xffff_ffff;
+import { parseLedger, parseWhole, U32_MAX } from '../../tools/terminal/parse.ts';
 
 export interface GrantFlags {
   readonly ledger?: readonly string[];

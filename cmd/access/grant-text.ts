@@ -1,4 +1,5 @@
 import type { Grant, Grants, Identity, Ledger } from '../../client/index.ts';
+import { NS_PER_MS } from '../../proto/time.ts';
 import { unlimitedGrant } from '../../server/core/access/grant.ts';
 import { timeText } from '../../server/system/tls/certificate.ts';
 import { table } from '../../tools/terminal/show.ts';
@@ -44,7 +45,7 @@ export function groupsText(grants: readonly Grant[], name: string): string {
 
 export function grantsText(all: Grants, ledgers: readonly Ledger[]): string {
   const waiting = all.waiting.map(({ number, askedBy, expiresTimestamp, text }) => {
-    const until = timeText(Number(expiresTimestamp / 1_000_000n));
+    const until = timeText(Number(expiresTimestamp / NS_PER_MS));
     return `request ${number} of ${askedBy} waits until ${until}: ${text}`;
   });
   return [

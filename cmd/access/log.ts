@@ -1,4 +1,5 @@
 import { type Command, Option } from 'commander';
+import { NS_PER_MS } from '../../proto/time.ts';
 import { escaped } from '../../server/api/access-log/format.ts';
 import { type RecordFilter, readRecords } from '../../server/api/access-log/records.ts';
 import type { LogSource } from '../../server/api/access-log/source.ts';
@@ -51,7 +52,7 @@ export function register(access: Command): void {
 }
 
 function filterOf({ from, to, who = [] }: Flags): RecordFilter {
-  const toMillis = (ns: bigint) => Number(ns / 1_000_000n);
+  const toMillis = (ns: bigint) => Number(ns / NS_PER_MS);
   const fromMs = from === undefined ? 0 : toMillis(parseTimestamp('--from', from));
   const toMs = to === undefined ? Infinity : toMillis(parseTimestamp('--to', to, 'end'));
   if (fromMs > toMs) throw new MisuseError(`--from ${from} is after --to ${to}`);

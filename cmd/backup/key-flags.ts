@@ -7,7 +7,7 @@ import {
   type Recipients,
   recipientsOf,
 } from '../../tools/backup/keys.ts';
-import { MisuseError } from '../../tools/terminal/exit.ts';
+import { asMisuse } from '../../tools/terminal/exit.ts';
 import { addValue } from '../../tools/terminal/parse.ts';
 
 export interface RecipientFlags {
@@ -60,12 +60,4 @@ function keysIn(flag: string, file: string): GivenKey[] {
     .filter(({ key }) => key !== '' && !key.startsWith('#'));
   if (keys.length === 0) throw new Error(`${flag} ${file} holds no key`);
   return keys;
-}
-
-async function asMisuse<T>(read: () => Promise<T>): Promise<T> {
-  try {
-    return await read();
-  } catch (error) {
-    throw new MisuseError((error as Error).message, { cause: error });
-  }
 }

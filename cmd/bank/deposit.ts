@@ -12,7 +12,7 @@ import {
   parseRate,
 } from '../../bank/index.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
-import { formatId, parseAmount, parseWhole } from '../../tools/terminal/parse.ts';
+import { formatId, parseAmount, parseWhole, U32_MAX } from '../../tools/terminal/parse.ts';
 import { printOut, table, toJson } from '../../tools/terminal/show.ts';
 import { unwrap } from '../cluster/bank-calls.ts';
 import { withBorrower } from './borrower-arg.ts';
@@ -113,7 +113,7 @@ function withDeposit(
 function open(customer: string, flags: OpenFlags): Promise<void> {
   const terms = {
     deposit: numberOf(flags) ?? 1,
-    product: parseWhole('--product', flags.product, 0xffff_ffff, 1),
+    product: parseWhole('--product', flags.product, U32_MAX, 1),
     until: flags.until === undefined ? undefined : formatDay(parseDay('--until', flags.until)),
     rate: flags.rate === undefined ? undefined : formatRate(parseRate('--rate', flags.rate)),
     variable: flags.variable,

@@ -5,7 +5,7 @@ import { type Contract, readContracts } from '../../tools/migrate/balances/contr
 import { parseEncoding } from '../../tools/migrate/csv/encodings.ts';
 import { FileError } from '../../tools/migrate/csv/file-error.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
-import { parseWhole } from '../../tools/terminal/parse.ts';
+import { parseWhole, U32_MAX } from '../../tools/terminal/parse.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
 import { unwrap, withRetryHint } from '../cluster/bank-calls.ts';
@@ -46,9 +46,7 @@ export function runImport<Item extends Contract, Planned extends RowPlan>(
     names: new Map((flags.column ?? []).map((text) => columnIn(text, Object.keys(columns)))),
     ignored: flags.ignoreColumn ?? [],
     product:
-      flags.product === undefined
-        ? undefined
-        : parseWhole('--product', flags.product, 0xffff_ffff, 1),
+      flags.product === undefined ? undefined : parseWhole('--product', flags.product, U32_MAX, 1),
     encoding: parseEncoding(flags.encoding),
     decimal: flags.decimal,
     dateOrder: flags.dateOrder,

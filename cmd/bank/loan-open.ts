@@ -13,7 +13,7 @@ import {
 import { termsToOpenWith } from '../../bank/loans/open.ts';
 import { accountId, type BankResponse } from '../../client/index.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
-import { formatId, parseAmount, parseId, parseWhole } from '../../tools/terminal/parse.ts';
+import { formatId, parseAmount, parseId, parseWhole, U32_MAX } from '../../tools/terminal/parse.ts';
 import { printOut } from '../../tools/terminal/show.ts';
 import { dayField, unwrap, withRetryHint } from '../cluster/bank-calls.ts';
 import { type LoanFlags, loanName, loanNumberOf } from './borrower-arg.ts';
@@ -99,7 +99,7 @@ export function addOpen(loan: Command): void {
 function open(borrower: string | undefined, flags: OpenFlags): Promise<void> {
   const party =
     borrower === undefined ? accountId() >> 64n : parseId('borrower', borrower, 2n ** 64n - 1n);
-  const product = parseWhole('--product', flags.product, 0xffff_ffff, 1);
+  const product = parseWhole('--product', flags.product, U32_MAX, 1);
   const hasSchedule = SCHEDULE_FLAGS.some((name) => flags[name] !== undefined);
   const number = loanNumberOf(flags) ?? (hasSchedule ? 1 : 0);
   const opener = (hasSchedule ? instalmentOpener : lineOpener)(

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { renamed } from '../../bank/basics/error.ts';
 import { BankError, overdraftOf } from '../../bank/index.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
-import { parseAmount, parseId, parseWhole } from '../../tools/terminal/parse.ts';
+import { parseAmount, parseId, parseWhole, U32_MAX } from '../../tools/terminal/parse.ts';
 import { printOut } from '../../tools/terminal/show.ts';
 import { unwrap } from '../cluster/bank-calls.ts';
 import { parseBorrower, partyOf } from './borrower-arg.ts';
@@ -35,7 +35,7 @@ function overdraft(customer: string, limit: string | undefined, flags: Flags): P
   const arg = parseBorrower(customer, 'customer');
   const order = {
     ...(flags.product !== undefined && {
-      product: parseWhole('--product', flags.product, 0xffff_ffff, 1),
+      product: parseWhole('--product', flags.product, U32_MAX, 1),
     }),
     ...(flags.id !== undefined && { id: parseId('--id', flags.id) }),
   };

@@ -19,10 +19,9 @@ import {
   validFor,
 } from '../../server/system/tls/issue.ts';
 import { type PairFiles, readPair, writePair } from '../../server/system/tls/pem.ts';
-import { MisuseError } from '../../tools/terminal/exit.ts';
+import { asMisuse, MisuseError } from '../../tools/terminal/exit.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
 import { toJson } from '../../tools/terminal/show.ts';
-import { asMisuse } from './show.ts';
 
 const DAYS_MAX = 36_500;
 
@@ -86,7 +85,7 @@ async function readCa(folder: string): Promise<CertPair> {
       `there is no ${certFile}: make it with 'evenkeel cert ca', or give --ca-dir`,
     );
   }
-  const ca = await readPair(certFile, keyFile).catch(asMisuse);
+  const ca = await asMisuse(() => readPair(certFile, keyFile));
   const problem = ca.chain[0].ca
     ? timeProblem(ca.chain, Date.now())
     : 'is not a CA: give the certificate of one';

@@ -11,7 +11,7 @@ import {
 } from '../../server/system/tls/certificate.ts';
 import { clientNameOf } from '../../server/system/tls/client-name.ts';
 import { readCertificates, readPair } from '../../server/system/tls/pem.ts';
-import { EXIT_FAILED, MisuseError } from '../../tools/terminal/exit.ts';
+import { asMisuse, EXIT_FAILED } from '../../tools/terminal/exit.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
 
 const VALUE_CHARS_MAX = 1_000;
@@ -23,17 +23,12 @@ interface Flags {
 }
 
 export async function showCert(file: string, flags: Flags): Promise<void> {
-  const chain = await readCertificates(file).catch(asMisuse);
+  const chain = await asMisuse(() => readCertificates(file));
   const certificates = chain.map(summaryOf);
   const problems = await problemsOf(file, chain, flags);
   if (flags.json) console.log(toJson({ ok: problems.length === 0, certificates, problems }));
   else console.log([...certificates.map(describe), ...problems].join('\n\n'));
   if (problems.length > 0) process.exitCode = EXIT_FAILED;
-}
-
-/** Rethrows an error as `MisuseError`, for an unusable file that was named on the command line. */
-export function asMisuse(cause: Error): never {
-  throw new MisuseError(cause.message, { cause });
 }
 
 async function problemsOf(file: string, chain: CertChain, { ca, key }: Flags): Promise<string[]> {
@@ -44,7 +39,7 @@ async function problemsOf(file: string, chain: CertChain, { ca, key }: Flags): P
   const nowMs = Date.now();
   for (const one of chain) record(one, timeProblem([one], nowMs));
   if (ca !== undefined) {
-    const authorities = new TrustedCas(await readCertificates(ca).catch(asMisuse));
+    const authorities = new TrustedCas(await asMisuse(() => readCertificates(ca)));
     const signer = authorities.pathOf(chain, nowMs)?.at(-1);
     if (signer === undefined) record(chain[0], untrustedProblem(chain[0], ca));
     else record(signer, timeProblem([signer], nowMs));

@@ -1,4 +1,5 @@
 import type { EvenkeelClient, Ledger, OpenCrossing, Topology } from '../../client/index.ts';
+import { NS_PER_MS } from '../../proto/time.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { formatId, parseDuration, parseWhole } from '../../tools/terminal/parse.ts';
 import { ageText, amountText, table, toJson } from '../../tools/terminal/show.ts';
@@ -64,7 +65,7 @@ export function crossingTable(
 ): string {
   if (crossings.length === 0) return 'no such crossing is open';
   const rows = crossings.map((crossing) => [
-    ageText(Number(crossing.ageNs / 1_000_000n)),
+    ageText(Number(crossing.ageNs / NS_PER_MS)),
     `${crossing.homeUnitId}`,
     `${crossing.farUnitId}`,
     crossing.step === 'decided' ? 'to be completed' : `waits for unit ${crossing.farUnitId}`,

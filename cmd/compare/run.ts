@@ -1,4 +1,5 @@
 import { formatDay } from '../../bank/basics/dates.ts';
+import { NS_PER_MS } from '../../proto/time.ts';
 import { type BalanceFileFormat, readBalances } from '../../tools/migrate/balances/balances.ts';
 import { reconcile } from '../../tools/migrate/compare/compare.ts';
 import type { DayEnds } from '../../tools/migrate/compare/days.ts';
@@ -92,7 +93,7 @@ async function fill(
   form: BalanceFileFormat,
   { ends, isByTime, isWanted, progress }: Scope,
 ): Promise<void> {
-  const today = ends.dayAt(BigInt(Date.now()) * 1_000_000n);
+  const today = ends.dayAt(BigInt(Date.now()) * NS_PER_MS);
   const rowsOf = files.map(() => 0);
   let rows = 0;
   progress.step("reading the old core's balances");

@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import { type Command, Option } from 'commander';
+import { DAY_MS, NS_PER_MS } from '../../proto/time.ts';
 import { FEED_NAME_CHARS_MAX } from '../../server/core/limits.ts';
 import { FeedError } from '../../tools/feed/error.ts';
 import { EXIT_MISUSE, MisuseError } from '../../tools/terminal/exit.ts';
@@ -33,7 +34,6 @@ const NAME = /^[a-z][a-z0-9_]{0,39}$/;
  * would leave it empty while it reports no lag.
  */
 const AHEAD_DAYS_MAX = 31;
-const MS_PER_DAY = 86_400_000;
 
 export function register(program: Command): void {
   const command = program
@@ -93,7 +93,7 @@ async function feed(address: string, flags: Flags): Promise<void> {
         json: flags.json === true,
         isFromGiven: from !== undefined,
         metricsListen,
-        report: (ms, signal) => cluster.reportFeed(feedId, BigInt(ms) * 1_000_000n, { signal }),
+        report: (ms, signal) => cluster.reportFeed(feedId, BigInt(ms) * NS_PER_MS, { signal }),
       },
     ),
   );
@@ -111,7 +111,7 @@ function checkFlags({ name, from, metricsListen }: Flags): { readonly after: big
   }
   checkListen('--metrics-listen', metricsListen);
   const after = afterOf(from === 'now' ? undefined : (from ?? '0'));
-  if (after / 1_000_000n > Date.now() + AHEAD_DAYS_MAX * MS_PER_DAY)
+  if (after / NS_PER_MS > Date.now() + AHEAD_DAYS_MAX * DAY_MS)
     throw new MisuseError(`--from may lie up to ${AHEAD_DAYS_MAX} days ahead, got '${from}'`);
   return { after };
 }

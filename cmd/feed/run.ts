@@ -1,10 +1,10 @@
-import { serveEndpoint } from '../../server/api/metrics/endpoint.ts';
 import { Feed, type FeedNotice, type FeedOptions, type FeedStatus } from '../../tools/feed/feed.ts';
 import { metricsOf } from '../../tools/feed/metrics.ts';
 import { ProgressReporter, type ReportProgress } from '../../tools/feed/progress-reporter.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
 import { printOut, timeText } from '../../tools/terminal/show.ts';
+import { serveMetrics } from '../metrics-endpoint.ts';
 
 interface Display {
   readonly json: boolean;
@@ -26,11 +26,9 @@ export function runFeed(options: Omit<FeedOptions, 'onEvent'>, display: Display)
     const progress = new Progress();
     const onEvent = loggerOf(progress, options.after, display);
     const feed = await Feed.create({ ...options, onEvent }, signal);
-    const { metricsListen } = display;
-    const endpoint =
-      metricsListen === undefined
-        ? null
-        : await serveMetrics(metricsListen, options.feedName, feed);
+    const metrics = () => metricsOf(options.feedName, feed.status);
+    const whyNotReady = () => (feed.status.isTargetUp ? null : 'the target is not open');
+    const endpoint = await serveMetrics(display.metricsListen, metrics, whyNotReady);
     const { clusterId, units } = feed.status;
     progress.step(`feeding the ${units.length} units of cluster ${clusterId}`);
     const startMs = performance.now();
@@ -104,17 +102,6 @@ function loggerOf(progress: Progress, from: bigint, display: Display): (event: F
 function reasonOf(error: unknown): string {
   if (error instanceof AggregateError && error.message === '') return reasonOf(error.errors[0]);
   return error instanceof Error ? error.message : String(error);
-}
-
-function serveMetrics(address: string, feedName: string, feed: Feed): Promise<{ close(): void }> {
-  return serveEndpoint(address, null, {
-    whyNotReady: () => (feed.status.isTargetUp ? null : 'the target is not open'),
-    scrape: async () => {
-      const { body, contentType } = await metricsOf(feedName, feed.status);
-      return { status: 200, body, headers: { 'content-type': contentType } };
-    },
-    onDefect: (error) => console.error(error),
-  });
 }
 
 function summaryOf({ units }: FeedStatus): { events: number; lagSeconds: number } {

@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { DAY_MS } from '../../proto/time.ts';
 import { FeedError } from '../../tools/feed/error.ts';
 import type { OpenTarget } from '../../tools/feed/target.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
@@ -29,7 +30,7 @@ interface TargetKind {
  * Maximum `--gather`, the time for which events are buffered. A Parquet file holds only one day, so
  * a longer wait would not make it larger.
  */
-const GATHER_MS_MAX = 86_400_000;
+const GATHER_MS_MAX = DAY_MS;
 
 const KINDS: readonly TargetKind[] = [
   {

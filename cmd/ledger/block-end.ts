@@ -1,9 +1,9 @@
 import type { Transfer } from '../../client/index.ts';
+import { NS_PER_MS, NS_PER_SECOND } from '../../proto/time.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { timeText } from '../../tools/terminal/show.ts';
 import { parseTimestamp } from '../../tools/terminal/time.ts';
 
-const NS_PER_SECOND = 1_000_000_000n;
 const TIMEOUT_MAX = 0xffff_ffff;
 const UNIT_SECONDS: Readonly<Record<string, number>> = {
   s: 1,
@@ -37,7 +37,7 @@ export function parseEnd({ until, for: duration }: EndFlags, nowMs: number): Blo
   }
   if (until !== undefined) {
     const untilNs = parseTimestamp('--until', until, 'end');
-    const leftNs = untilNs - BigInt(nowMs) * 1_000_000n;
+    const leftNs = untilNs - BigInt(nowMs) * NS_PER_MS;
     if (leftNs <= 0n) throw new MisuseError(`--until: '${until}' is in the past`);
     return { timeout: checked('--until', Number(leftNs / NS_PER_SECOND) + 1), untilNs };
   }

@@ -1,9 +1,7 @@
 import { TransferFlag } from '../../client/index.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
-import { parseId, parseWhole } from '../../tools/terminal/parse.ts';
+import { parseId, parseWhole, U32_MAX } from '../../tools/terminal/parse.ts';
 import { parseTimestamp } from '../../tools/terminal/time.ts';
-
-const U32_MAX = 0xffff_ffff;
 
 /** The options of `transfer` that determine its kind, such as pending, post, void or balancing. */
 export interface KindFlags {

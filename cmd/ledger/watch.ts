@@ -8,6 +8,7 @@ import {
   type NoteWatchOptions,
   TransferFlag,
 } from '../../client/index.ts';
+import { NS_PER_MS } from '../../proto/time.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { noteLine } from '../../tools/terminal/note.ts';
 import { printing, printLine } from '../../tools/terminal/output.ts';
@@ -73,7 +74,7 @@ async function watch(client: EvenkeelClient, flags: Flags, closed: AbortSignal):
  * that events at `from` itself are included. Undefined means now, and `0` the beginning.
  */
 export function afterOf(from: string | undefined): bigint {
-  if (from === undefined) return BigInt(Date.now()) * 1_000_000n;
+  if (from === undefined) return BigInt(Date.now()) * NS_PER_MS;
   return from === '0' ? 0n : parseTimestamp('--from', from) - 1n;
 }
 

@@ -27,6 +27,15 @@ export function misuseOnError<T>(what: string, work: () => T): T {
   }
 }
 
+/** Runs `read`, which reads a key or file that the user named, and rethrows as `MisuseError`. */
+export async function asMisuse<T>(read: () => Promise<T>): Promise<T> {
+  try {
+    return await read();
+  } catch (error) {
+    throw new MisuseError((error as Error).message, { cause: error });
+  }
+}
+
 /**
  * Machine-readable details of a command's error, besides its message. See
  * docs/develop/scripting.md.

@@ -7,6 +7,7 @@ import { comparableName, isNumberText } from '../../server/core/registry/ledger-
 import { MisuseError, misuseOnError } from './exit.ts';
 import { parseMoney } from './money.ts';
 
+export const U32_MAX = 0xffff_ffff;
 const U128_MAX = 2n ** 128n - 1n;
 
 export { formatId } from '../../client/id.ts';

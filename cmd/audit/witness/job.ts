@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { serveEndpoint } from '../../../server/api/metrics/endpoint.ts';
+import { NS_PER_MS } from '../../../proto/time.ts';
 import { FEED_NAME_CHARS_MAX } from '../../../server/core/limits.ts';
 import { misuseOnError } from '../../../tools/terminal/exit.ts';
 import { withProgress } from '../../../tools/terminal/progress.ts';
@@ -10,6 +10,7 @@ import { WitnessStateFile } from '../../../tools/witness/state.ts';
 import { withRestarts } from '../../cluster/audit-chunks.ts';
 import { type ConnectionFlags, withClient } from '../../cluster/connect.ts';
 import { errorJson, errorText } from '../../exit-with.ts';
+import { serveMetrics } from '../../metrics-endpoint.ts';
 import { type ExportSource, runningCluster } from '../export/export-source.ts';
 
 /** Submits a running cluster's audit log checkpoints to one external witness for cosigning. */
@@ -35,7 +36,7 @@ export class WitnessJob {
    */
   once(bundled?: string): Promise<WitnessRound> {
     const { url, signal } = this.#witness;
-    const beganNs = BigInt(Date.now()) * 1_000_000n;
+    const beganNs = BigInt(Date.now()) * NS_PER_MS;
     let to: { epoch: number } | null = null;
     const exported = async (since: readonly string[]): Promise<Map<string, string>> => {
       const files = new Map<string, Buffer>();
@@ -85,7 +86,8 @@ export class WitnessJob {
     const { url, signal } = this.#witness;
     const { cosignedMs } = this.#file.read();
     const status: WitnessStatus = { url, everyMs, cosignedMs, isRefused: false };
-    const endpoint = metricsListen === undefined ? null : await serve(metricsListen, status);
+    const whyNotReady = () => (status.isRefused ? 'the witness has refused' : null);
+    const endpoint = await serveMetrics(metricsListen, () => witnessMetrics(status), whyNotReady);
     while (!signal.aborted) {
       const next = sleep(everyMs, null, { signal }).catch(() => {});
       try {
@@ -99,15 +101,4 @@ export class WitnessJob {
     }
     endpoint?.close();
   }
-}
-
-function serve(address: string, status: WitnessStatus): Promise<{ close(): void }> {
-  return serveEndpoint(address, null, {
-    whyNotReady: () => (status.isRefused ? 'the witness has refused' : null),
-    scrape: async () => {
-      const { body, contentType } = await witnessMetrics(status);
-      return { status: 200, body, headers: { 'content-type': contentType } };
-    },
-    onDefect: (error) => console.error(error),
-  });
 }

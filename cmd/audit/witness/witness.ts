@@ -3,6 +3,7 @@ import { basename, dirname, join, resolve, sep } from 'node:path';
 import { type Command, Option } from 'commander';
 import { parseKey } from '../../../ledger/audit/bundle/verify.mjs';
 import { KEY_TYPE, parseVerifierKey, type VerifierKey } from '../../../ledger/audit/key.ts';
+import { DAY_MS } from '../../../proto/time.ts';
 import { writeAtomic } from '../../../server/system/files/atomic-file.ts';
 import { MisuseError, misuseOnError } from '../../../tools/terminal/exit.ts';
 import { interruptible } from '../../../tools/terminal/interrupt.ts';
@@ -20,7 +21,7 @@ interface Flags extends ConnectionFlags {
 }
 
 const EVERY_MS_MIN = 1_000;
-const EVERY_MS_MAX = 86_400_000;
+const EVERY_MS_MAX = DAY_MS;
 
 export function register(audit: Command): void {
   const command = audit
