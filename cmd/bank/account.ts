@@ -41,11 +41,8 @@ function open(
     const { status, ...opened } = await unwrap(client.bank.openAccount(request));
     const [accountId, name] = [BigInt(opened.accountId), opened.name || null];
     const text = `customer ${party}: ${status}, with the current account ${formatId(accountId)}${name === null ? '' : `, ${name}`}`;
-    printOut(
-      flags,
-      { ...idFields(institution), customer: party, accountId, name, status, ok: true },
-      text,
-    );
+    const facts = { customer: party, accountId, name, status, ok: true };
+    printOut(flags, { ...idFields(institution), ...facts }, text);
   });
 }
 

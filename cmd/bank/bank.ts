@@ -81,11 +81,8 @@ async function endYear(
   );
   const [accountId, result] = [BigInt(closed.accountId), BigInt(closed.result)];
   const text = `${ledger.currency} ${year}: ${status === 'created' ? 'closed' : 'was closed'} on ${day}; a result of ${moneyText(institution, result)} went to code ${code}, account ${formatId(accountId)}`;
-  printOut(
-    flags,
-    { ...idFields(institution), year, code, accountId, result, day, status, ok: true },
-    text,
-  );
+  const facts = { year, code, accountId, result, day, status, ok: true };
+  printOut(flags, { ...idFields(institution), ...facts }, text);
 }
 
 function readCharter(file: string): CharterFile {

@@ -4,7 +4,7 @@ import { formatId } from '../../client/index.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseWhole } from '../../tools/terminal/parse.ts';
 import { type AccountArg, accountIdOf, parseAccount } from '../ledger/account-arg.ts';
-import { forInstitution, type InstitutionFlags } from './institutions.ts';
+import { forInstitution, type InstitutionFlags, idFields } from './institutions.ts';
 
 export interface LoanFlags extends InstitutionFlags {
   readonly loan?: string;
@@ -75,4 +75,9 @@ export function withBorrower(
   return forInstitution(flags, async (institution) => {
     await use(institution, await partyOf(institution, arg));
   });
+}
+
+/** Returns the fields that identify a loan in a command's JSON output. */
+export function loanFields({ institution, party, number }: Loan) {
+  return { ...idFields(institution), borrower: party, loan: number };
 }

@@ -65,11 +65,8 @@ async function run(
     const day = formatDay(worked.day);
     const interest = totals.reduce((sum, { amount }) => sum + amount, 0n);
     const text = `${name} ${day}: ${moneyText(institution, interest)} of interest on ${plural(loans, 'loan')}, ${chargesText(institution, charges)}${depositsText(institution, worked)}`;
-    printOut(
-      flags,
-      { ...idFields(institution), ...worked, day, interest, ok: refusals.count === 0 },
-      text,
-    );
+    const facts = { ...worked, day, interest, ok: refusals.count === 0 };
+    printOut(flags, { ...idFields(institution), ...facts }, text);
     if (!flags.json) warnOfStrays(`${name} ${day}`, worked.strays);
     if (!flags.json) warnOfRefusals(`${name} ${day}`, refusals);
     days += 1;

@@ -141,12 +141,7 @@ async function close(deposit: Deposit, flags: Flags): Promise<void> {
       ? undefined
       : parseAmount(flags.penalty, institution.ledger, '--penalty');
   const names = { ...idFields(institution), customer: party, deposit: number };
-  const request = {
-    ledger: institution.ledger.number,
-    customer: party,
-    deposit: number,
-    penalty: override,
-  };
+  const request = { ledger: names.ledger, customer: party, deposit: number, penalty: override };
   if (flags.preview) {
     const { day, ...amounts } = (await unwrap(institution.client.bank.previewCloseDeposit(request)))
       .closing!;

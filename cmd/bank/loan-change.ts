@@ -14,8 +14,7 @@ import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseAmount, parseId, parseWhole } from '../../tools/terminal/parse.ts';
 import { printOut } from '../../tools/terminal/show.ts';
 import { dayField, rateField, unwrap } from '../cluster/bank-calls.ts';
-import { loanName } from './borrower-arg.ts';
-import { idFields } from './institutions.ts';
+import { loanFields, loanName } from './borrower-arg.ts';
 import { type OrderFlags, runOrder, withId, withLoan } from './loan-order.ts';
 import { scheduleJson, scheduleLines } from './loan-schedule.ts';
 import { withFlagName } from './schedule-flags.ts';
@@ -172,13 +171,7 @@ export function showPreview(
   return withLoan(borrower, flags, async (loan) => {
     const schedule = await preview(loan).catch(withFlagName);
     const { due, payOff } = schedule;
-    const facts = {
-      ...idFields(loan.institution),
-      borrower: loan.party,
-      loan: loan.number,
-      due,
-      payOff,
-    };
+    const facts = { ...loanFields(loan), due, payOff };
     const text = [
       `${loanName(loan)} would have this schedule; nothing is booked`,
       ...scheduleLines(loan, { ...schedule, payments: [], fees: [], changes: [] }),

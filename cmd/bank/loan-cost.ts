@@ -15,8 +15,8 @@ import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { withProgress } from '../../tools/terminal/progress.ts';
 import { printOut, table, timeText } from '../../tools/terminal/show.ts';
 import { failureTexts, queryAll } from '../cluster/query-servers.ts';
-import { type LoanFlags, loanName } from './borrower-arg.ts';
-import { idFields, plural } from './institutions.ts';
+import { type LoanFlags, loanFields, loanName } from './borrower-arg.ts';
+import { plural } from './institutions.ts';
 
 export interface CostFlags extends LoanFlags {
   readonly coreHour: string;
@@ -52,7 +52,7 @@ export async function showCost(loan: Loan, prices: Prices, flags: CostFlags): Pr
     return { measured, footprint: await footprintOf(loan) };
   });
   const { used, share } = estimate(footprint, measured, prices);
-  const names = { ...idFields(loan.institution), borrower: loan.party, loan: loan.number };
+  const names = loanFields(loan);
   const text = [
     `${loanName(loan)} of ${names.institution}, in the currency of your prices`,
     billsText(used, share, footprint, prices),

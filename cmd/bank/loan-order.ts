@@ -7,8 +7,8 @@ import { formatId, parseId } from '../../tools/terminal/parse.ts';
 import { toJson } from '../../tools/terminal/show.ts';
 import { withRetryHint } from '../cluster/bank-calls.ts';
 import { type NoteFlags, noteOf, withNote } from '../options/note.ts';
-import { type LoanFlags, loanNumberOf, loanOf, withBorrower } from './borrower-arg.ts';
-import { idFields, moneyText, withInstitution } from './institutions.ts';
+import { type LoanFlags, loanFields, loanNumberOf, loanOf, withBorrower } from './borrower-arg.ts';
+import { moneyText, withInstitution } from './institutions.ts';
 
 export interface OrderFlags extends LoanFlags, NoteFlags {
   readonly id?: string;
@@ -97,7 +97,7 @@ export function runOrder(
     const { status, day, paid, recovered } = outcome;
     const amount = outcome.amount === undefined ? undefined : BigInt(outcome.amount);
     if (flags.json) {
-      const facts = { ...idFields(institution), borrower: party, loan: loan.number, amount, day };
+      const facts = { ...loanFields(loan), amount, day };
       console.log(toJson({ id: orderId, ...facts, paid, recovered, status, ok: true }));
       return;
     }

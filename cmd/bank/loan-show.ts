@@ -9,8 +9,8 @@ import {
 } from '../../bank/index.ts';
 import { formatId } from '../../tools/terminal/parse.ts';
 import { table, toJson } from '../../tools/terminal/show.ts';
-import { loanName } from './borrower-arg.ts';
-import { type InstitutionFlags, idFields, moneyText, plural } from './institutions.ts';
+import { loanFields, loanName } from './borrower-arg.ts';
+import { type InstitutionFlags, moneyText, plural } from './institutions.ts';
 import { kindOf } from './loan-list.ts';
 import { agreementLines, scheduleJson, scheduleLines } from './loan-schedule.ts';
 import { withFlagName } from './schedule-flags.ts';
@@ -24,7 +24,7 @@ export async function showLoan(
   day: Day | undefined,
   { json }: InstitutionFlags,
 ): Promise<void> {
-  const { institution, party, contract } = loan;
+  const { institution, contract } = loan;
   const isLine = contract.instalments === undefined;
   const onDay =
     day === undefined || isLine ? null : await readSchedule(loan, day).catch(withFlagName);
@@ -37,9 +37,7 @@ export async function showLoan(
   const payOff = isWrittenOff ? amounts.claim! : (schedule?.payOff ?? linePayOff ?? amounts.owed);
   const ofDay = { day: formatDay(day ?? today), due, daysPastDue, payOff };
   const facts = {
-    ...idFields(institution),
-    borrower: party,
-    loan: loan.number,
+    ...loanFields(loan),
     kind: kindOf(loan),
     product: contract.product,
     rate: terms === undefined ? null : formatRate(terms.rate),
