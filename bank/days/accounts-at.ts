@@ -5,6 +5,7 @@ import {
   type EvenkeelClient,
   TransferFlag,
 } from '../../client/index.ts';
+import { batchesOf } from '../basics/batches.ts';
 import { BorrowerCode, hasBankId, hasIdEnd, IdEnd, OverdraftCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { inParallel } from '../basics/in-parallel.ts';
@@ -118,7 +119,7 @@ export async function lookUpAll(
   ids: readonly bigint[],
 ): Promise<Account[]> {
   const accounts: Account[] = [];
-  for (let at = 0; at < ids.length; at += PAGE_ROWS)
-    accounts.push(...(await client.lookupAccounts(ids.slice(at, at + PAGE_ROWS))));
+  for (const some of batchesOf(ids, PAGE_ROWS))
+    accounts.push(...(await client.lookupAccounts(some)));
   return accounts;
 }

@@ -1,4 +1,5 @@
 import { type Account, AccountFlag, formatAmount } from '../../client/index.ts';
+import { addTo } from '../basics/bigint.ts';
 import { CLEARING, debitBalance } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { readPricings } from '../instalments/accruals.ts';
@@ -58,8 +59,7 @@ export async function checkDay(
   const payable = new PayableCheck(institution, present, day, accrued, strays);
   const wrongUses: string[] = [];
   const archived = await forAccountsAt(institution, { day }, async (accounts) => {
-    for (const account of accounts)
-      sums.set(account.code, (sums.get(account.code) ?? 0n) + debitBalance(account));
+    for (const account of accounts) addTo(sums, account.code, debitBalance(account));
     // Match by id, because another program may use the same code.
     for (const account of accounts)
       if (account.id === accruedId) seen.accrued += debitBalance(account);

@@ -1,4 +1,5 @@
 import type { EvenkeelClient, LedgerEvent, TrialBalance } from '../../client/index.ts';
+import { addTo, min } from '../basics/bigint.ts';
 import { CLEARING, debitBalance } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
@@ -89,7 +90,7 @@ export async function cutsOfDates(
   let events = 0;
   await inParallel([...balance.cuts.entries()], UNITS_AT_ONCE, async ([i, cut]) => {
     const starts = [...byLedger.values()].map(([first]) => first!.cuts[i]!.timestamp);
-    const start = starts.reduce(earlier, cut.timestamp);
+    const start = starts.reduce(min, cut.timestamp);
     for await (const batch of eventsUpTo(client, start > horizon ? start : horizon, cut)) {
       for (const event of batch) addEvent(byLedger, i, event);
       events += batch.length;
@@ -153,7 +154,7 @@ function periodsOf(
     const end = endsWithSeal ? null : lastMomentOf(institution, first + i);
     const cuts = sealed.map(({ unit, timestamp }) => ({
       unit,
-      timestamp: earlier(timestamp, end ?? timestamp),
+      timestamp: min(timestamp, end ?? timestamp),
     }));
     return { day: first + i, cuts, since: new Map() };
   });
@@ -181,22 +182,14 @@ function addEvent(byLedger: ReadonlyMap<number, Period[]>, i: number, event: Led
   const { ledger, amount } = event.transfer;
   const period = byLedger.get(ledger)?.findLast(({ cuts }) => cuts[i]!.timestamp < event.timestamp);
   if (period === undefined) return;
-  add(period.since, event.debitAccount?.code ?? CLEARING, amount);
-  add(period.since, event.creditAccount?.code ?? CLEARING, -amount);
+  addTo(period.since, event.debitAccount?.code ?? CLEARING, amount);
+  addTo(period.since, event.creditAccount?.code ?? CLEARING, -amount);
 }
 
 function rolledBack(sums: Sums, periods: readonly Period[]): DayCut[] {
   const days = periods.toReversed().map(({ day, cuts, since }) => {
-    for (const [code, amount] of since) add(sums, code, -amount);
+    for (const [code, amount] of since) addTo(sums, code, -amount);
     return { day, cuts, balances: [...sums].map(([code, balance]) => ({ code, balance })) };
   });
   return days.reverse();
-}
-
-function add(sums: Sums, code: number, amount: bigint): void {
-  sums.set(code, (sums.get(code) ?? 0n) + amount);
-}
-
-function earlier(a: bigint, b: bigint): bigint {
-  return a < b ? a : b;
 }

@@ -5,6 +5,7 @@ import {
   limitAccountId,
   TransferFlag,
 } from '../../client/index.ts';
+import { batchesOf } from '../basics/batches.ts';
 import { debitBalance, hasIdEnd, OverdraftCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { bookOnce } from '../basics/derived-id.ts';
@@ -64,8 +65,7 @@ export async function* overdraftsAmong(
   strays: StrayFilter,
 ): AsyncGenerator<FoundOverdraft[]> {
   const own = accounts.filter(({ id }) => hasIdEnd(id, OverdraftCode.overdraftInterest));
-  for (let at = 0; at < own.length; at += OVERDRAFTS_A_CALL) {
-    const some = own.slice(at, at + OVERDRAFTS_A_CALL);
+  for (const some of batchesOf(own, OVERDRAFTS_A_CALL)) {
     const cut = await institution.controlRecords.cutOf(day, institution.unitOf(some[0]!.id));
     const ids = some.flatMap(({ userData128: id }) => (id === 0n ? [] : [id, limitAccountId(id)]));
     const others = ids.length === 0 ? [] : await institution.client.lookupAccounts(ids);

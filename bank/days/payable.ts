@@ -1,4 +1,5 @@
 import { type Account, formatAmount } from '../../client/index.ts';
+import { addTo } from '../basics/bigint.ts';
 import { debitBalance, hasIdEnd, IdEnd } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import type { Deposit } from '../deposits/deposit.ts';
@@ -53,7 +54,7 @@ export class PayableCheck {
     this.#accrued = accrued;
     for (const [product, { carried }] of accrued) {
       const rules = institution.depositRules(product);
-      if (rules !== undefined) add(this.#owed, rules.codes.accrued, -carried);
+      if (rules !== undefined) addTo(this.#owed, rules.codes.accrued, -carried);
     }
   }
 
@@ -68,7 +69,7 @@ export class PayableCheck {
         hasIdEnd(account.id, IdEnd.accrued) &&
         account.id === institution.coded('accrued', account.code)
       )
-        add(this.#booked, account.code, -debitBalance(account));
+        addTo(this.#booked, account.code, -debitBalance(account));
     const found = await this.#strays.depositsAmong(accounts);
     for (const [deposit, account] of found) {
       if (!lacksLock(deposit, account, this.#present.today)) continue;
@@ -118,11 +119,7 @@ export class PayableCheck {
         firsts[i]!,
         Math.max(through, totalled[i]!),
       );
-      add(this.#owed, rules.codes.accrued, dropped + (totalled[i]! > through ? parts : -parts));
+      addTo(this.#owed, rules.codes.accrued, dropped + (totalled[i]! > through ? parts : -parts));
     }
   }
-}
-
-function add(sums: Map<number, bigint>, code: number, amount: bigint): void {
-  sums.set(code, (sums.get(code) ?? 0n) + amount);
 }

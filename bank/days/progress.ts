@@ -12,6 +12,7 @@
 // it.
 import assert from 'node:assert/strict';
 import type { Account } from '../../client/index.ts';
+import { batchesOf } from '../basics/batches.ts';
 import { pack, unpack } from '../basics/bits.ts';
 import { TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
@@ -147,8 +148,7 @@ export class DayProgress {
       if (position < (this.#start?.position ?? 0n)) continue;
       const from = position === this.#start?.position ? this.#start.from : 0n;
       await read(institution, { day, code, only: { unit, from } }, async (page) => {
-        for (let at = 0; at < page.length; at += LOANS_A_BATCH) {
-          const accounts = page.slice(at, at + LOANS_A_BATCH);
+        for (const accounts of batchesOf(page, LOANS_A_BATCH)) {
           await takePaced(accounts);
           if (!this.#isSaveDue()) continue;
           await finish();

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { ArchivedError, formatAmount, type Transfer } from '../../client/index.ts';
+import { addTo, max, min } from '../basics/bigint.ts';
 import { BorrowerCode, hasBankId, OwnCode, TransferCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { bookOnce, isDerivedFrom } from '../basics/derived-id.ts';
@@ -47,12 +48,12 @@ export class DayInterest {
   }
 
   addLoan(pricing: Pricing, principal: bigint): void {
-    if (principal !== 0n) this.#add(pricing.product, principal * this.#costOf(pricing));
+    if (principal !== 0n) addTo(this.exact, pricing.product, principal * this.#costOf(pricing));
   }
 
   addDeposit({ contract }: Deposit, balance: bigint): void {
     if (balance > 0n)
-      this.#add(contract.product, accruedOn(this.#terms, contract, balance, this.#day));
+      addTo(this.exact, contract.product, accruedOn(this.#terms, contract, balance, this.#day));
   }
 
   /**
@@ -67,8 +68,8 @@ export class DayInterest {
     if (cutDay !== day) return;
     const starts = await Promise.all(units.map((unit) => institution.startOf(day, unit)));
     const ends = cuts.map(({ timestamp }) => timestamp);
-    const from = starts.reduce((a, b) => (a < b ? a : b)) + 1n;
-    const to = ends.reduce((a, b) => (a > b ? a : b));
+    const from = starts.reduce(min) + 1n;
+    const to = ends.reduce(max);
     const corrections = institution.own('corrections');
     for await (const row of client.statement(corrections, {
       from,
@@ -88,7 +89,8 @@ export class DayInterest {
       const [loan] = found;
       const { contract } = loan;
       const { amount, countsFrom } = movementOf(loan, row, day);
-      this.#add(contract.product, amount * costOfDays(this.#terms, contract, countsFrom, day - 1));
+      const cost = costOfDays(this.#terms, contract, countsFrom, day - 1);
+      addTo(this.exact, contract.product, amount * cost);
     }
   }
 
@@ -106,10 +108,6 @@ export class DayInterest {
     });
     await Promise.all(totals.map((total) => bookTotal(institution, this.#day, total)));
     return totals;
-  }
-
-  #add(product: number, exact: bigint): void {
-    this.exact.set(product, (this.exact.get(product) ?? 0n) + exact);
   }
 
   #costOf(contract: Pricing): bigint {

@@ -1,4 +1,5 @@
 import type { Account, AccountTransfer, AccountTransfers } from '../../client/index.ts';
+import { batchesOf } from '../basics/batches.ts';
 import { debitBalance } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import type { Movement, PrincipalHistory } from '../interest/accrual.ts';
@@ -30,9 +31,7 @@ export function balanceOf({ opening, movements }: PrincipalHistory): bigint {
 
 /** Splits loans or deposits into batches that one request can read. */
 export function inBatches<Item extends InterestBearer>(loans: readonly Item[]): Item[][] {
-  return Array.from({ length: Math.ceil(loans.length / BATCH_LOANS) }, (_, i) =>
-    loans.slice(i * BATCH_LOANS, (i + 1) * BATCH_LOANS),
-  );
+  return batchesOf(loans, BATCH_LOANS);
 }
 
 /**

@@ -1,3 +1,4 @@
+import { addTo } from '../basics/bigint.ts';
 import { TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { accountsOfTotals, resultAccountsOf, totalIn } from '../days/totals.ts';
@@ -27,8 +28,8 @@ export async function balancesAfter(institution: Institution, day: Day): Promise
       // Totals are booked in the order of their days.
       if (Number(BigInt.asUintN(32, row.userData128)) > day) break;
       const { debitCode, creditCode } = accountsOfTotals(institution, total.product);
-      sums.set(debitCode, (sums.get(debitCode) ?? 0n) + total.amount);
-      sums.set(creditCode, (sums.get(creditCode) ?? 0n) - total.amount);
+      addTo(sums, debitCode, total.amount);
+      addTo(sums, creditCode, -total.amount);
     }
   }
   return sums;

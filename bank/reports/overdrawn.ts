@@ -1,5 +1,6 @@
 import { type Account, AccountFlag, ArchivedError, limitAccountId } from '../../client/index.ts';
 import { isLimitId } from '../../client/statement.ts';
+import { addTo } from '../basics/bigint.ts';
 import { BorrowerCode, CLEARING, debitBalance, OverdraftCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { forAccountsAt } from '../days/accounts-at.ts';
@@ -100,6 +101,6 @@ async function moveRecorded(
 /** Moves a debit balance from one code to another. */
 function move(sums: Map<number, bigint>, from: number, to: number, amount: bigint): void {
   if (amount === 0n) return;
-  sums.set(from, (sums.get(from) ?? 0n) - amount);
-  sums.set(to, (sums.get(to) ?? 0n) + amount);
+  addTo(sums, from, -amount);
+  addTo(sums, to, amount);
 }

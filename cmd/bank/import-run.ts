@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { batchesOf } from '../../bank/basics/batches.ts';
 import { renamed } from '../../bank/basics/error.ts';
 import { BankError, formatDay, IMPORT_BATCH, parseDay } from '../../bank/index.ts';
 import { type Contract, readContracts } from '../../tools/migrate/balances/contracts.ts';
@@ -65,7 +66,8 @@ export function runImport<Item extends Contract, Planned extends RowPlan>(
     const run = { against, key: digest.digest('hex') };
     const check = await importer.checker(institution, run).catch(withFlagName);
     const checked: CheckedRow<Item, Planned>[] = [];
-    for (const batch of batchesOf(rows)) {
+    const batches = batchesOf(rows, IMPORT_BATCH);
+    for (const batch of batches) {
       const plans = await check(batch.map(({ item }) => ({ ...item, ...dated }))).catch(
         withFlagName,
       );
@@ -87,7 +89,7 @@ export function runImport<Item extends Contract, Planned extends RowPlan>(
     if (!flags.dryRun) progress.step('importing');
     const failed = withRetryHint({ hint: 'repeat this command; it goes on where it broke off' });
     const shared = { ...run, ledger: ledger.number, asOfDay: asOf };
-    for (const [i, batch] of (flags.dryRun ? [] : batchesOf(rows)).entries()) {
+    for (const [i, batch] of (flags.dryRun ? [] : batches).entries()) {
       const items = batch.map(({ item }) => item);
       const { results } = await unwrap(importer.send(client, items, shared)).catch(failed);
       created += results.filter(({ status }) => status === 'created').length;
@@ -109,12 +111,6 @@ function columnIn(text: string, columns: readonly string[]): [string, string] {
   if (column !== undefined) return [column, theirs!];
   throw new MisuseError(
     `--column: write it as ${columns[1]}=Balance, with one of ${columns.join(', ')}`,
-  );
-}
-
-function batchesOf<Row>(rows: readonly Row[]): Row[][] {
-  return Array.from({ length: Math.ceil(rows.length / IMPORT_BATCH) }, (_, i) =>
-    rows.slice(i * IMPORT_BATCH, (i + 1) * IMPORT_BATCH),
   );
 }
 
