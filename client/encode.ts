@@ -20,7 +20,7 @@ const EVENT_BYTES_MAX = 3 + 6 * 18 + 2 * 9 + 3 * 6 + 2 * 4;
 const NOTE_WIRE_BYTES_MAX = NOTE_BYTES_MAX + 128;
 /** The encoded size of a boolean field that is true: the tag and a 1. */
 const FLAG_BYTES = 2;
-const BALANCES_TAG = 0x10;
+export const BALANCES_TAG = 0x10;
 /**
  * The size of the shared buffers that single transfers are encoded into. Allocating a buffer for
  * each would cost more than encoding it.

@@ -70,7 +70,7 @@ export function id(): bigint {
  * The highest customer number (party) in the high 64 bits of an account id. 2^64-1 is reserved for
  * the ledger itself, and 2^64-2 for spread (sharded) accounts.
  */
-const PARTY_MAX = 2n ** 64n - 3n;
+export const PARTY_MAX = 2n ** 64n - 3n;
 const SPREAD_PARTY = 2n ** 64n - 2n;
 const LOW_MAX = 2n ** 64n - 1n;
 

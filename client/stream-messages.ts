@@ -1,6 +1,6 @@
 import { HEADER_BYTES, writeHeader } from './connection/frames.ts';
+import { BALANCES_TAG } from './encode.ts';
 
-const BALANCES_TAG = 0x10;
 const ANY_ORDER_TAG = 0x18;
 const BUNDLE_TAG = 0x20;
 /** The maximum size of the flags that end a message: 2 flags of 2 bytes. */

@@ -14,6 +14,7 @@ import { ClusterClock } from '../basics/clock.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { bookOnce, type IdContext, type OnceResult } from '../basics/derived-id.ts';
 import { BankError } from '../basics/error.ts';
+import { CHAIN_MAX } from '../basics/transfers.ts';
 import {
   balancesOf,
   type ClosingBalance,
@@ -55,11 +56,6 @@ const SET_UP_CODES = [
   'version',
 ] as const;
 const DAY_CODES = ['closed', 'cut', 'closingBalance', 'worked'] as const;
-/**
- * Maximum length of a linked chain. Its transfers have consecutive timestamps, so this also bounds
- * their distance.
- */
-const CHAIN_MAX = 8_190n;
 
 /**
  * Returns the unit that stores every institution's control records: transfers between two spread

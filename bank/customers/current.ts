@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { PARTY_MAX } from '../../client/id.ts';
 import { type Account, formatId } from '../../client/index.ts';
 import {
   BORROWER_FLAGS,
@@ -39,9 +40,6 @@ export interface OpenedAccount {
   /** False if the call changed nothing, because the account was already open with that name. */
   readonly isNew: boolean;
 }
-
-/** The highest party number of a customer. Higher ones are reserved by the ledger. */
-const PARTY_MAX = 2n ** 64n - 3n;
 
 /**
  * Opens the customer's current account, which loans and deposits pay into and collect from, and

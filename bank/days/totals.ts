@@ -5,6 +5,7 @@ import { BorrowerCode, hasBankId, OwnCode, TransferCode } from '../basics/chart.
 import { type Day, formatDay } from '../basics/dates.ts';
 import { bookOnce, isDerivedFrom } from '../basics/derived-id.ts';
 import { BankError } from '../basics/error.ts';
+import { signedSides } from '../basics/transfers.ts';
 import { pageKey } from '../control-records/entries.ts';
 import type { Deposit } from '../deposits/deposit.ts';
 import type { Institution } from '../institution/institution.ts';
@@ -233,8 +234,7 @@ async function bookTotal(
 ): Promise<void> {
   const { number: ledger, scale, currency } = institution.ledger;
   const { result, debit, credit } = accountsOfTotals(institution, product);
-  const accounts = [debit, credit];
-  if (amount < 0n) accounts.reverse();
+
   const booked = await bookOnce(
     institution,
     {
@@ -243,9 +243,7 @@ async function bookTotal(
       account: result,
     },
     {
-      debitAccountId: accounts[0]!,
-      creditAccountId: accounts[1]!,
-      amount: amount < 0n ? -amount : amount,
+      ...signedSides(debit, credit, amount),
       ledger,
       code: TransferCode.total,
       userData32: product,

@@ -9,6 +9,7 @@ import {
 import { pack, unpack } from '../basics/bits.ts';
 import { hasIdEnd, IdEnd, numberedId, siblingId } from '../basics/chart.ts';
 import { BankError } from '../basics/error.ts';
+import { signedSides } from '../basics/transfers.ts';
 import { currentIdsOf, principalIdsOf } from '../customers/current.ts';
 import type { Institution } from '../institution/institution.ts';
 import type { DepositRules } from '../interest/deposit-rules.ts';
@@ -174,12 +175,9 @@ export class Deposit {
    * swaps debit and credit.
    */
   transfer(code: number, debit: bigint, credit: bigint, amount: bigint): NewTransfer {
-    const [debitAccountId, creditAccountId] = amount < 0n ? [credit, debit] : [debit, credit];
     return {
       id: this.institution.clock.newId(),
-      debitAccountId,
-      creditAccountId,
-      amount: amount < 0n ? -amount : amount,
+      ...signedSides(debit, credit, amount),
       ledger: this.institution.ledger.number,
       code,
       userData64: BigInt(this.number),

@@ -75,16 +75,12 @@ export function transfersOfCharge(
   loan: Loan,
   { first, amount, next }: InterestCharge,
 ): NewTransfer[] {
-  const charge = loan.transfer(
-    TransferCode.charge,
-    loan.account('interestDue'),
-    loan.institution.own('accrued'),
-    amount < 0n ? 0n : amount,
-  );
+  const [due, accrued] = [loan.account('interestDue'), loan.institution.own('accrued')];
+  const charge = loan.transfer(TransferCode.charge, due, accrued, amount < 0n ? 0n : amount);
   const id = derivedId(first, onceOf(loan, first).name, 0);
   return [
     { ...charge, ...userDataOf(first, next), id },
-    ...(amount < 0n ? refundOf(loan, -amount) : []),
+    ...(amount < 0n ? refundOf(loan, accrued, -amount) : []),
   ];
 }
 
@@ -163,13 +159,13 @@ export function chargeAfter(
 }
 
 /**
- * Returns the transfers that credit negative or overcharged interest to the current account, and
- * pay any due interest from it.
+ * Returns the transfers that refund negative or overcharged interest from the account `from` to the
+ * current account, and pay any due interest from it.
  */
-function refundOf(loan: Loan, amount: bigint): NewTransfer[] {
+export function refundOf(loan: Loan, from: bigint, amount: bigint): NewTransfer[] {
   const current = loan.account('current');
   return [
-    loan.transfer(TransferCode.refund, loan.institution.own('accrued'), current, amount),
+    loan.transfer(TransferCode.refund, from, current, amount),
     {
       ...loan.transfer(TransferCode.payment, current, loan.account('interestDue'), amount),
       flags: TransferFlag.balancingCredit,

@@ -23,11 +23,9 @@ export function differenceOf(
   was: LineReplay,
   is: LineReplay,
 ): NewTransfer[] {
-  const { institution, contract } = loan;
-  const corrected = (accountId: bigint, amount: bigint, day = from) => ({
-    ...loan.transfer(TransferCode.correction, accountId, institution.own('corrections'), amount),
-    userData32: day,
-  });
+  const { contract } = loan;
+  const corrected = (accountId: bigint, amount: bigint, day = from) =>
+    correctionOf(loan, accountId, amount, day);
   // Another program's transfers may have left less debt than the two replays assume.
   const gaps = is.principals.map((principal, i) => principal - was.principals[i]!);
   const principal = max(gaps.at(-1)!, -owed.principal);
@@ -83,4 +81,10 @@ export function chargeAtOnce(loan: Loan, id: bigint, amount: bigint): NewTransfe
     { ...charge, userData128: id },
     { ...record, userData128: amount },
   ];
+}
+
+/** Returns the transfer that debits an account of the loan with a correction that counts from `day`. */
+export function correctionOf(loan: Loan, accountId: bigint, amount: bigint, day: Day): NewTransfer {
+  const contra = loan.institution.own('corrections');
+  return { ...loan.transfer(TransferCode.correction, accountId, contra, amount), userData32: day };
 }

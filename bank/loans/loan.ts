@@ -23,6 +23,7 @@ import {
 } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { BankError, reasonOf, refused } from '../basics/error.ts';
+import { signedSides } from '../basics/transfers.ts';
 import { GUARD_PRODUCT } from '../control-records/entries.ts';
 import { principalIdsOf } from '../customers/current.ts';
 import type { Institution } from '../institution/institution.ts';
@@ -182,14 +183,11 @@ export class Loan {
    * current account, which the borrower's loans share, `userData64` is the loan's number.
    */
   transfer(code: number, debit: bigint, credit: bigint, amount: bigint): NewTransfer {
-    const [debitAccountId, creditAccountId] = amount < 0n ? [credit, debit] : [debit, credit];
     const ledger = this.institution.ledger.number;
     const isShared = this.number > 0 && [debit, credit].includes(this.account('current'));
     return {
       id: this.institution.clock.newId(),
-      debitAccountId,
-      creditAccountId,
-      amount: amount < 0n ? -amount : amount,
+      ...signedSides(debit, credit, amount),
       ledger,
       code,
       ...(isShared && { userData64: BigInt(this.number) }),
@@ -259,12 +257,14 @@ export function isWithinLimits(
   if (isChainDone(results)) return true;
   const reason = reasonOf(results);
   if (reason === 'exceeds_credits' || reason === 'exceeds_debits') return false;
-  if (reason === 'id_already_failed' || reason.startsWith('exists'))
-    throw new BankError(
-      'id_used',
-      `id: ${formatId(orderId)} was ${reason.startsWith('exists') ? 'used for something else' : 'refused before'}; use a new one`,
-    );
+  if (reason === 'id_already_failed') throw idUsed(orderId, 'refused before');
+  if (reason.startsWith('exists')) throw idUsed(orderId, 'used for something else');
   throw refused(what, results);
+}
+
+/** Returns the error for an order whose id can't be used again. `why` completes "the id was". */
+export function idUsed(id: bigint, why: string): BankError {
+  return new BankError('id_used', `id: ${formatId(id)} was ${why}; use a new one`);
 }
 
 /**

@@ -12,7 +12,7 @@ import { orderIdOf, TransferCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { findRow } from '../basics/find-row.ts';
-import { assertAmount, type Loan } from './loan.ts';
+import { assertAmount, idUsed, type Loan } from './loan.ts';
 
 // A command on a loan (an order), such as a repayment, is one atomic chain of transfers in the
 // loan's unit. Its first transfer (`head`) is the idempotency record: it has the caller's id, and
@@ -182,7 +182,7 @@ export async function bookedBefore(
     first === undefined ||
     HEAD_FIELDS.some((one) => BigInt(first[one]) !== BigInt(head[one] ?? 0))
   )
-    throw idUsed(id, 'for something else');
+    throw idUsed(id, 'used for something else');
   const { timestamp } = first;
   const seenOn = code === TransferCode.fee ? account : loan.account('current');
   const { transfers: rows } = await client
@@ -201,7 +201,7 @@ export async function bookedBefore(
     noted === undefined || !hasContent(note)
       ? noted === undefined && !hasContent(note)
       : noted.note?.erased || isDeepStrictEqual(contentOf(noted.note), contentOf(note));
-  if (!isSame) throw idUsed(id, 'with another note');
+  if (!isSame) throw idUsed(id, 'used with another note');
   return { isNew: false, timestamp, transfers };
 }
 
@@ -212,8 +212,4 @@ function contentOf(note: OrderNote = {}): string[] {
     .flatMap((key) => [key, metadata[key]!]);
   // Servers store a long printed IBAN without its spaces.
   return [reference, text, partyName, partyAccount.replace(/\p{Zs}/gu, ''), ...pairs];
-}
-
-function idUsed(id: bigint, how: string): BankError {
-  return new BankError('id_used', `id: ${formatId(id)} was used ${how}; use a new one`);
 }

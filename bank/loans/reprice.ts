@@ -1,12 +1,13 @@
 // Applies retroactive rates to a credit line, by charging or refunding the difference in interest
 // on each day's principal. The accruals of closed days stay as they are, so the difference goes
 // straight to income.
-import { type NewTransfer, TransferFlag } from '../../client/index.ts';
+import type { NewTransfer } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { bookOnce } from '../basics/derived-id.ts';
 import type { BankState } from '../institution/institution.ts';
 import { interestOf, type PrincipalHistory, rounded } from '../interest/accrual.ts';
 import { type Terms, withBackdated } from '../interest/terms.ts';
+import { refundOf } from './charge.ts';
 import { readCredit } from './credit.ts';
 import { fundedRefund } from './funds.ts';
 import type { Loan } from './loan.ts';
@@ -57,18 +58,8 @@ export function transfersOfRepricing(
   const cost = (terms: readonly Terms[]) =>
     interestOf(terms, contract, principal, contract.firstDay, today);
   const { amount } = rounded(cost(is) - cost(was), 'even');
-  const [due, current, income] = [
-    loan.account('interestDue'),
-    loan.account('current'),
-    institution.own('interestIncome'),
-  ];
+  const [due, income] = [loan.account('interestDue'), institution.own('interestIncome')];
   const charge = loan.transfer(TransferCode.repriced, due, income, amount < 0n ? 0n : amount);
-  const refund = [
-    loan.transfer(TransferCode.refund, income, current, -amount),
-    {
-      ...loan.transfer(TransferCode.payment, current, due, -amount),
-      flags: TransferFlag.balancingCredit,
-    },
-  ];
-  return [{ ...charge, userData128: BigInt.asUintN(128, amount) }, ...(amount < 0n ? refund : [])];
+  const refund = amount < 0n ? refundOf(loan, income, -amount) : [];
+  return [{ ...charge, userData128: BigInt.asUintN(128, amount) }, ...refund];
 }

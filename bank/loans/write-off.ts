@@ -1,6 +1,5 @@
 import type { NewTransfer } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
-import type { Day } from '../basics/dates.ts';
 import { dayOfBooking } from '../institution/calendar.ts';
 import { needVersion2 } from '../institution/version.ts';
 import { costOfDays, rounded } from '../interest/accrual.ts';
@@ -14,7 +13,7 @@ import {
   writtenOff,
 } from './claim.ts';
 import { creditTransfers } from './credit.ts';
-import { chargeAtOnce } from './difference.ts';
+import { chargeAtOnce, correctionOf } from './difference.ts';
 import { bookDraft, type LineState } from './draft.ts';
 import { limitsOf } from './limit.ts';
 import { ACCOUNT_OF_DEBT, type Loan } from './loan.ts';
@@ -67,15 +66,7 @@ export async function undoWriteOffOfLine(loan: Loan, { id, note }: WriteOff): Pr
     await needVersion2(institution);
     const losses = await Promise.all(DEBTS.map((debt) => lossOf(loan, debt)));
     const { amount: principal, timestamp } = losses.at(-1)!;
-    const countsFrom = (day: Day, amount: bigint) => ({
-      ...loan.transfer(
-        TransferCode.correction,
-        loan.account('principal'),
-        institution.own('corrections'),
-        amount,
-      ),
-      userData32: day,
-    });
+
     const { limit } = (await limitsOf(loan, credit)).at(-1)!;
     const lostOn = await dayOfBooking(institution, loan.unit, timestamp, today);
     const exact = exactUncharged + principal * costOfDays(terms, loan.contract, lostOn, today - 1);
@@ -84,8 +75,8 @@ export async function undoWriteOffOfLine(loan: Loan, { id, note }: WriteOff): Pr
       ...losses.map(({ account, amount }) =>
         loan.transfer(TransferCode.loss, account, institution.own('losses'), amount),
       ),
-      countsFrom(lostOn, principal),
-      countsFrom(today, -principal),
+      correctionOf(loan, loan.account('principal'), principal, lostOn),
+      correctionOf(loan, loan.account('principal'), -principal, today),
     ];
     return [
       ...chargeAtOnce(loan, id, interest < 0n ? 0n : interest),

@@ -18,15 +18,10 @@ import {
 } from '../../client/index.ts';
 import { min } from '../basics/bigint.ts';
 import { debitBalance, TransferCode } from '../basics/chart.ts';
+import { CHAIN_MAX } from '../basics/transfers.ts';
 import type { Institution } from '../institution/institution.ts';
 import type { PrincipalHistory } from '../interest/accrual.ts';
 import { otherOf, seenBy } from '../statements/rows.ts';
-
-/**
- * Maximum length of a linked chain. Its transfers have consecutive timestamps, so this also bounds
- * their distance.
- */
-const CHAIN_MAX = 8_190n;
 
 /**
  * An account and its overdraft limit, read at one instant. `lender` is the account that funds the

@@ -20,7 +20,7 @@ import { BANK_CHART, chartOf, OVERDRAFT_CODES } from '../institution/chart.ts';
 import type { BankState, Institution } from '../institution/institution.ts';
 import { needVersion3 } from '../institution/version.ts';
 import { termsOn } from '../interest/terms.ts';
-import { assertAmount, isWithinLimits } from '../loans/loan.ts';
+import { assertAmount, idUsed, isWithinLimits } from '../loans/loan.ts';
 import { termsToOpenWith } from '../loans/open.ts';
 import { assertId } from '../loans/order.ts';
 import { untilBooked } from '../loans/version.ts';
@@ -118,11 +118,7 @@ async function book(institution: Institution, request: NewOverdraft): Promise<bo
   const [booked] = id === undefined ? [] : await client.lookupTransfers([id]);
   if (booked?.creditAccountId === head.creditAccountId && booked.userData128 === limit)
     return false;
-  if (booked !== undefined)
-    throw new BankError(
-      'id_used',
-      `id: ${formatId(id!)} was used for something else; use a new one`,
-    );
+  if (booked !== undefined) throw idUsed(id!, 'used for something else');
   if (limit === funds.limit && product === null && id === undefined) return false;
   assertOpen('customer', account);
   const change = await checkedChange(institution, funds, limit);

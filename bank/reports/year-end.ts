@@ -7,6 +7,7 @@ import type { NewTransfer } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { type Day, firstOfMonth, formatDay, partsOf } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
+import { signedSides } from '../basics/transfers.ts';
 import { pageKey } from '../control-records/entries.ts';
 import { recordsIn } from '../control-records/records.ts';
 import { isInterestBooked } from '../days/totals.ts';
@@ -135,14 +136,11 @@ function transferOf(
   balance: bigint,
   retained: number,
 ): NewTransfer {
-  const accounts = [institution.coded('retained', retained), institution.coded('result', code)];
-  if (balance < 0n) accounts.reverse();
+  const debit = institution.coded('retained', retained);
   const ledger = institution.ledger.number;
   return {
     id: institution.clock.newId(),
-    debitAccountId: accounts[0]!,
-    creditAccountId: accounts[1]!,
-    amount: balance < 0n ? -balance : balance,
+    ...signedSides(debit, institution.coded('result', code), balance),
     ledger,
     code: TransferCode.yearEnd,
     userData32: code,
