@@ -10,8 +10,9 @@ import { termsOn } from '../interest/terms.ts';
 import type { Loan } from '../loans/loan.ts';
 import { inBatches, principalsSince } from '../loans/uncharged.ts';
 import { forAccountsAt } from './accounts-at.ts';
+import { type AccrualState, accrualGap, lastTotalled } from './accrual-gap.ts';
 import { checkOverdrafts, overdraftsAmong } from './overdrafts.ts';
-import { type AccrualState, PayableCheck } from './payable.ts';
+import { PayableCheck } from './payable.ts';
 import { chargedAt, type NamedStrays, StrayFilter } from './strays.ts';
 import { isInterestBooked, productsOn, totalsOf } from './totals.ts';
 
@@ -154,18 +155,16 @@ async function exactUncharged(
   strays: StrayFilter,
 ): Promise<bigint> {
   const charges = await chargedAt(loans, day, strays);
-  const totalled = loans.map(({ contract }) =>
-    Math.max(accrued.get(contract.product)?.through ?? 0, contract.firstDay - 1),
-  );
-  const firsts = charges.map(({ through }, i) => Math.min(through, totalled[i]!) + 1);
+  const gaps = loans.map((loan, i) => accrualGap(charges[i]!.through, lastTotalled(accrued, loan)));
+  const firsts = gaps.map(({ first }) => first);
   const [principals, pricings] = await Promise.all([
     principalsSince(loans, firsts, today),
     readPricings(loans, today),
   ]);
   return charges.reduce((sum, { through, carried, dropped }, i) => {
-    const last = Math.max(through, totalled[i]!);
-    const parts = interestOf(terms, pricings[i]!, principals[i]!, firsts[i]!, last);
+    const { first, last, sign } = gaps[i]!;
+    const parts = interestOf(terms, pricings[i]!, principals[i]!, first, last);
     const atOnce = chargedAtOnce(principals[i]!, through + 1, day);
-    return sum + carried + dropped - atOnce + (totalled[i]! > through ? parts : -parts);
+    return sum + carried + dropped - atOnce + sign * parts;
   }, 0n);
 }

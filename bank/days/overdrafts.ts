@@ -26,9 +26,9 @@ import {
   useRecordOf,
   usesThrough,
 } from '../overdrafts/use.ts';
+import { type AccrualState, accrualGap } from './accrual-gap.ts';
 import type { DayTally } from './charging.ts';
 import type { WorkPace } from './pace.ts';
-import type { AccrualState } from './payable.ts';
 import type { StrayFilter } from './strays.ts';
 import type { DayInterest } from './totals.ts';
 
@@ -179,15 +179,16 @@ export async function checkOverdrafts(
   const cut = await institution.controlRecords.cutOf(day, overdrafts[0]!.unit);
   const charges = await chargedSoFar(overdrafts, cut);
   const totalled = overdrafts.map(({ contract }) => accrued.get(contract.product)?.through ?? 0);
-  const firsts = charges.map(({ through }, i) => Math.min(through, totalled[i]!) + 1);
+  const gaps = charges.map(({ through }, i) => accrualGap(through, totalled[i]!));
+  const firsts = gaps.map(({ first }) => first);
   const uses = await usesThrough(overdrafts, firsts, day, today);
   const amounts = await usedAtCut(overdrafts, day, today);
   const checked = { parts: 0n, wrong: [] as string[] };
   for (const [i, { contract, party }] of overdrafts.entries()) {
-    const { through, carried, dropped } = charges[i]!;
-    const last = Math.max(through, totalled[i]!);
-    const parts = interestOf(terms, contract, principalOf(uses[i]!), firsts[i]!, last);
-    checked.parts += carried + dropped + (totalled[i]! > through ? parts : -parts);
+    const { carried, dropped } = charges[i]!;
+    const { first, last, sign } = gaps[i]!;
+    const parts = interestOf(terms, contract, principalOf(uses[i]!), first, last);
+    checked.parts += carried + dropped + sign * parts;
     const recorded = usedOn(uses[i]!, day);
     if (amounts[i] !== null && amounts[i] !== recorded)
       checked.wrong.push(

@@ -9,13 +9,8 @@ import type { BankState, Institution } from '../institution/institution.ts';
 import { EXACT_UNIT } from '../interest/accrual.ts';
 import { accruedOver } from '../interest/deposit-interest.ts';
 import { inBatches } from '../loans/uncharged.ts';
+import { type AccrualState, accrualGap, lastTotalled } from './accrual-gap.ts';
 import { chargedAt, type StrayFilter } from './strays.ts';
-
-/**
- * By product, the state of the daily interest totals at a cut-off: the last day accrued, and the
- * fraction of a minor unit carried forward.
- */
-export type AccrualState = ReadonlyMap<number, { readonly through: Day; readonly carried: bigint }>;
 
 /**
  * Reconciles the accrued interest payable at a day's cut-off with the interest that the deposits
@@ -105,21 +100,14 @@ export class PayableCheck {
   async #addDeposits(deposits: readonly Deposit[]): Promise<void> {
     const { terms, today } = this.#present;
     const postings = await chargedAt(deposits, this.#day, this.#strays);
-    const totalled = deposits.map(({ contract }) =>
-      Math.max(this.#accrued.get(contract.product)?.through ?? 0, contract.firstDay - 1),
-    );
-    const firsts = postings.map(({ through }, i) => Math.min(through, totalled[i]!) + 1);
+    const totalled = deposits.map((deposit) => lastTotalled(this.#accrued, deposit));
+    const gaps = postings.map(({ through }, i) => accrualGap(through, totalled[i]!));
+    const firsts = gaps.map(({ first }) => first);
     const balances = await balancesSince(deposits, firsts, today);
     for (const [i, { contract, rules }] of deposits.entries()) {
-      const { through, dropped } = postings[i]!;
-      const parts = accruedOver(
-        terms,
-        contract,
-        balances[i]!,
-        firsts[i]!,
-        Math.max(through, totalled[i]!),
-      );
-      addTo(this.#owed, rules.codes.accrued, dropped + (totalled[i]! > through ? parts : -parts));
+      const { first, last, sign } = gaps[i]!;
+      const parts = accruedOver(terms, contract, balances[i]!, first, last);
+      addTo(this.#owed, rules.codes.accrued, postings[i]!.dropped + sign * parts);
     }
   }
 }
