@@ -4,7 +4,7 @@
 
 import { arrearsAgainst } from './arrears/borrower.ts';
 import { pastDueOf } from './arrears/past-due.ts';
-import { BankError } from './basics/error.ts';
+import { refuse } from './basics/error.ts';
 import { inParallel } from './basics/in-parallel.ts';
 import { assertOpen, isClosed } from './customers/closed.ts';
 import { bookEvent, previewEvent } from './instalments/book-event.ts';
@@ -38,6 +38,7 @@ import { receiptOf, sendDraw, sendFee, transfersOfDraw } from './loans/draw.ts';
 import { type NewLimit, setLimitOfLine } from './loans/limit.ts';
 import type { Loan } from './loans/loan.ts';
 import {
+  type AmountReceipt,
   assertId,
   assertNote,
   assertOrder,
@@ -126,8 +127,7 @@ export async function repay(loan: Loan, repayment: Repayment): Promise<Repaid['p
 export async function bookCorrection(loan: Loan, correction: Correction): Promise<Receipt> {
   assertOrder(correction);
   if (correction.kind === 'draw') {
-    if (correction.paysIn)
-      throw new BankError('bad_input', 'pay-in: only a repayment has it; leave it out');
+    if (correction.paysIn) refuse('pay-in', 'only a repayment has it; leave it out');
     await loan.institution.present();
     await assertMayDraw(loan, correction);
   }
@@ -147,10 +147,7 @@ export async function correct(loan: Loan, correction: Correction): Promise<void>
  * the credit limit. Money that was paid in goes back to the institution's cash, and other money to
  * the current account. The receipt has the day and the amount of the reversed repayment.
  */
-export async function reverseRepayment(
-  loan: Loan,
-  reversal: Reversal,
-): Promise<Receipt & { readonly amount: bigint }> {
+export async function reverseRepayment(loan: Loan, reversal: Reversal): Promise<AmountReceipt> {
   assertId('id', reversal.id);
   assertId('repayment', reversal.repaymentId);
   assertNote(reversal.note);
@@ -165,10 +162,7 @@ export async function reverseRepayment(
 export async function setLimit(loan: Loan, limit: NewLimit): Promise<Receipt> {
   if (limit.limit > 0n) await assertMayOwe(loan, limit.id);
   if (isLine(loan)) return setLimitOfLine(loan, limit);
-  throw new BankError(
-    'bad_input',
-    'limit: an instalment loan has none to change; open another loan',
-  );
+  refuse('limit', 'an instalment loan has none to change; open another loan');
 }
 
 /**
@@ -176,10 +170,7 @@ export async function setLimit(loan: Loan, limit: NewLimit): Promise<Receipt> {
  * returned `amount` as an off-balance-sheet claim, and later repayments are booked as income from
  * recoveries.
  */
-export async function writeOff(
-  loan: Loan,
-  order: WriteOff,
-): Promise<Receipt & { readonly amount: bigint }> {
+export async function writeOff(loan: Loan, order: WriteOff): Promise<AmountReceipt> {
   assertId('id', order.id);
   assertNote(order.note);
   const { institution } = loan;
@@ -228,14 +219,11 @@ export async function previewRepayment(
 }
 
 /** Waives fees or interest that are owed. The receipt has the amount waived. */
-export async function waive(
-  loan: Loan,
-  waiver: Waiver,
-): Promise<Receipt & { readonly amount: bigint }> {
+export async function waive(loan: Loan, waiver: Waiver): Promise<AmountReceipt> {
   if (waiver.debt !== 'fees' && waiver.debt !== 'interest')
-    throw new BankError('bad_input', 'debt: must be fees or interest');
+    refuse('debt', 'must be fees or interest');
   if (waiver.debt === 'interest' && waiver.fee !== undefined)
-    throw new BankError('bad_input', 'fee: a waiver of interest has none; leave it out');
+    refuse('fee', 'a waiver of interest has none; leave it out');
   assertRelief(loan, waiver, 'a waiver');
   return (isLine(loan) ? waiveOnLine : waiveEvent)(loan, waiver);
 }
@@ -244,12 +232,8 @@ export async function waive(
  * Refunds paid fees, including late charges, to the current account. The receipt has the amount
  * refunded.
  */
-export async function refundFee(
-  loan: Loan,
-  refund: FeeRefund,
-): Promise<Receipt & { readonly amount: bigint }> {
-  if (refund.amount === undefined && !refund.all)
-    throw new BankError('bad_input', 'amount: missing; give it, or all');
+export async function refundFee(loan: Loan, refund: FeeRefund): Promise<AmountReceipt> {
+  if (refund.amount === undefined && !refund.all) refuse('amount', 'missing; give it, or all');
   assertRelief(loan, refund, 'a refund');
   return (isLine(loan) ? refundOnLine : refundEvent)(loan, refund);
 }
@@ -275,10 +259,7 @@ export async function undoOrder(loan: Loan, undoing: Undoing): Promise<Receipt> 
   await assertMayOwe(loan, undoing.id);
   if (!isLine(loan)) return repriced(loan, undoEvent(loan, undoing));
   if (undoing.orderId === undefined) return repriced(loan, undoWriteOffOfLine(loan, undoing));
-  throw new BankError(
-    'bad_input',
-    'order: of a credit line only the write-off can be undone; leave it out',
-  );
+  refuse('order', 'of a credit line only the write-off can be undone; leave it out');
 }
 
 /**
@@ -340,9 +321,9 @@ function isLine({ contract }: Loan): boolean {
 
 function assertSchedule(loan: Loan, field: string): void {
   if (isLine(loan))
-    throw new BankError(
-      'bad_input',
-      `${field}: loan ${loan.number} is a credit line, and has no schedule; change its limit, or its product's rate`,
+    refuse(
+      field,
+      `loan ${loan.number} is a credit line, and has no schedule; change its limit, or its product's rate`,
     );
 }
 
@@ -360,15 +341,10 @@ async function assertMayOwe(loan: Loan, id: bigint): Promise<void> {
 
 function assertRelief(loan: Loan, order: FeeRefund, what: string): void {
   assertOrder({ ...order, amount: order.amount ?? 1n });
-  if (order.all && order.amount !== undefined)
-    throw new BankError('bad_input', 'amount: give either this or all');
-  if (!order.note?.text?.trim())
-    throw new BankError('bad_input', `reason: missing; ${what} needs one`);
+  if (order.all && order.amount !== undefined) refuse('amount', 'give either this or all');
+  if (!order.note?.text?.trim()) refuse('reason', `missing; ${what} needs one`);
   if (order.fee !== undefined && isLine(loan))
-    throw new BankError(
-      'bad_input',
-      "fee: a credit line's fees have no names; give an amount alone",
-    );
+    refuse('fee', "a credit line's fees have no names; give an amount alone");
 }
 
 async function receiptOnly(booking: Promise<Receipt>): Promise<Receipt> {

@@ -101,6 +101,11 @@ export function renamed(error: BankError, nameOf: (field: string) => string): Ba
   return message === error.message ? error : new BankError(error.code, message);
 }
 
+/** Throws `bad_input` for a field of the caller's request. */
+export function refuse(field: string, text: string): never {
+  throw new BankError('bad_input', `${field}: ${text}`);
+}
+
 /**
  * Optimistic concurrency gave up: concurrent changes kept invalidating what the operation had read.
  * It is safe to retry at once.

@@ -6,7 +6,7 @@ import type { Account, NewTransfer } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { withDay } from '../basics/derived-id.ts';
-import { BankError } from '../basics/error.ts';
+import { BankError, refuse } from '../basics/error.ts';
 import { inParallel } from '../basics/in-parallel.ts';
 import { assertOpen } from '../customers/closed.ts';
 import { createCurrent, currentIdsOf } from '../customers/current.ts';
@@ -19,7 +19,7 @@ import { needVersion3 } from '../institution/version.ts';
 import { EXACT_UNIT } from '../interest/accrual.ts';
 import { userDataOf } from '../loans/charged.ts';
 import { termsToOpenWith } from '../loans/open.ts';
-import { isWithin, refuse } from '../schedule/agreement.ts';
+import { isWithin } from '../schedule/agreement.ts';
 import { assertDepositNumber, Deposit, depositIdOf } from './deposit.ts';
 import {
   assertEnds,

@@ -3,7 +3,7 @@ import { TransferCode } from '../basics/chart.ts';
 import { createUnlessTaken } from '../basics/create-accounts.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { sendOnce } from '../basics/derived-id.ts';
-import { BankError, reasonOf, refused } from '../basics/error.ts';
+import { BankError, reasonOf, refuse, refused } from '../basics/error.ts';
 import { assertOpen } from '../customers/closed.ts';
 import { assertParty, currentIdsOf, idsTaken, loadCurrent } from '../customers/current.ts';
 import { businessDay } from '../institution/calendar.ts';
@@ -88,9 +88,9 @@ export async function openDeposit(
   if (amount > freeOf(funds)) throw noFunds(institution, funds);
   const { maturity } = made.contract;
   if (maturity !== null && maturity <= businessDay(institution, await institution.today()))
-    throw new BankError(
-      'bad_input',
-      `until: ${formatDay(maturity)} has come, and nothing was paid in; open another deposit`,
+    refuse(
+      'until',
+      `${formatDay(maturity)} has come, and nothing was paid in; open another deposit`,
     );
   await (request.renew ? needVersion3(institution) : institution.fixFirstDay());
   const deposit = await createDeposit(made, request);
@@ -136,20 +136,14 @@ export function assertRequest(request: NewDeposit): void {
   assertParty('customer', party);
   if (amount !== 0n || maturity !== undefined) assertAmount('amount', amount);
   if (renew !== undefined && !RENEWALS.includes(renew))
-    throw new BankError('bad_input', 'renew: must be all, which keeps the interest, or principal');
+    refuse('renew', 'must be all, which keeps the interest, or principal');
   if (renew !== undefined && maturity === undefined)
-    throw new BankError(
-      'bad_input',
-      'renew: only a term deposit renews; name the day on which it ends',
-    );
+    refuse('renew', 'only a term deposit renews; name the day on which it ends');
   if (fixedRate === undefined) return;
   if (isVariable)
-    throw new BankError(
-      'bad_input',
-      'rate: a variable deposit has none of its own; leave one of the two out',
-    );
+    refuse('rate', 'a variable deposit has none of its own; leave one of the two out');
   if (!Number.isInteger(fixedRate) || fixedRate < 0 || fixedRate > RATE_MAX)
-    throw new BankError('bad_input', 'rate: must be 0% to 1000%');
+    refuse('rate', 'must be 0% to 1000%');
 }
 
 async function contractOf(institution: Institution, request: NewDeposit) {
@@ -165,9 +159,9 @@ async function contractOf(institution: Institution, request: NewDeposit) {
 export function assertEnds({ product, deposit }: Terms, start: Day, maturity: Day | null): void {
   if (maturity !== null) assertTerm(start, maturity);
   else if (deposit!.post === 'maturity')
-    throw new BankError(
-      'bad_input',
-      `until: product ${product} posts at maturity, so name the day on which the deposit ends`,
+    refuse(
+      'until',
+      `product ${product} posts at maturity, so name the day on which the deposit ends`,
     );
 }
 
@@ -177,9 +171,9 @@ function fixedRateOf(
 ): number | null {
   if (maturity === undefined || isVariable) return null;
   if (deposit!.bands && deposit!.tiers.length > 0)
-    throw new BankError(
-      'bad_input',
-      `rate: product ${product} has bands, and so no single rate to fix; give one, or make the deposit variable`,
+    refuse(
+      'rate',
+      `product ${product} has bands, and so no single rate to fix; give one, or make the deposit variable`,
     );
   return tierOf([{ above: 0n, rate }, ...deposit!.tiers], amount!).rate;
 }

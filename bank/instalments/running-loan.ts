@@ -1,4 +1,5 @@
 import { type Day, formatDay } from '../basics/dates.ts';
+import { refuse } from '../basics/error.ts';
 import type { BankState, Institution } from '../institution/institution.ts';
 import { costOfDays, EXACT_UNIT, type Pricing } from '../interest/accrual.ts';
 import { dueDay } from '../interest/periods.ts';
@@ -10,7 +11,6 @@ import {
   assertAgreement,
   INSTALMENTS_MAX,
   isWithin,
-  refuse,
   WAIT_DAYS_MAX,
 } from '../schedule/agreement.ts';
 import { scheduleOf } from '../schedule/plan.ts';

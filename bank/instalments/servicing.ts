@@ -5,7 +5,7 @@ import { formatId } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
 import { derivedId } from '../basics/derived-id.ts';
-import { BankError, BusyError } from '../basics/error.ts';
+import { BankError, BusyError, refuse } from '../basics/error.ts';
 import type { BankState } from '../institution/institution.ts';
 import { claimIn, closingOfClaim, refusalToUndo, writtenOff } from '../loans/claim.ts';
 import { readCredit } from '../loans/credit.ts';
@@ -21,7 +21,7 @@ import {
   headOfWaiver,
   type Waiver,
 } from '../loans/waiver.ts';
-import { LAST_DAY, refuse } from '../schedule/agreement.ts';
+import { LAST_DAY } from '../schedule/agreement.ts';
 import type { Amortization } from '../schedule/amortization.ts';
 import { assertChange, type Change } from '../schedule/change.ts';
 import type { FeeRelief } from '../schedule/fees.ts';

@@ -4,9 +4,10 @@
 import { blockAccount } from '../../client/index.ts';
 import { OwnCode } from '../basics/chart.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
+import { refuse } from '../basics/error.ts';
 import { codesIn } from '../interest/deposit-product.ts';
 import type { Terms } from '../interest/terms.ts';
-import { isWithin, refuse } from '../schedule/agreement.ts';
+import { isWithin } from '../schedule/agreement.ts';
 import { BANK_CHART, chartOf, isFixedCode } from './chart.ts';
 import type { BankState, Institution } from './institution.ts';
 

@@ -3,10 +3,10 @@ import { formatId, type NewTransfer, TransferFlag } from '../../client/index.ts'
 import { TransferCode } from '../basics/chart.ts';
 import { BankError } from '../basics/error.ts';
 import { findRow } from '../basics/find-row.ts';
-import { dayOfBooking } from '../institution/calendar.ts';
 import { needVersion2, needVersion3 } from '../institution/version.ts';
 import { DEBTS } from '../interest/terms.ts';
 import { type BookingDraft, bookDraft, type LineState } from './draft.ts';
+import { receiptOf } from './draw.ts';
 import { ACCOUNT_OF_DEBT, type Loan } from './loan.ts';
 import type { AmountReceipt } from './order.ts';
 import { type OrderNote, recordOf } from './order.ts';
@@ -153,17 +153,13 @@ async function bookRelief(
   draft: BookingDraft,
 ): Promise<AmountReceipt> {
   const { institution } = loan;
-  const { isNew, timestamp, today } = await bookDraft(loan, draft);
-  const query = { code: TransferCode.waived, from: timestamp };
+  const booked = await bookDraft(loan, draft);
+  const query = { code: TransferCode.waived, from: booked.timestamp };
   const waived = await findRow(
     institution.client,
     loan.account(ACCOUNT_OF_DEBT[debt]),
     query,
     (row) => row.userData128 === draft.head.id,
   );
-  return {
-    isNew,
-    day: await dayOfBooking(institution, loan.unit, timestamp, today),
-    amount: waived!.amount,
-  };
+  return { ...(await receiptOf(loan, booked, booked.today)), amount: waived!.amount };
 }

@@ -1,5 +1,5 @@
 import { type Day, formatDay } from '../basics/dates.ts';
-import { BankError } from '../basics/error.ts';
+import { refuse } from '../basics/error.ts';
 import { dueDay, STEPS, type Timing } from '../interest/periods.ts';
 import type { LateRules, Terms } from '../interest/terms.ts';
 
@@ -92,9 +92,4 @@ function hasDayOfMonth(timing: Timing): boolean {
 
 export function isWithin(value: number, min: number, max: number): boolean {
   return Number.isInteger(value) && value >= min && value <= max;
-}
-
-/** Throws `bad_input` for a field of the caller's request. */
-export function refuse(field: string, text: string): never {
-  throw new BankError('bad_input', `${field}: ${text}`);
 }

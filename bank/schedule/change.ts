@@ -1,7 +1,8 @@
 import { type Day, formatDay } from '../basics/dates.ts';
+import { refuse } from '../basics/error.ts';
 import { formatRate } from '../interest/rate.ts';
 import { RATE_MAX } from '../interest/terms.ts';
-import { INSTALMENTS_MAX, isWithin, LAST_DAY, refuse, WAIT_DAYS_MAX } from './agreement.ts';
+import { INSTALMENTS_MAX, isWithin, LAST_DAY, WAIT_DAYS_MAX } from './agreement.ts';
 
 /**
  * How a rescheduling can treat arrears: `spread` moves them into the future instalments, and

@@ -1,7 +1,7 @@
 import type { Day } from '../basics/dates.ts';
+import { refuse } from '../basics/error.ts';
 import { partsBetween, YEAR_PARTS } from '../interest/day-count.ts';
 import { dueDay, indexOn, type Timing } from '../interest/periods.ts';
-import { refuse } from './agreement.ts';
 
 /**
  * Iterations of the bisection for the effective rate. Enough to reach the precision of a double.

@@ -1,6 +1,6 @@
-import { BankError } from '../basics/error.ts';
+import { BankError, refuse } from '../basics/error.ts';
 import { DEBTS, RATE_MAX } from '../interest/terms.ts';
-import { type Agreement, assertAgreement, refuse, type Schedule } from './agreement.ts';
+import { type Agreement, assertAgreement, type Schedule } from './agreement.ts';
 import { Amortization } from './amortization.ts';
 import { effectiveRateOf } from './effective-rate.ts';
 import type { Instalment } from './rows.ts';
