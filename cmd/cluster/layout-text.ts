@@ -7,6 +7,16 @@ import {
 import { table } from '../../tools/terminal/show.ts';
 import { type ArbiterReport, arbiterReport, arbiterText, arbiterWarnings } from './arbiter-text.ts';
 
+/** A unit's servers and zones, as commands show them. */
+export interface UnitServers {
+  /** Ids of the servers assigned to the unit, or null if it is on all servers. */
+  readonly serverIds: readonly number[] | null;
+  /** The zones to which the unit is restricted. Empty if any zone will do. */
+  readonly zones: readonly string[];
+  /** Ids of the servers that the unit will have after its move, or null if it is not moving. */
+  readonly movingTo: readonly number[] | null;
+}
+
 /**
  * The placement of units on servers and the commit quorum rule, as `status` and `survive` show
  * them.
@@ -17,15 +27,13 @@ export interface LayoutReport {
   readonly unitsGoneOver: number;
   readonly arbiter: ArbiterReport | null;
   readonly keepers: readonly number[];
-  readonly units: readonly {
-    readonly id: number;
-    /** Ids of the servers assigned to the unit, or null if it is on all servers. */
-    readonly serverIds: readonly number[] | null;
-    readonly zones: readonly string[];
-    /** Ids of the servers that the unit will have after its move, or null if it is not moving. */
-    readonly movingTo: readonly number[] | null;
-  }[];
+  readonly units: readonly (UnitServers & { readonly id: number })[];
   readonly warnings: readonly string[];
+}
+
+export function unitServersOf(placement: UnitPlacement): UnitServers {
+  const { isPlaced, servers, zones, isMoving, goal } = placement;
+  return { serverIds: isPlaced ? servers : null, zones, movingTo: isMoving ? goal : null };
 }
 
 export function layoutReport(views: readonly Topology[]): LayoutReport {
@@ -38,12 +46,7 @@ export function layoutReport(views: readonly Topology[]): LayoutReport {
     unitsGoneOver: placed.filter(({ latest }) => latest?.survives === survives).length,
     arbiter,
     keepers,
-    units: placed.map(({ id, isPlaced, servers, zones, isMoving, goal }) => ({
-      id,
-      serverIds: isPlaced ? servers : null,
-      zones,
-      movingTo: isMoving ? goal : null,
-    })),
+    units: placed.map((unit) => ({ id: unit.id, ...unitServersOf(unit) })),
     warnings: [
       ...(arbiter === null ? cityWarnings(registry, placed) : arbiterWarnings(arbiter)),
       ...replicaWarnings(views, placed),

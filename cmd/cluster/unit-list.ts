@@ -4,6 +4,7 @@ import { replicasOf, unitPlacements } from '../../tools/cluster/unit-placements.
 import { topologiesOf } from '../../tools/health/topology-result.ts';
 import { ageText, table, toJson } from '../../tools/terminal/show.ts';
 import type { ListFlags } from '../options/list.ts';
+import { type UnitServers, unitServersOf } from './layout-text.ts';
 import { failureTexts, queryAll, queryServer, viewsOf } from './query-servers.ts';
 import type { ServersFlags } from './servers-flags.ts';
 
@@ -11,7 +12,7 @@ import type { ServersFlags } from './servers-flags.ts';
 const SAMPLE_MS = 1_000;
 
 /** One unit's row in `unit list`, merged from the responses of all servers. */
-export interface UnitRow {
+export interface UnitRow extends UnitServers {
   readonly id: number;
   /** The unit's leader, or null if none is known. */
   readonly leader: { readonly serverId: number; readonly zone: string } | null;
@@ -29,12 +30,6 @@ export interface UnitRow {
   readonly waiting: number;
   readonly openCrossings: number;
   readonly oldestCrossingAgeMs: number;
-  /** Ids of the servers assigned to the unit, or null if it is on all servers. */
-  readonly serverIds: readonly number[] | null;
-  /** The zones to which the unit is restricted. Empty if any zone will do. */
-  readonly zones: readonly string[];
-  /** Ids of the servers that the unit will have after its move, or null if it is not moving. */
-  readonly movingTo: readonly number[] | null;
 }
 
 /**
@@ -72,40 +67,37 @@ export function unitRows(
   now: readonly Topology[],
   elapsedMs: number,
 ): UnitRow[] {
-  return unitPlacements(now).map(
-    ({ id, latest, holders, isPlaced, servers, zones, isMoving, goal }) => {
-      const replicas = replicasOf(now, id);
-      const { leaderServerId = 0, voters = holders, learners = [] } = latest ?? {};
-      const leader = replicas.find(({ serverId }) => serverId === leaderServerId)?.unit;
-      const ledBefore = replicasOf(before, id).find(({ serverId }) => serverId === leaderServerId);
-      const { openCrossings = 0, oldestCrossingAgeMs = 0 } = leader ?? latest ?? {};
-      const commit = Math.max(0, ...replicas.map(({ unit }) => unit.commitIndex));
-      const behind = (server: number) => {
-        const replica = replicas.find(({ serverId }) => serverId === server);
-        return replica === undefined ? null : commit - replica.unit.appliedIndex;
-      };
-      // Servers without a replica of the unit also have requests waiting for its leader.
-      const seen = now.flatMap(({ units }) => units.filter((unit) => unit.id === id));
-      return {
-        id,
-        leader:
-          leaderServerId === 0
-            ? null
-            : { serverId: leaderServerId, zone: zoneOf(now, leaderServerId) },
-        replicas: [...voters, ...learners]
-          .filter((server) => server !== leaderServerId)
-          .toSorted((a, b) => a - b)
-          .map((serverId) => ({ serverId, behind: behind(serverId) })),
-        transfersPerSecond: perSecond(ledBefore?.unit, leader, elapsedMs),
-        waiting: seen.reduce((sum, unit) => sum + unit.unansweredRequests, 0),
-        openCrossings,
-        oldestCrossingAgeMs,
-        serverIds: isPlaced ? servers : null,
-        zones,
-        movingTo: isMoving ? goal : null,
-      };
-    },
-  );
+  return unitPlacements(now).map((placement) => {
+    const { id, latest, holders } = placement;
+    const replicas = replicasOf(now, id);
+    const { leaderServerId = 0, voters = holders, learners = [] } = latest ?? {};
+    const leader = replicas.find(({ serverId }) => serverId === leaderServerId)?.unit;
+    const ledBefore = replicasOf(before, id).find(({ serverId }) => serverId === leaderServerId);
+    const { openCrossings = 0, oldestCrossingAgeMs = 0 } = leader ?? latest ?? {};
+    const commit = Math.max(0, ...replicas.map(({ unit }) => unit.commitIndex));
+    const behind = (server: number) => {
+      const replica = replicas.find(({ serverId }) => serverId === server);
+      return replica === undefined ? null : commit - replica.unit.appliedIndex;
+    };
+    // Servers without a replica of the unit also have requests waiting for its leader.
+    const seen = now.flatMap(({ units }) => units.filter((unit) => unit.id === id));
+    return {
+      id,
+      leader:
+        leaderServerId === 0
+          ? null
+          : { serverId: leaderServerId, zone: zoneOf(now, leaderServerId) },
+      replicas: [...voters, ...learners]
+        .filter((server) => server !== leaderServerId)
+        .toSorted((a, b) => a - b)
+        .map((serverId) => ({ serverId, behind: behind(serverId) })),
+      transfersPerSecond: perSecond(ledBefore?.unit, leader, elapsedMs),
+      waiting: seen.reduce((sum, unit) => sum + unit.unansweredRequests, 0),
+      openCrossings,
+      oldestCrossingAgeMs,
+      ...unitServersOf(placement),
+    };
+  });
 }
 
 export function unitTable(units: readonly UnitRow[]): string {
