@@ -53,6 +53,12 @@ export type OnceResult = 'created' | 'exists' | 'differs';
 export const ATTEMPTS_MAX = 64;
 
 /**
+ * Maximum length of a linked chain. Its transfers have consecutive timestamps, so this also bounds
+ * their distance.
+ */
+export const CHAIN_MAX = 8_190n;
+
+/**
  * Returns a deterministic transfer id: 48 bits with the day's start in Unix milliseconds, so that
  * it sorts among ids of that time, then 80 bits of a hash. Stored data depends on this format, so
  * it must never change.

@@ -12,9 +12,8 @@ import {
 import { hasOwnId, OwnCode, ownAccountId, TransferCode } from '../basics/chart.ts';
 import { ClusterClock } from '../basics/clock.ts';
 import { type Day, formatDay } from '../basics/dates.ts';
-import { bookOnce, type IdContext, type OnceResult } from '../basics/derived-id.ts';
+import { bookOnce, CHAIN_MAX, type IdContext, type OnceResult } from '../basics/derived-id.ts';
 import { BankError } from '../basics/error.ts';
-import { CHAIN_MAX } from '../basics/transfers.ts';
 import {
   balancesOf,
   type ClosingBalance,

@@ -18,7 +18,7 @@ import {
 } from '../../client/index.ts';
 import { min } from '../basics/bigint.ts';
 import { debitBalance, TransferCode } from '../basics/chart.ts';
-import { CHAIN_MAX } from '../basics/transfers.ts';
+import { CHAIN_MAX } from '../basics/derived-id.ts';
 import type { Institution } from '../institution/institution.ts';
 import type { PrincipalHistory } from '../interest/accrual.ts';
 import { otherOf, seenBy } from '../statements/rows.ts';
