@@ -1,11 +1,4 @@
-import {
-  ANSWERED_WITHIN_2S,
-  AVAILABILITY,
-  between,
-  DEFAULT_LOAD,
-  MINUTE_MS,
-  PROCESS_KILLED_MS,
-} from './common.ts';
+import { between, DEFAULT_SETUP, PROCESS_KILLED_MS, STAYS_AVAILABLE } from './common.ts';
 import type { Drill } from './drill.ts';
 import { needsThreeZones } from './roles.ts';
 
@@ -15,11 +8,7 @@ export const badDisk: Drill = {
   name: 'bad-disk',
   hypothesis:
     'When the disk of a leading server damages pages of its books, no client gets a wrong answer, and the server fetches them again by itself.',
-  topology: '1-1-1',
-  weights: '1:1:0',
-  units: 4,
-  durationMs: MINUTE_MS,
-  load: DEFAULT_LOAD,
+  ...DEFAULT_SETUP,
   faults: (durationMs, { leading: zone }) => [
     between(durationMs, 1 / 5, 1 / 5, { ...CORRUPTION, at: { zone } }),
     // The second corruption happens while the server is down, so that it meets it at startup.
@@ -27,10 +16,6 @@ export const badDisk: Drill = {
     between(durationMs, 3 / 5, 3 / 5, { ...CORRUPTION, at: { zone } }),
   ],
   unfit: needsThreeZones,
-  bounds: {
-    availability: AVAILABILITY,
-    answeredWithin2s: ANSWERED_WITHIN_2S,
-    rtoMs: PROCESS_KILLED_MS,
-  },
+  bounds: { ...STAYS_AVAILABLE, rtoMs: PROCESS_KILLED_MS },
   notLive: 'a drill does not corrupt the files of real processes',
 };

@@ -1,11 +1,4 @@
-import {
-  ANSWERED_WITHIN_2S,
-  AVAILABILITY,
-  between,
-  DEFAULT_LOAD,
-  MINUTE_MS,
-  PROCESS_KILLED_MS,
-} from './common.ts';
+import { between, DEFAULT_SETUP, PROCESS_KILLED_MS, STAYS_AVAILABLE } from './common.ts';
 import type { Drill } from './drill.ts';
 import { needsThreeZones } from './roles.ts';
 
@@ -13,20 +6,12 @@ export const bitRot: Drill = {
   name: 'bit-rot',
   hypothesis:
     'A server whose log is corrupt detects that when it starts, fetches the lost entries from the others, and does not vote until it has them.',
-  topology: '1-1-1',
-  weights: '1:1:0',
-  units: 4,
-  durationMs: MINUTE_MS,
-  load: DEFAULT_LOAD,
+  ...DEFAULT_SETUP,
   faults: (durationMs, { leading: zone }) => [
     between(durationMs, 1 / 3, 1 / 3, { kind: 'bit rot', at: { zone }, places: 8 }),
     between(durationMs, 1 / 3, 1 / 2, { kind: 'crash', at: { zone } }),
   ],
   unfit: needsThreeZones,
-  bounds: {
-    availability: AVAILABILITY,
-    answeredWithin2s: ANSWERED_WITHIN_2S,
-    rtoMs: PROCESS_KILLED_MS,
-  },
+  bounds: { ...STAYS_AVAILABLE, rtoMs: PROCESS_KILLED_MS },
   notLive: 'a drill does not corrupt the files of real processes',
 };

@@ -1,6 +1,6 @@
 import type { TimedFault } from '../plan/plan.ts';
 import { FIVE_ZONES } from '../world/topologies.ts';
-import { DEFAULT_LOAD, loseMainCity, MINUTE_MS } from './common.ts';
+import { DEFAULT_SETUP, loseMainCity } from './common.ts';
 import type { Drill } from './drill.ts';
 import { type ClusterRoles, needsTwoCities, unitsLeftWithout } from './roles.ts';
 
@@ -23,12 +23,9 @@ function drillOf(
     name,
     hypothesis: (roles) =>
       `The ${victimOf(roles) === roles.mainCity ? 'leading city' : 'city that most units need'}, ${victimOf(roles)}, is lost as ${how}; the others serve all units within ${withinMs / 1_000} s, and no acknowledged transfer is lost.`,
+    ...DEFAULT_SETUP,
     topology: FIVE_ZONES,
-    weights: '1:1:0',
     survives: 'city',
-    units: 4,
-    durationMs: MINUTE_MS,
-    load: DEFAULT_LOAD,
     faults: (durationMs, roles) =>
       lose({ ...roles, mainCity: victimOf(roles) }, Math.round(durationMs / 3)),
     unfit: needsTwoCities,

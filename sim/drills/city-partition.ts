@@ -1,11 +1,4 @@
-import {
-  AVAILABILITY,
-  between,
-  cityLinks,
-  DEFAULT_LOAD,
-  MINUTE_MS,
-  ZONE_SILENT_MS,
-} from './common.ts';
+import { AVAILABILITY, between, cityLinks, DEFAULT_SETUP, ZONE_SILENT_MS } from './common.ts';
 import type { Drill } from './drill.ts';
 import { needsFarMinority } from './roles.ts';
 
@@ -13,11 +6,7 @@ export const cityPartition: Drill = {
   name: 'city-partition',
   hypothesis: ({ farCity }) =>
     `While ${farCity} is cut off, the other zones serve all units. What it had acknowledged stays valid, and it catches up afterwards.`,
-  topology: '1-1-1',
-  weights: '1:1:0',
-  units: 4,
-  durationMs: MINUTE_MS,
-  load: DEFAULT_LOAD,
+  ...DEFAULT_SETUP,
   faults: (durationMs, roles) =>
     cityLinks(roles, roles.farCity).map((link) =>
       between(durationMs, 1 / 3, 2 / 3, { kind: 'cut', ...link }),

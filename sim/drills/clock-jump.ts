@@ -1,11 +1,4 @@
-import {
-  ANSWERED_WITHIN_2S,
-  AVAILABILITY,
-  between,
-  DEFAULT_LOAD,
-  MINUTE_MS,
-  ZONE_SILENT_MS,
-} from './common.ts';
+import { between, DEFAULT_SETUP, STAYS_AVAILABLE, ZONE_SILENT_MS } from './common.ts';
 import type { Drill } from './drill.ts';
 
 const JUMP_MS = 10_000;
@@ -14,19 +7,10 @@ export const clockJump: Drill = {
   name: 'clock-jump',
   hypothesis:
     'A leader whose clock jumps 10 s ahead stops proposing entries and hands over leadership; timestamps never go back, and no request fails.',
-  topology: '1-1-1',
-  weights: '1:1:0',
-  units: 4,
-  durationMs: MINUTE_MS,
-  load: DEFAULT_LOAD,
+  ...DEFAULT_SETUP,
   faults: (durationMs, { server }) => [
     between(durationMs, 1 / 3, 2 / 3, { kind: 'clock jump', at: server, ms: JUMP_MS }),
   ],
-  bounds: {
-    availability: AVAILABILITY,
-    answeredWithin2s: ANSWERED_WITHIN_2S,
-    longestGapMs: ZONE_SILENT_MS,
-    failed: 0,
-  },
+  bounds: { ...STAYS_AVAILABLE, longestGapMs: ZONE_SILENT_MS, failed: 0 },
   notLive: 'real processes on one machine have one clock',
 };

@@ -1,3 +1,4 @@
+import { MINUTE_MS } from '../../proto/time.ts';
 import type { Bounds } from '../plan/bounds.ts';
 import type { Fault, LinkTarget } from '../plan/faults.ts';
 import type { LoadPlan, TimedFault } from '../plan/plan.ts';
@@ -18,7 +19,14 @@ export const DEFAULT_LOAD: LoadPlan = {
   shape: 'steady',
 };
 
-export const MINUTE_MS = 60_000;
+/** The cluster, length and load of a drill, unless it overrides them. */
+export const DEFAULT_SETUP = {
+  topology: '1-1-1',
+  weights: '1:1:0',
+  units: 4,
+  durationMs: MINUTE_MS,
+  load: DEFAULT_LOAD,
+} as const;
 
 /**
  * Guaranteed recovery time after a server's process dies and its peers see the connections close.
@@ -31,6 +39,8 @@ export const ZONE_SILENT_MS = 800;
 export const AVAILABILITY = 0.99;
 /** Minimum fraction of requests that are answered within 2 s. */
 export const ANSWERED_WITHIN_2S = 0.999;
+/** The bounds on availability and latency that most drills share. */
+export const STAYS_AVAILABLE = { availability: AVAILABILITY, answeredWithin2s: ANSWERED_WITHIN_2S };
 /**
  * Time allowed for a recovered zone to regain its leaders. It must catch up and keep up for 3 s,
  * and then each server hands back one leader every 0.5 s.

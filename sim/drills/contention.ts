@@ -1,14 +1,11 @@
-import { between, MINUTE_MS } from './common.ts';
+import { between, DEFAULT_SETUP } from './common.ts';
 import type { Drill } from './drill.ts';
 
 export const contention: Drill = {
   name: 'contention',
   hypothesis:
     'While all clients pay into, sweep and close the same few accounts, and a server crashes, every answer is one that a single ledger would give.',
-  topology: '1-1-1',
-  weights: '1:1:0',
-  units: 4,
-  durationMs: MINUTE_MS,
+  ...DEFAULT_SETUP,
   load: {
     contended: true,
     perSecond: 100,

@@ -1,15 +1,18 @@
-import { ANSWERED_WITHIN_2S, DEFAULT_LOAD, FAIL_BACK_MS, loseZone } from './common.ts';
+import { DAY_MS } from '../../proto/time.ts';
+import {
+  ANSWERED_WITHIN_2S,
+  DEFAULT_LOAD,
+  DEFAULT_SETUP,
+  FAIL_BACK_MS,
+  loseZone,
+} from './common.ts';
 import type { Drill } from './drill.ts';
-
-const DAY_MS = 24 * 60 * 60 * 1_000;
 
 export const dayOnTwoZones: Drill = {
   name: 'day-on-two-zones',
   hypothesis:
     'Without the zone that leads most, the others carry a whole day of the bank, with its salary peak and end-of-day batch; it comes back the next morning and catches up.',
-  topology: '1-1-1',
-  weights: '1:1:0',
-  units: 4,
+  ...DEFAULT_SETUP,
   durationMs: DAY_MS,
   load: { ...DEFAULT_LOAD, perSecond: 20, shape: 'bank day' },
   faults: (durationMs, roles) =>

@@ -1,10 +1,8 @@
 import {
-  ANSWERED_WITHIN_2S,
-  AVAILABILITY,
   between,
-  DEFAULT_LOAD,
+  DEFAULT_SETUP,
   loseZone,
-  MINUTE_MS,
+  STAYS_AVAILABLE,
   ZONE_SILENT_MS,
   zoneLinks,
 } from './common.ts';
@@ -15,11 +13,7 @@ export const doubleFault: Drill = {
   name: 'double-fault',
   hypothesis: ({ leading, second }) =>
     `While ${leading} is down, the links between ${second} and the rest become slow. All units keep serving, with higher latency.`,
-  topology: '1-1-1',
-  weights: '1:1:0',
-  units: 4,
-  durationMs: MINUTE_MS,
-  load: DEFAULT_LOAD,
+  ...DEFAULT_SETUP,
   faults: (durationMs, roles) => {
     const zones = roles.zones.filter((zone) => zone !== roles.leading);
     return [
@@ -30,11 +24,6 @@ export const doubleFault: Drill = {
     ];
   },
   unfit: needsThreeZones,
-  bounds: {
-    availability: AVAILABILITY,
-    answeredWithin2s: ANSWERED_WITHIN_2S,
-    rtoMs: ZONE_SILENT_MS,
-    longestGapMs: ZONE_SILENT_MS,
-  },
+  bounds: { ...STAYS_AVAILABLE, rtoMs: ZONE_SILENT_MS, longestGapMs: ZONE_SILENT_MS },
   notLive: null,
 };

@@ -1,11 +1,4 @@
-import {
-  ANSWERED_WITHIN_2S,
-  DEFAULT_LOAD,
-  isolate,
-  MINUTE_MS,
-  ZONE_SILENT_MS,
-  zoneLinks,
-} from './common.ts';
+import { ANSWERED_WITHIN_2S, DEFAULT_SETUP, isolate, ZONE_SILENT_MS, zoneLinks } from './common.ts';
 import type { Drill } from './drill.ts';
 import { needsThreeZones } from './roles.ts';
 
@@ -17,11 +10,7 @@ export const flap: Drill = {
   name: 'flap',
   hypothesis:
     "When a zone's links drop for 0.2 s in every second, its units pause only for those moments, and there are no repeated elections.",
-  topology: '1-1-1',
-  weights: '1:1:0',
-  units: 4,
-  durationMs: MINUTE_MS,
-  load: DEFAULT_LOAD,
+  ...DEFAULT_SETUP,
   faults: (durationMs, roles) => {
     const flaps = Math.floor(durationMs / 3 / EVERY_MS);
     return Array.from({ length: flaps }, (_, i) =>

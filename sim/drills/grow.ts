@@ -1,4 +1,4 @@
-import { ANSWERED_WITHIN_2S, between, DEFAULT_LOAD, loseZone, MINUTE_MS } from './common.ts';
+import { ANSWERED_WITHIN_2S, between, DEFAULT_LOAD, DEFAULT_SETUP, loseZone } from './common.ts';
 import type { Drill } from './drill.ts';
 import { needsThreeServers, needsThreeZones } from './roles.ts';
 
@@ -6,11 +6,8 @@ export const grow: Drill = {
   name: 'grow',
   hypothesis:
     'A server joins in each zone, and a spare unit moves to them and gets new customers, while the zone that leads unit 1 falls silent; no request fails, and no replica of unit 1 is copied.',
-  topology: '1-1-1',
-  weights: '1:1:0',
-  units: 4,
+  ...DEFAULT_SETUP,
   spareUnits: 3,
-  durationMs: MINUTE_MS,
   load: { ...DEFAULT_LOAD, perSecond: 3_000, newAccounts: 0.01, spareRests: 0.55 },
   faults: (durationMs, roles) => {
     const moves = between(durationMs, 0.5, 1, { kind: 'balance' });

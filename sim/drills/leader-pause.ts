@@ -1,11 +1,4 @@
-import {
-  ANSWERED_WITHIN_2S,
-  AVAILABILITY,
-  DEFAULT_LOAD,
-  MINUTE_MS,
-  recoveryText,
-  ZONE_SILENT_MS,
-} from './common.ts';
+import { DEFAULT_SETUP, recoveryText, STAYS_AVAILABLE, ZONE_SILENT_MS } from './common.ts';
 import type { Drill } from './drill.ts';
 
 const PAUSE_MS = 5_000;
@@ -30,11 +23,7 @@ function drillOf(
   return {
     name,
     hypothesis,
-    topology: '1-1-1',
-    weights: '1:1:0',
-    units: 4,
-    durationMs: MINUTE_MS,
-    load: DEFAULT_LOAD,
+    ...DEFAULT_SETUP,
     faults: (durationMs, { server }) => [
       {
         atMs: Math.round(durationMs / 3),
@@ -42,12 +31,7 @@ function drillOf(
         what: { kind: 'pause', at: server, ...how },
       },
     ],
-    bounds: {
-      availability: AVAILABILITY,
-      answeredWithin2s: ANSWERED_WITHIN_2S,
-      rtoMs: ZONE_SILENT_MS,
-      longestGapMs: ZONE_SILENT_MS,
-    },
+    bounds: { ...STAYS_AVAILABLE, rtoMs: ZONE_SILENT_MS, longestGapMs: ZONE_SILENT_MS },
     notLive: null,
   };
 }

@@ -1,4 +1,5 @@
-import { ANSWERED_WITHIN_2S, between, DEFAULT_LOAD, loseZone, MINUTE_MS } from './common.ts';
+import { MINUTE_MS } from '../../proto/time.ts';
+import { ANSWERED_WITHIN_2S, between, DEFAULT_LOAD, DEFAULT_SETUP, loseZone } from './common.ts';
 import type { Drill } from './drill.ts';
 import { type ClusterRoles, needsThreeZones } from './roles.ts';
 
@@ -12,11 +13,8 @@ export const moveEveryUnit: Drill = {
   name: 'move-every-unit',
   hypothesis:
     'While the leading replica of every unit moves to another server, the leading zone and then another fall silent for a while; every unit arrives, is deleted where it was, and no request fails.',
+  ...DEFAULT_SETUP,
   topology: '3-3-3',
-  weights: '1:1:0',
-  units: 4,
-  durationMs: MINUTE_MS,
-  load: DEFAULT_LOAD,
   faults: (durationMs, roles) => {
     const moves = between(durationMs, 0.2, 1, { kind: 'move', place: 0 });
     const lostMs = Math.round(durationMs / 6);
@@ -39,9 +37,8 @@ export const moveUnit: Drill = {
   name: 'move-unit',
   hypothesis:
     'The leading replica of a unit moves to another server of its zone and back, and every request is answered within 0.3 s.',
+  ...DEFAULT_SETUP,
   topology: '2-2-1',
-  weights: '1:1:0',
-  units: 4,
   durationMs: MINUTE_MS / 3,
   load: { ...DEFAULT_LOAD, perSecond: 3_000 },
   faults: (durationMs) => [

@@ -1,4 +1,4 @@
-import { DEFAULT_LOAD, MINUTE_MS } from './common.ts';
+import { DEFAULT_LOAD, DEFAULT_SETUP } from './common.ts';
 import type { Drill } from './drill.ts';
 import { needsThreeServers } from './roles.ts';
 
@@ -17,10 +17,7 @@ export const overload: Drill = {
   name: 'overload',
   hypothesis:
     'Servers that are offered three times their capacity keep working at about that capacity, still serve small clients, and recover soon afterwards.',
-  topology: '1-1-1',
-  weights: '1:1:0',
-  units: 4,
-  durationMs: MINUTE_MS,
+  ...DEFAULT_SETUP,
   cores: 1,
   load: {
     ...DEFAULT_LOAD,

@@ -1,6 +1,7 @@
+import { MINUTE_MS } from '../../proto/time.ts';
 import type { Fault } from '../plan/faults.ts';
 import type { TimedFault } from '../plan/plan.ts';
-import { between, DEFAULT_LOAD, loseMainCity, loseZone, MINUTE_MS } from './common.ts';
+import { between, DEFAULT_LOAD, DEFAULT_SETUP, loseMainCity, loseZone } from './common.ts';
 import type { Drill } from './drill.ts';
 import { type ClusterRoles, needsFollowingCity, needsMajorityInOneCity } from './roles.ts';
 
@@ -20,10 +21,7 @@ const RESUMES = { rtoMs: 5_000, longestAnswerMs: 5_000 } as const;
  * work off the whole backlog of the outage.
  */
 const COMMON = {
-  topology: '1-1-1',
-  weights: '1:1:0',
-  units: 4,
-  durationMs: MINUTE_MS,
+  ...DEFAULT_SETUP,
   load: { ...DEFAULT_LOAD, perSecond: 2_000, crossings: 0.3, wideChains: 0.5 },
   unfit: needsFarServer,
   notLive: null,

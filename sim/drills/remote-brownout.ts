@@ -1,11 +1,4 @@
-import {
-  ANSWERED_WITHIN_2S,
-  AVAILABILITY,
-  between,
-  DEFAULT_LOAD,
-  MINUTE_MS,
-  ZONE_SILENT_MS,
-} from './common.ts';
+import { between, DEFAULT_SETUP, STAYS_AVAILABLE, ZONE_SILENT_MS } from './common.ts';
 import type { Drill } from './drill.ts';
 import { needsFollowingCity } from './roles.ts';
 
@@ -13,11 +6,7 @@ export const remoteBrownout: Drill = {
   name: 'remote-brownout',
   hypothesis: ({ mainCity, farCity }) =>
     `When the links to ${farCity} are slow and lose packets, ${mainCity} commits without it: no leader changes, and no unit pauses.`,
-  topology: '1-1-1',
-  weights: '1:1:0',
-  units: 4,
-  durationMs: MINUTE_MS,
-  load: DEFAULT_LOAD,
+  ...DEFAULT_SETUP,
   faults: (durationMs, { mainCity, farCity }) => {
     const link = { from: { city: mainCity }, to: { city: farCity } };
     return [
@@ -26,12 +15,7 @@ export const remoteBrownout: Drill = {
     ];
   },
   unfit: needsFollowingCity,
-  bounds: {
-    availability: AVAILABILITY,
-    answeredWithin2s: ANSWERED_WITHIN_2S,
-    longestGapMs: ZONE_SILENT_MS,
-    failed: 0,
-  },
+  bounds: { ...STAYS_AVAILABLE, longestGapMs: ZONE_SILENT_MS, failed: 0 },
   needsNoElection: true,
   notLive: null,
 };

@@ -1,5 +1,5 @@
 import type { TimedFault } from '../plan/plan.ts';
-import { AVAILABILITY, between, DEFAULT_LOAD, MINUTE_MS, ZONE_SILENT_MS } from './common.ts';
+import { AVAILABILITY, between, DEFAULT_SETUP, ZONE_SILENT_MS } from './common.ts';
 import type { Drill } from './drill.ts';
 import { needsThreeZones } from './roles.ts';
 
@@ -14,11 +14,7 @@ export const rollingRestart: Drill = {
   name: 'rolling-restart',
   hypothesis:
     'When zones are drained, stopped and started one after the other under full load, no request fails and leadership moves no more than necessary.',
-  topology: '1-1-1',
-  weights: '1:1:0',
-  units: 4,
-  durationMs: MINUTE_MS,
-  load: DEFAULT_LOAD,
+  ...DEFAULT_SETUP,
   faults: (durationMs, { zones, following }) =>
     zones.flatMap((zone, i): TimedFault[] => {
       const at = (share: number) => (i + 0.2 + share) * (SPAN / zones.length);

@@ -1,6 +1,6 @@
 import type { Fault } from '../plan/faults.ts';
 import type { TimedFault } from '../plan/plan.ts';
-import { AVAILABILITY, between, DEFAULT_LOAD, MINUTE_MS, ZONE_SILENT_MS } from './common.ts';
+import { AVAILABILITY, between, DEFAULT_SETUP, ZONE_SILENT_MS } from './common.ts';
 import type { Drill } from './drill.ts';
 import type { ClusterRoles } from './roles.ts';
 
@@ -22,11 +22,7 @@ export const rollingUpgrade: Drill = {
   name: 'rolling-upgrade',
   hypothesis:
     'When servers are upgraded one after the other under full load, no request fails. Once all are upgraded the cluster version rises, and the older release is refused.',
-  topology: '1-1-1',
-  weights: '1:1:0',
-  units: 4,
-  durationMs: MINUTE_MS,
-  load: DEFAULT_LOAD,
+  ...DEFAULT_SETUP,
   faults: (durationMs, roles) =>
     stepsOf(roles).map((what, i, steps): TimedFault => {
       const at = (share: number) => (i + share) / steps.length;

@@ -1,4 +1,4 @@
-import { DEFAULT_LOAD, MINUTE_MS } from './common.ts';
+import { DEFAULT_LOAD, DEFAULT_SETUP } from './common.ts';
 import type { Drill } from './drill.ts';
 import { needsThreeServers } from './roles.ts';
 
@@ -6,10 +6,7 @@ export const starved: Drill = {
   name: 'starved',
   hypothesis:
     'Three servers that share 0.4 of a core are slow but keep working: accounts and transfers are still created, and each unit keeps its leader.',
-  topology: '1-1-1',
-  weights: '1:1:0',
-  units: 4,
-  durationMs: MINUTE_MS,
+  ...DEFAULT_SETUP,
   cores: 0.4,
   load: { ...DEFAULT_LOAD, perSecond: 20, accounts: 200, newAccounts: 0.1 },
   faults: () => [],

@@ -1,10 +1,8 @@
 import {
-  ANSWERED_WITHIN_2S,
-  AVAILABILITY,
-  DEFAULT_LOAD,
+  DEFAULT_SETUP,
   FAIL_BACK_MS,
   loseZone,
-  MINUTE_MS,
+  STAYS_AVAILABLE,
   ZONE_SILENT_MS,
 } from './common.ts';
 import type { Drill } from './drill.ts';
@@ -13,16 +11,11 @@ export const zoneLossAndReturn: Drill = {
   name: 'zone-loss-and-return',
   hypothesis:
     'A zone that was silent for a third of the run catches up under full load and gets its leaders back, without clients noticing.',
-  topology: '1-1-1',
-  weights: '1:1:0',
-  units: 4,
-  durationMs: MINUTE_MS,
-  load: DEFAULT_LOAD,
+  ...DEFAULT_SETUP,
   faults: (durationMs, roles) =>
     loseZone(roles, Math.round(durationMs / 4), Math.round(durationMs / 3)),
   bounds: {
-    availability: AVAILABILITY,
-    answeredWithin2s: ANSWERED_WITHIN_2S,
+    ...STAYS_AVAILABLE,
     rtoMs: ZONE_SILENT_MS,
     longestGapMs: ZONE_SILENT_MS,
     failBackMs: FAIL_BACK_MS,

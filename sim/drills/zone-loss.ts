@@ -1,10 +1,8 @@
 import {
-  ANSWERED_WITHIN_2S,
-  AVAILABILITY,
-  DEFAULT_LOAD,
+  DEFAULT_SETUP,
   loseZone,
-  MINUTE_MS,
   recoveryText,
+  STAYS_AVAILABLE,
   ZONE_SILENT_MS,
 } from './common.ts';
 import type { Drill } from './drill.ts';
@@ -20,18 +18,9 @@ export function zoneLossOf(zone?: string): Drill {
     ...(zone !== undefined && { zone }),
     hypothesis: ({ leading }, bounds) =>
       `When ${zone ?? leading} stops responding permanently, the other zones serve all units within ${recoveryText(bounds)}, and no acknowledged transfer is lost.`,
-    topology: '1-1-1',
-    weights: '1:1:0',
-    units: 4,
-    durationMs: MINUTE_MS,
-    load: DEFAULT_LOAD,
+    ...DEFAULT_SETUP,
     faults: (durationMs, roles) => loseZone(roles, Math.round(durationMs / 3), null, zone),
-    bounds: {
-      availability: AVAILABILITY,
-      answeredWithin2s: ANSWERED_WITHIN_2S,
-      rtoMs: ZONE_SILENT_MS,
-      longestGapMs: ZONE_SILENT_MS,
-    },
+    bounds: { ...STAYS_AVAILABLE, rtoMs: ZONE_SILENT_MS, longestGapMs: ZONE_SILENT_MS },
     notLive: null,
   };
 }
