@@ -1,15 +1,9 @@
 import { crossingKindOf } from '../crossing-kind.ts';
 import { asEntryWords, eventCount } from '../entry.ts';
-import {
-  EntryBuilder,
-  expireSubBatch,
-  keysSubBatch,
-  sealSubBatch,
-  unitInitSubBatch,
-} from '../entry-builder.ts';
+import { EntryBuilder, keysSubBatch, sealSubBatch, unitInitSubBatch } from '../entry-builder.ts';
 import { OPEN_ROW_WORDS, OpenRowWord, RECORD_WORDS, ResultWord, RuleVersion } from '../layout.ts';
 import { Machine } from '../machine/machine.ts';
-import { type AccountFields, SECOND_NS, type TransferFields } from '../model/fields.ts';
+import type { AccountFields, TransferFields } from '../model/fields.ts';
 import type { EntryResults } from '../state/results.ts';
 import { readSeal } from '../state/seals.ts';
 import type { WriteBatch } from '../write-batch.ts';
@@ -79,13 +73,6 @@ export class UnitUnderTest {
   advanceTo(time: bigint): void {
     if (time < this.#now) throw new Error(`time goes back from ${this.#now} to ${time}`);
     this.#now = time;
-  }
-
-  /** Advances time, and expires the pending transfers that are due by then. */
-  expireDue(seconds: bigint): void {
-    this.advanceTo(this.#now + seconds * SECOND_NS);
-    const due = this.plain.dueTimeouts(this.#now, 1_000);
-    if (due.length > 0) this.commit(expireSubBatch(due));
   }
 
   initialise(): void {

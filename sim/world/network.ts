@@ -204,10 +204,6 @@ export class Network {
     this.setFaults(from, to, { ...this.faults(from, to), cut: true });
   }
 
-  uncut(from: ServerId, to: ServerId): void {
-    this.setFaults(from, to, { ...this.faults(from, to), cut: false });
-  }
-
   /** Sets the extra latency of one direction of a link. 0 restores the normal latency. */
   delay(from: ServerId, to: ServerId, extraUs: number): void {
     this.setFaults(from, to, { ...this.faults(from, to), delayUs: extraUs });

@@ -66,10 +66,6 @@ export class MadeBooks {
     }
   }
 
-  get recordCount(): number {
-    return this.#records.length;
-  }
-
   /** Returns `count` records from index `from`, as an `AuditSource` would. */
   batch(from: number, count: number): AuditBatch {
     const records = this.#records.slice(from, from + count);
