@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { procStat } from '../../live/faults/proc-stat.ts';
+import { sum } from '../../sim/sum.ts';
 
 /** Linux reports a process's CPU time in ticks of 10 ms. */
 const TICK_US = 10_000;
@@ -59,8 +60,4 @@ function mapAlive<T>(pids: readonly number[], read: (pid: number) => T): T[] {
       throw error;
     }
   });
-}
-
-function sum(values: readonly number[]): number {
-  return values.reduce((all, value) => all + value, 0);
 }

@@ -1,7 +1,7 @@
 import type { Bounds } from '../plan/bounds.ts';
 import type { PromotionSummary } from '../run/record.ts';
 import { count, msText, timeText } from './html/format.ts';
-import type { VerdictRow } from './verdict.ts';
+import type { VerdictRow } from './verdict-row.ts';
 
 /**
  * Checks a run against its bounds on disaster promotion, data loss and split brain. A bound fails

@@ -1,6 +1,6 @@
 import { topologyText } from '../plan/cluster.ts';
 import type { RunReport } from './report.ts';
-import type { VerdictRow } from './verdict.ts';
+import type { VerdictRow } from './verdict-row.ts';
 
 /**
  * A run's result as `--json` prints it. A time of null means "never". docs/reference/drills.md

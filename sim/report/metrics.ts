@@ -1,5 +1,6 @@
 import { Outcome, type RequestLog } from '../load/request-log.ts';
 import type { RunRecord } from '../run/record.ts';
+import { sum } from '../sum.ts';
 import { incidentsOf } from './incidents.ts';
 import { lengthMs, outagesOf, type UnitOutages } from './outages.ts';
 import { quantile } from './quantile.ts';
@@ -168,8 +169,4 @@ function latencyOf(log: RequestLog): Percentiles {
   latencies.sort();
   const at = (share: number) => msUp(quantile(latencies, share));
   return { p50: at(0.5), p99: at(0.99), p999: at(0.999) };
-}
-
-function sum(values: Uint16Array): number {
-  return values.reduce((total, value) => total + value, 0);
 }

@@ -6,7 +6,8 @@ import { budgetOf, type ErrorBudget } from './budget.ts';
 import { timeText } from './html/format.ts';
 import { analyze, metricsOf, type RunMetrics } from './metrics.ts';
 import { milestonesOf, type RunMilestones } from './milestones.ts';
-import { checksOfAnyRun, checksOfBounds, type VerdictRow } from './verdict.ts';
+import { checksOfAnyRun, checksOfBounds } from './verdict.ts';
+import type { VerdictRow } from './verdict-row.ts';
 
 /** What a run is judged against: its hypothesis and bounds, with the command that repeats it. */
 export interface RunCriteria {

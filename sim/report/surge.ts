@@ -1,6 +1,7 @@
 import { isSmallClient } from '../load/clients.ts';
 import type { RequestLog } from '../load/request-log.ts';
 import type { RunRecord } from '../run/record.ts';
+import { sum } from '../sum.ts';
 import { calmOf, latenciesBefore } from './calm.ts';
 import { quantile } from './quantile.ts';
 import { servedMs } from './requests.ts';
@@ -71,9 +72,7 @@ function peakOf(log: RequestLog, loadEndedMs: number): number {
     const second = Math.floor(servedMs(log, row) / SECOND_MS);
     if (second < seconds.length) seconds[second]! += 1;
   }
-  const sums = seconds.map((_, i) =>
-    seconds.subarray(i, i + PEAK_SECONDS).reduce((sum, served) => sum + served, 0),
-  );
+  const sums = seconds.map((_, i) => sum(seconds.subarray(i, i + PEAK_SECONDS)));
   return Math.max(...sums) / PEAK_SECONDS;
 }
 

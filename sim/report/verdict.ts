@@ -1,8 +1,10 @@
 import { Outcome } from '../load/request-log.ts';
 import type { Bounds } from '../plan/bounds.ts';
+import { SWARM } from '../plan/draw.ts';
 import type { RunPlan } from '../plan/plan.ts';
 import { OLDER_REFUSED } from '../run/rare-paths.ts';
 import type { RunRecord } from '../run/record.ts';
+import { sum } from '../sum.ts';
 import { cityChecks } from './cities.ts';
 import { count, msText, percent } from './html/format.ts';
 import { incidentsOf } from './incidents.ts';
@@ -10,19 +12,9 @@ import type { RunMetrics } from './metrics.ts';
 import type { Milestones } from './milestones.ts';
 import { shareDown } from './round.ts';
 import { type SurgeMetrics, surgeOf } from './surge.ts';
+import { atLeast, atMost, type VerdictRow, within } from './verdict-row.ts';
 
 export const FAULTS_TOOK_EFFECT = 'faults that took effect';
-
-/**
- * One row of a run's verdict: a check's name, limit and measured value. A run passes if all rows
- * do.
- */
-export interface VerdictRow {
-  readonly check: string;
-  readonly bound: string;
-  readonly measured: string;
-  readonly pass: boolean;
-}
 
 /**
  * Minimum fraction of a steady load's planned rate that clients must have offered, or the run
@@ -35,6 +27,8 @@ const IDLE_NAMED_MAX = 4;
  * Grace period after a total outage starts, in which answers that were in flight may still arrive.
  */
 const IN_FLIGHT_MS = 100;
+/** Shown in place of a p99 latency that falls on a request that was never served. */
+const NO_P99 = 'over 1 % were never served';
 
 /** Checks a run's metrics against each bound that is set. */
 export function checksOfBounds(
@@ -77,48 +71,21 @@ function boundChecks(
   bounds: Bounds,
 ): VerdictRow[] {
   const { availability, answeredWithin2s, rtoMs, longestGapMs, latencyMs, requests } = metrics;
-  const checks: VerdictRow[] = [];
-  const atLeast = (check: string, bound: number | undefined, measured: number) => {
-    if (bound === undefined) return;
-    const pass = measured >= bound;
-    checks.push({ check, bound: `at least ${percent(bound)}`, measured: percent(measured), pass });
-  };
-  const within = (check: string, bound: number | undefined, ms: number | null, never: string) => {
-    if (bound === undefined) return;
-    const measured = ms === null ? never : msText(ms);
-    checks.push({
-      check,
-      bound: `at most ${msText(bound)}`,
-      measured,
-      pass: ms !== null && ms <= bound,
-    });
-  };
-  atLeast('availability', bounds.availability, availability);
-  atLeast('answered within 2 s', bounds.answeredWithin2s, answeredWithin2s);
   // A permanent fault is lifted when the load ends. Service that resumes only then is no recovery.
   const isPermanent =
     bounds.promoted !== true && record.plan.faults.some(({ forMs }) => forMs === null);
   const isCutShort = isPermanent && (marks.T4.atMs ?? 0) > record.loadEndedMs;
   const never = isCutShort ? 'not before the run ended the fault' : 'a unit did not recover';
-  within('recovery time', bounds.rtoMs, isCutShort ? null : rtoMs, never);
-  within(
-    'longest gap',
-    bounds.longestGapMs,
-    isCutShort ? null : longestGapMs,
-    'until the run ended the fault',
-  );
-  within('p99 latency', bounds.p99Ms, latencyMs.p99, 'over 1 % were never served');
-  within('leaders home after the end of faults', bounds.failBackMs, ...failBack(marks));
-  if (bounds.failed !== undefined) {
-    const failed = requests.failed + requests.open;
-    checks.push({
-      check: 'requests not served',
-      bound: `at most ${count(bounds.failed)}`,
-      measured: count(failed),
-      pass: failed <= bounds.failed,
-    });
-  }
-  return checks;
+  const gapMs = isCutShort ? null : longestGapMs;
+  return [
+    ...atLeast('availability', bounds.availability, availability),
+    ...atLeast('answered within 2 s', bounds.answeredWithin2s, answeredWithin2s),
+    ...within('recovery time', bounds.rtoMs, isCutShort ? null : rtoMs, never),
+    ...within('longest gap', bounds.longestGapMs, gapMs, 'until the run ended the fault'),
+    ...within('p99 latency', bounds.p99Ms, latencyMs.p99, NO_P99),
+    ...within('leaders home after the end of faults', bounds.failBackMs, ...failBack(marks)),
+    ...atMost('requests not served', bounds.failed, requests.failed + requests.open, count),
+  ];
 }
 
 /**
@@ -127,71 +94,29 @@ function boundChecks(
  */
 function loadChecks(record: RunRecord, bounds: Bounds): VerdictRow[] {
   const { requests: log, leaders } = record;
-  const { leadersMoved, unknown, timesSent } = bounds;
-  const checks: VerdictRow[] = [];
-  const atMost = (check: string, bound: number | undefined, measured: number) => {
-    if (bound === undefined) return;
-    const pass = measured <= bound;
-    checks.push({ check, bound: `at most ${bound}`, measured: count(measured), pass });
-  };
-  atMost('leaders moved', leadersMoved, leaders.filter(({ atMs }) => atMs > 0).length);
-  if (unknown !== undefined) {
-    const failed = log.outcome.filter((outcome) => outcome === Outcome.failed).length;
-    const measured = 1 - shareDown(log.count - failed, log.count);
-    checks.push({
-      check: 'outcomes never known',
-      bound: `at most ${percent(unknown)}`,
-      measured: percent(measured),
-      pass: measured <= unknown,
-    });
-  }
-  if (timesSent !== undefined) {
-    const again = log.retries.reduce((sum, retries) => sum + retries, 0);
-    const measured = Math.ceil((100 * (log.count + again)) / log.count) / 100;
-    const text = `${measured} times`;
-    const pass = measured <= timesSent;
-    checks.push({
-      check: 'requests sent',
-      bound: `at most ${timesSent} times`,
-      measured: text,
-      pass,
-    });
-  }
+  const moved = leaders.filter(({ atMs }) => atMs > 0).length;
+  const failed = log.outcome.filter((outcome) => outcome === Outcome.failed).length;
+  const unknown = 1 - shareDown(log.count - failed, log.count);
+  const timesSent = Math.ceil((100 * (log.count + sum(log.retries))) / log.count) / 100;
+  const movedRows = atMost('leaders moved', bounds.leadersMoved, moved, String);
   const surge = surgeOf(record);
-  return surge === null ? checks : [...checks, ...surgeChecks(surge, bounds)];
+  return [
+    ...movedRows.map((row) => ({ ...row, measured: count(moved) })),
+    ...atMost('outcomes never known', bounds.unknown, unknown, percent),
+    ...atMost('requests sent', bounds.timesSent, timesSent, (times) => `${times} times`),
+    ...(surge === null ? [] : surgeChecks(surge, bounds)),
+  ];
 }
 
 function surgeChecks(surge: SurgeMetrics, bounds: Bounds): VerdictRow[] {
   const { goodput, smallP99Ms, calmAfterMs } = surge;
   const { surgeGoodput, surgeSmallP99Ms, calmAfterSurgeMs } = bounds;
-  const checks: VerdictRow[] = [];
-  if (surgeGoodput !== undefined) {
-    checks.push({
-      check: 'answers a second in the surge, of the best 5 s',
-      bound: `at least ${percent(surgeGoodput)}`,
-      measured: percent(goodput),
-      pass: goodput >= surgeGoodput,
-    });
-  }
-  const within = (check: string, bound: number | undefined, ms: number | null, never: string) => {
-    if (bound === undefined) return;
-    const measured = ms === null ? never : msText(ms);
-    const pass = ms !== null && ms <= bound;
-    checks.push({ check, bound: `at most ${msText(bound)}`, measured, pass });
-  };
-  within(
-    'p99 latency of small clients in the surge',
-    surgeSmallP99Ms,
-    smallP99Ms,
-    'over 1 % were never served',
-  );
-  within(
-    'answers as before after the surge',
-    calmAfterSurgeMs,
-    calmAfterMs,
-    'not while the load lasted',
-  );
-  return checks;
+  const neverCalm = 'not while the load lasted';
+  return [
+    ...atLeast('answers a second in the surge, of the best 5 s', surgeGoodput, goodput),
+    ...within('p99 latency of small clients in the surge', surgeSmallP99Ms, smallP99Ms, NO_P99),
+    ...within('answers as before after the surge', calmAfterSurgeMs, calmAfterMs, neverCalm),
+  ];
 }
 
 function failBack({ T7, T8 }: Milestones): [number | null, string] {
@@ -279,7 +204,7 @@ function offered({ plan }: RunRecord, { offeredPerSecond, requests }: RunMetrics
  * already, so not every fault needs to take effect.
  */
 function isDrawn({ drill }: RunPlan): boolean {
-  return drill === 'swarm';
+  return drill === SWARM;
 }
 
 /** Checks that all planned faults took effect, or at least one in a randomly generated plan. */

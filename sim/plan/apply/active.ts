@@ -29,7 +29,3 @@ export function activeAt<Kind extends FaultKind>(
 export function product(factors: readonly number[]): number {
   return factors.reduce((result, factor) => result * factor, 1);
 }
-
-export function sum(terms: readonly number[]): number {
-  return terms.reduce((result, term) => result + term, 0);
-}

@@ -1,7 +1,8 @@
+import { sum } from '../../sum.ts';
 import type { Host } from '../../world/host.ts';
 import type { World } from '../../world/world.ts';
 import type { Fault } from '../faults.ts';
-import { type ActiveFault, activeAt, product, sum } from './active.ts';
+import { type ActiveFault, activeAt, product } from './active.ts';
 
 /**
  * Free space on a "full" disk: less than half of the server's reserve, so that it accepts no more

@@ -1,5 +1,6 @@
 import type { ServerId } from '../../../consensus/types.ts';
 import { RELEASE, type Release } from '../../../server/core/release.ts';
+import { sum } from '../../sum.ts';
 import type { Host } from '../../world/host.ts';
 import { Random } from '../../world/random.ts';
 import { OLDER_RELEASE } from '../../world/releases.ts';
@@ -8,7 +9,7 @@ import { type Fault, isAdminOp, needsArbiter } from '../faults.ts';
 import type { FaultRecord, TimedFault } from '../plan.ts';
 import { type ClusterView, linksOf, type ServerLink, serversOf, unitsLedBy } from '../targets.ts';
 import { faultText } from '../text.ts';
-import { type ActiveFault, activeAt, sum } from './active.ts';
+import { type ActiveFault, activeAt } from './active.ts';
 import { AdminOps } from './admin-ops.ts';
 import { ArchiveOperator } from './archiving.ts';
 import { damageBooks, flipBits, misdirect } from './damage.ts';

@@ -4,7 +4,7 @@
  */
 
 /** Formats a number with thousands separators, as in 1,234.5. */
-export function count(value: number): string {
+export function count(value: number | bigint): string {
   const [whole, decimals] = `${value}`.split('.');
   const grouped = whole!.replace(/\B(?=(\d{3})+$)/g, ',');
   return decimals === undefined ? grouped : `${grouped}.${decimals}`;

@@ -44,12 +44,15 @@ export function section(title: string, ...parts: readonly string[]): string {
   return `<section><h2>${escaped(title)}</h2>\n${parts.join('\n')}</section>`;
 }
 
-/** Renders headline metrics as tiles. Each has a name, a value and a caption, all of them HTML. */
+/**
+ * Renders headline metrics as tiles. Each has a name, a value and a caption, all of them HTML, and
+ * optionally the metric's JSON key, which tags the value as `data-field`.
+ */
 export function tiles(figures: readonly (readonly string[])[]): string {
-  const html = figures.map(
-    ([name, value, about]) =>
-      `<div><dt>${name}</dt><dd>${value}</dd><dd class="about">${about}</dd></div>`,
-  );
+  const html = figures.map(([name, value, about, field]) => {
+    const tag = field === undefined ? '' : ` data-field="${field}"`;
+    return `<div><dt>${name}</dt><dd${tag}>${value}</dd><dd class="about">${about}</dd></div>`;
+  });
   return `<dl class="figures">${html.join('')}</dl>`;
 }
 

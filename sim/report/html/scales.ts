@@ -1,3 +1,4 @@
+import { HOUR_MS, MINUTE_MS } from '../../../proto/time.ts';
 import { timeText } from './format.ts';
 
 /** A chart axis: `at` maps a value to a coordinate, clamped to the axis's range. */
@@ -14,8 +15,6 @@ export interface TimeScale extends Scale {
 
 const TIME_TICKS_MAX = 12;
 const SECOND_MS = 1_000;
-const MINUTE_MS = 60 * SECOND_MS;
-const HOUR_MS = 60 * MINUTE_MS;
 const TIME_STEPS_MS = [
   ...[10, 20, 50, 100, 200, 500],
   ...[1, 2, 5, 10, 15, 30].map((seconds) => seconds * SECOND_MS),

@@ -2,7 +2,7 @@ import { clusterOf, topologyText } from '../../plan/cluster.ts';
 import { lossText } from '../cities.ts';
 import { clusterFacts } from '../cluster-text.ts';
 import { count, msText, percent, timeText } from '../html/format.ts';
-import { escaped, section } from '../html/html.ts';
+import { escaped, section, tiles } from '../html/html.ts';
 import type { RunReport } from '../report.ts';
 import { safeText, unboundedText } from '../report.ts';
 
@@ -99,95 +99,80 @@ function facts({ record }: RunReport): string {
 }
 
 function metricTiles({ metrics, record: { cities } }: RunReport): string {
-  const { latencyMs, requests } = metrics;
+  const { availability, answeredWithin2s, acknowledgedLost, latencyMs, pairs, requests } = metrics;
   const ms = (value: number | null) => (value === null ? 'never' : msText(value));
-  const tiles: readonly (readonly [string, string, string, string])[] = [
+  const latency = (key: keyof typeof latencyMs, name: string, about: string) => [
+    `latency, ${name}`,
+    ms(latencyMs[key]),
+    about,
+    `latency_ms.${key}`,
+  ];
+  return tiles([
     [
       'availability',
+      percent(availability),
+      `${count(pairs.failed)} of ${count(pairs.counted)} windows (100 ms of one unit) had no success`,
       'availability',
-      percent(metrics.availability),
-      `${count(metrics.pairs.failed)} of ${count(metrics.pairs.counted)} windows (100 ms of one unit) had no success`,
     ],
     [
-      'answered_within_2s',
       'answered within 2 s',
-      percent(metrics.answeredWithin2s),
+      percent(answeredWithin2s),
       `of ${count(requests.offered)} requests, retries included`,
+      'answered_within_2s',
     ],
     [
-      'acknowledged_lost',
       'transfers lost',
-      count(metrics.acknowledgedLost),
+      count(acknowledgedLost),
       cities ? 'of those that had to be kept' : 'after being acknowledged (RPO)',
+      'acknowledged_lost',
     ],
     ...(cities
-      ? ([
+      ? [
           [
-            'rpo_ms',
             'recovery point',
             msText(cities.rpoMs),
             `a promotion lost ${count(cities.lost)} acknowledged transfers (RPO)`,
+            'rpo_ms',
           ],
-        ] as const)
+        ]
       : []),
     [
-      'rto_ms',
       'recovery time',
       ms(metrics.rtoMs),
       'from the fault until every unit answers again (RTO)',
+      'rto_ms',
     ],
     [
-      'longest_gap_ms',
       'longest gap',
       msText(metrics.longestGapMs),
       'without a success, in any unit with requests',
+      'longest_gap_ms',
     ],
+    latency('p50', 'p50', 'from when a request was due to its answer'),
+    latency('p99', 'p99', 'unanswered requests count as the slowest'),
+    latency('p999', 'p99.9', 'over the whole load, faults included'),
     [
-      'latency_ms.p50',
-      'latency, p50',
-      ms(latencyMs.p50),
-      'from when a request was due to its answer',
-    ],
-    [
-      'latency_ms.p99',
-      'latency, p99',
-      ms(latencyMs.p99),
-      'unanswered requests count as the slowest',
-    ],
-    [
-      'latency_ms.p999',
-      'latency, p99.9',
-      ms(latencyMs.p999),
-      'over the whole load, faults included',
-    ],
-    [
-      'offered_per_second',
       'offered',
       `${count(metrics.offeredPerSecond)} /s`,
       'requests, sent on schedule (open loop)',
+      'offered_per_second',
     ],
     [
-      'transfers_per_second',
       'booked',
       `${count(metrics.transfersPerSecond)} /s`,
       'transfers, while the load lasted',
+      'transfers_per_second',
     ],
     [
-      'acknowledged',
       'acknowledged',
       count(metrics.acknowledged),
       'transfers, each looked up in every replica',
+      'acknowledged',
     ],
     [
-      '',
       'not served',
       count(requests.failed + requests.open),
       `${count(requests.sentAgain)} were retried, ${count(requests.refused)} refused by the ledger's rules`,
     ],
-  ];
-  const html = tiles.map(
-    ([field, name, value, about]) =>
-      `<div><dt>${name}</dt><dd${field === '' ? '' : ` data-field="${field}"`}>${value}</dd><dd class="about">${about}</dd></div>`,
-  );
-  return `<dl class="figures">${html.join('')}</dl>`;
+  ]);
 }

@@ -64,7 +64,7 @@ export function moneySection({ record: { money } }: RunReport): string {
 
 function moneyRow(name: string, rows: readonly MoneyProof[]): Cell[] {
   const sum = (of: (row: MoneyProof) => bigint) =>
-    grouped(rows.reduce((total, row) => total + of(row), 0n));
+    count(rows.reduce((total, row) => total + of(row), 0n));
   return [
     name,
     sum((row) => row.debitsPosted),
@@ -79,10 +79,6 @@ function isEven(rows: readonly MoneyProof[]): boolean {
   return rows.every(
     (row) => row.debitsPosted === row.creditsPosted && row.debitsPending === row.creditsPending,
   );
-}
-
-function grouped(value: bigint): string {
-  return `${value}`.replace(/\B(?=(\d{3})+$)/g, ',');
 }
 
 /** Display names for the keys of some coverage counters. Saved runs and JSON keep the keys. */

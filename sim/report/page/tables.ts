@@ -3,7 +3,7 @@ import { count, timeText } from '../html/format.ts';
 import { type Cell, escaped, passed, section, table } from '../html/html.ts';
 import { MILESTONES, type Milestone, type MilestoneId, type RunMilestones } from '../milestones.ts';
 import type { RunReport } from '../report.ts';
-import type { VerdictRow } from '../verdict.ts';
+import type { VerdictRow } from '../verdict-row.ts';
 
 const IDS = Object.keys(MILESTONES) as MilestoneId[];
 
