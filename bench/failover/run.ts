@@ -8,10 +8,9 @@ import {
   type EngineOptions,
   withEngine,
 } from '../../live/drill/engine.ts';
-import { isAnswered } from '../../live/drill/idempotency.ts';
 import { type SettleGoal, settle } from '../../live/drill/settle.ts';
 import { until } from '../../live/until.ts';
-import { Outcome } from '../../sim/load/request-log.ts';
+import { isServed, Outcome } from '../../sim/load/request-log.ts';
 import type { FaultRecord } from '../../sim/plan/plan.ts';
 import { watchExits } from '../server-exit.ts';
 import { aimFault, type FaultStep } from './faults.ts';
@@ -231,7 +230,7 @@ class Rounds {
     return rows.map((row) => ({
       units: [requests.unit[row]!, accounts.unitOf[requests.credit[row]!]!],
       dueMs: requests.dueMs[row]!,
-      answeredMs: isAnswered(requests.outcome[row]!) ? requests.answeredMs[row]! : null,
+      answeredMs: isServed(requests, row) ? requests.answeredMs[row]! : null,
     }));
   }
 

@@ -1,6 +1,6 @@
 import { checkResult } from '../../sim/check/checker.ts';
 import type { CheckResult } from '../../sim/check/index.ts';
-import { Outcome } from '../../sim/load/request-log.ts';
+import { isServed, Outcome } from '../../sim/load/request-log.ts';
 import { NO_ROW, type RequestTable } from '../../sim/load/requests.ts';
 
 export const SAME_ANSWER = 'same answer to the same id';
@@ -15,7 +15,7 @@ export function checkIdempotency(requests: RequestTable): CheckResult {
   let made = 0;
   for (let row = 0; row < count; row += 1) {
     const first = again[row]!;
-    if (first === NO_ROW || !isAnswered(outcome[row]!) || !isAnswered(outcome[first]!)) continue;
+    if (first === NO_ROW || !isServed(requests, row) || !isServed(requests, first)) continue;
     // A disaster promotion may have lost what the predecessor cluster acknowledged.
     if ([first, row].some((one) => requests.succession?.countsWhole(one) === false)) continue;
     made += 1;
@@ -26,9 +26,4 @@ export function checkIdempotency(requests: RequestTable): CheckResult {
     if (!isSame) wrong.push(`request ${row} asks again for ${first}, and was told otherwise`);
   }
   return checkResult(SAME_ANSWER, made, wrong);
-}
-
-/** Whether a request's `Outcome` is definite: it succeeded or was refused. */
-export function isAnswered(outcome: number): boolean {
-  return outcome === Outcome.ok || outcome === Outcome.refused;
 }

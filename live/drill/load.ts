@@ -13,18 +13,22 @@ import { CODE, LEDGER, LoadAccounts } from '../../sim/load/accounts.ts';
 import type { Arrivals } from '../../sim/load/arrivals.ts';
 import { STATEMENT_ROWS } from '../../sim/load/calls.ts';
 import { nearestFirst } from '../../sim/load/load.ts';
-import type { RequestSource } from '../../sim/load/mix.ts';
 import type { PromotionNotice } from '../../sim/load/promotion-cutover.ts';
 import type { LoadReadResult } from '../../sim/load/read-results.ts';
-import { Outcome } from '../../sim/load/request-log.ts';
-import { type NewRequest, NO_STATUS, RequestKind, RequestTable } from '../../sim/load/requests.ts';
+import { isServed, Outcome } from '../../sim/load/request-log.ts';
+import {
+  type NewRequest,
+  NO_STATUS,
+  RequestKind,
+  type RequestSource,
+  RequestTable,
+} from '../../sim/load/requests.ts';
 import { WireEncoder } from '../../sim/load/wire.ts';
 import type { LoadPlan, RunPlan } from '../../sim/plan/plan.ts';
 import { Random } from '../../sim/world/random.ts';
 import type { ClientResults } from '../checks/client-results.ts';
 import { RestartableClient } from '../cluster/clients.ts';
 import type { LocalCluster } from '../cluster/local-cluster.ts';
-import { isAnswered } from './idempotency.ts';
 import { Resender } from './resender.ts';
 import { accountsOf, seenAccount, seenTransfer, transfersOf } from './wire.ts';
 
@@ -215,7 +219,7 @@ export class LiveLoad {
    */
   async resolve(from: number): Promise<{ resolved: number; errors: string[] }> {
     const { requests } = this;
-    const rows = this.rows(from).filter((row) => !isAnswered(requests.outcome[row]!));
+    const rows = this.rows(from).filter((row) => !isServed(requests, row));
     const errors: string[] = [];
     const send = async (row: number): Promise<void> => {
       try {
@@ -248,7 +252,7 @@ export class LiveLoad {
    */
   recordInto(results: ClientResults, from: number): bigint[] {
     const { outcome, timestampLo, timestampHi } = this.requests;
-    const answered = this.rows(from).filter((row) => isAnswered(outcome[row]!));
+    const answered = this.rows(from).filter((row) => isServed(this.requests, row));
     return answered.map((row) => {
       const transfer = this.#transfers(row)[0]!;
       const timestamp = (BigInt(timestampHi[row]!) << 32n) | BigInt(timestampLo[row]!);

@@ -1,5 +1,5 @@
-import { TransferFlag } from '../../ledger/layout.ts';
-import { Outcome } from '../load/request-log.ts';
+import { BALANCING, CLOSING } from '../../ledger/fields.ts';
+import { isServed } from '../load/request-log.ts';
 import { type CheckedRun, type Checker, checkResult } from './checker.ts';
 
 /**
@@ -7,8 +7,7 @@ import { type CheckedRun, type Checker, checkResult } from './checker.ts';
  * each may wait for older requests that have priority on its accounts.
  */
 const SWEEP_MS_MAX = 2_000;
-const { balancingDebit, balancingCredit, closingDebit, closingCredit } = TransferFlag;
-const SWEEPS = balancingDebit | balancingCredit | closingDebit | closingCredit;
+const SWEEPS = BALANCING | CLOSING;
 
 /**
  * Checks for starvation: in a run without faults, balancing transfers (sweeps) and closing
@@ -18,11 +17,11 @@ export const sweepsEnd: Checker<Pick<CheckedRun, 'isCalm' | 'load'>> = {
   name: 'sweeps end',
   appliesTo: ({ isCalm, load }) => isCalm && sweepsOf(load).length > 0,
   check({ load }) {
-    const { dueMs, answeredMs, outcome } = load.requests;
+    const { dueMs, answeredMs } = load.requests;
     const rows = sweepsOf(load);
     const wrong = rows.flatMap((row) => {
       const tookMs = answeredMs[row]! - dueMs[row]!;
-      const isAnswered = outcome[row] === Outcome.ok || outcome[row] === Outcome.refused;
+      const isAnswered = isServed(load.requests, row);
       if (isAnswered && tookMs <= SWEEP_MS_MAX) return [];
       return [
         `request #${row + 1} ${isAnswered ? `took ${tookMs.toFixed(0)} ms` : 'has no answer'}`,

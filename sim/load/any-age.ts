@@ -1,14 +1,23 @@
-import { TransferFlag as Flag, RECORD_WORDS, TransferWord } from '../../ledger/layout.ts';
+import { CLOSING, flagsOf } from '../../ledger/fields.ts';
+import { TransferFlag as Flag, RECORD_WORDS } from '../../ledger/layout.ts';
+import { NS_PER_MS } from '../../proto/time.ts';
 import type { RunPlan } from '../plan/plan.ts';
 import { Random } from '../world/random.ts';
 import type { LoadAccounts } from './accounts.ts';
-import type { RequestSource } from './mix.ts';
-import { Outcome } from './request-log.ts';
-import { type NewEvent, type NewRequest, RequestKind, type RequestTable } from './requests.ts';
+import { isServed } from './request-log.ts';
+import {
+  type NewEvent,
+  type NewRequest,
+  RequestKind,
+  type RequestSource,
+  type RequestTable,
+  requestAbout,
+  requestOf,
+} from './requests.ts';
 import type { WireEncoder } from './wire.ts';
 
 const TRIES = 8;
-const NEVER_POSTED = Flag.closingDebit | Flag.closingCredit;
+const NEVER_POSTED = CLOSING;
 
 /**
  * Wraps another request source, and mixes in requests about transfers of any age, to test
@@ -57,16 +66,14 @@ export class AnyAgeMix implements RequestSource {
    * itself is excluded.
    */
   #isAnsweredWrite(row: number): boolean {
-    const { asked, outcome, transfers } = this.#load.requests;
-    const isAnswered = outcome[row] === Outcome.ok || outcome[row] === Outcome.refused;
-    return isAnswered && transfers[row]! > 0 && asked.get(row)?.isAlone !== true;
+    const { requests } = this.#load;
+    const isAlone = requests.asked.get(row)?.isAlone === true;
+    return isServed(requests, row) && requests.transfers[row]! > 0 && !isAlone;
   }
 
   #repeat(row: number): NewRequest {
-    const { asked, kind, debit, credit, amount, timeout, transfers, of } = this.#load.requests;
-    const sides = { debit: debit[row]!, credit: credit[row]!, amount: amount[row]! };
-    const rest = { timeout: timeout[row]!, transfers: transfers[row]!, of: of[row]! };
-    return { kind: kind[row] as RequestKind, ...sides, ...rest, ...asked.get(row), again: row };
+    const { requests } = this.#load;
+    return { ...requests.repeatOf(row), ...requests.asked.get(row), again: row };
   }
 
   /**
@@ -77,7 +84,7 @@ export class AnyAgeMix implements RequestSource {
   #resolve(row: number): NewRequest | null {
     const [{ requests, wire }, random] = [this.#load, this.#random];
     const member = random.below(requests.transfers[row]!);
-    const flags = wire.records(row)[member * RECORD_WORDS + TransferWord.codeAndFlags]! >>> 16;
+    const flags = flagsOf(wire.records(row), member * RECORD_WORDS);
     if ((flags & Flag.pending) === 0) return null;
     const [debit, credit] = [wire.debitOf(row, member), wire.creditOf(row, member)];
     const isPost = (flags & NEVER_POSTED) === 0 && random.chance(0.5);
@@ -91,15 +98,7 @@ export class AnyAgeMix implements RequestSource {
       isUnnamed: random.chance(0.5),
     };
     const payment = { debit: credit, credit: debit, amount: 1, flags: Flag.linked, timeout: 0 };
-    const events = random.chance(0.3) ? [payment, end] : [end];
-    return {
-      debit: events[0]!.debit,
-      credit: events[0]!.credit,
-      amount: 0,
-      kind: RequestKind.events,
-      transfers: events.length,
-      events,
-    };
+    return requestOf(random.chance(0.3) ? [payment, end] : [end]);
   }
 
   /**
@@ -110,8 +109,8 @@ export class AnyAgeMix implements RequestSource {
     const { accounts, requests, wire } = this.#load;
     const debit = requests.debit[of]!;
     if (debit >= accounts.count) return null;
-    const read = { debit, credit: debit, amount: 0, transfers: 0 };
-    if (this.#random.chance(0.5)) return { ...read, kind: RequestKind.getTransfers, of };
-    return { ...read, kind: RequestKind.statement, since: BigInt(wire.wallMsOf(of)) * 1_000_000n };
+    if (this.#random.chance(0.5)) return { ...requestAbout(RequestKind.getTransfers, debit), of };
+    const since = BigInt(wire.wallMsOf(of)) * NS_PER_MS;
+    return { ...requestAbout(RequestKind.statement, debit), since };
   }
 }

@@ -26,7 +26,7 @@ import {
 import { newAccountRecords } from './new-accounts.ts';
 import { type LoadReadResult, seenAccounts, seenStatement, seenTransfers } from './read-results.ts';
 import { Outcome } from './request-log.ts';
-import { RequestKind, type RequestTable } from './requests.ts';
+import { RequestKind } from './requests.ts';
 import { type ClientOptions, isBooked, isDead } from './stream.ts';
 
 /** Page size of the load's statements, which list the newest transfers first. */
@@ -157,7 +157,7 @@ export class UnaryCalls {
     if (attempt === null) return;
     call.attempt = null;
     this.#inFlight -= 1;
-    call.mayBeApplied ||= !isUnbegun && !isRead(this.#options.requests, row);
+    call.mayBeApplied ||= !isUnbegun && !this.#options.requests.isRead(row);
     const isThere = this.#options.world.host(attempt.to).server === attempt.process;
     if (isThere) attempt.handle?.cancel();
   }
@@ -376,10 +376,6 @@ export class UnaryCalls {
     requests.timestamps.set(row, Array.from({ length: words.length / RESULT_WORDS }, timeOf));
     return isThere ? Outcome.ok : Outcome.refused;
   }
-}
-
-function isRead(requests: RequestTable, row: number): boolean {
-  return requests.transfers[row] === 0 && requests.kind[row] !== RequestKind.accounts;
 }
 
 function isCreated(status: number): boolean {

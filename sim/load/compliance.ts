@@ -2,14 +2,16 @@ import { TransferFlag as Flag } from '../../ledger/layout.ts';
 import type { RunPlan } from '../plan/plan.ts';
 import { Random } from '../world/random.ts';
 import type { LoadAccounts } from './accounts.ts';
-import type { RequestSource } from './mix.ts';
 import {
   type EventRef,
   type NewEvent,
   type NewRequest,
   NOTE_READS,
   RequestKind,
+  type RequestSource,
   type RequestTable,
+  requestAbout,
+  requestOf,
 } from './requests.ts';
 
 /** Fraction of requests that read transfer notes. */
@@ -82,8 +84,7 @@ export class ComplianceMix implements RequestSource {
   }
 
   #about(kind: RequestKind, of: number): NewRequest {
-    const debit = this.#accountOf(of);
-    return { kind, debit, credit: debit, amount: 0, transfers: 0, of };
+    return { ...requestAbout(kind, this.#accountOf(of)), of };
   }
 
   /**
@@ -140,9 +141,4 @@ export class ComplianceMix implements RequestSource {
       this.#blocks.push({ ...block, place: { row: this.#requests.count, member } });
     return block;
   }
-}
-
-function requestOf(events: readonly NewEvent[]): NewRequest {
-  const { debit, credit } = events[0]!;
-  return { kind: RequestKind.events, debit, credit, amount: 0, transfers: events.length, events };
 }

@@ -2,7 +2,7 @@ import { TransferFlag as Flag } from '../../ledger/layout.ts';
 import type { LoadPlan, RunPlan } from '../plan/plan.ts';
 import { Random } from '../world/random.ts';
 import type { LoadAccounts } from './accounts.ts';
-import { Outcome } from './request-log.ts';
+import { isServed, Outcome } from './request-log.ts';
 import {
   ALL_AMOUNT,
   type EventRef,
@@ -10,6 +10,8 @@ import {
   type NewRequest,
   RequestKind,
   type RequestTable,
+  requestAbout,
+  requestOf,
 } from './requests.ts';
 
 /** Amounts are 1 to 10 times this step, so that balances often hit their limits exactly. */
@@ -82,12 +84,12 @@ export class ContendedMix {
     if (hasWritten && this.#chance(repeats)) return this.#repeat();
     if (hasWritten && this.#chance(idClashes)) return this.#reuseId();
     const isBatch = this.#chance(batches);
-    const mayRunAlone = this.#lastAlone === null || this.#isAnswered(this.#lastAlone);
+    const mayRunAlone = this.#lastAlone === null || isServed(this.#requests, this.#lastAlone);
     if (isBatch && mayRunAlone && this.#chance(0.6)) return this.#isolatedBatch();
     if (isBatch) this.#batch();
     else this.#endOrTransaction(dueMs);
     this.#remember(dueMs);
-    return this.#write();
+    return requestOf(this.#events);
   }
 
   /**
@@ -98,12 +100,6 @@ export class ContendedMix {
     const { kind, of, outcome } = this.#requests;
     if (kind[row] === RequestKind.statement && outcome[of[row]!] === Outcome.open)
       this.#shown = of[row]!;
-  }
-
-  #write(): NewRequest {
-    const events = this.#events;
-    const { debit, credit } = events[0]!;
-    return { kind: RequestKind.events, debit, credit, amount: 0, transfers: events.length, events };
   }
 
   #remember(dueMs: number): void {
@@ -174,11 +170,6 @@ export class ContendedMix {
     if (this.#chance(this.#plan.idClashes ?? 0)) this.#addTwin(this.#events[0]!, first);
   }
 
-  #isAnswered(row: number): boolean {
-    const outcome = this.#requests.outcome[row];
-    return outcome === Outcome.ok || outcome === Outcome.refused;
-  }
-
   /**
    * Draws a batch on the private accounts, which nothing else touches until it is answered. Its
    * pending transfers get no timeout, because an expiry would touch them.
@@ -189,7 +180,7 @@ export class ContendedMix {
     this.#batch();
     for (const hold of this.#openHolds().filter(closes)) this.#events.push(this.#resolve(hold));
     this.#events = this.#events.map((event) => ({ ...event, timeout: 0 }));
-    return { ...this.#write(), isAlone: true };
+    return { ...requestOf(this.#events), isAlone: true };
   }
 
   #transaction(): void {
@@ -303,10 +294,12 @@ export class ContendedMix {
     );
     if (events.length === 1 && ends === undefined && to !== undefined && this.#chance(0.7)) {
       this.#events.push({ debit: from!, credit: to, amount: 0, flags: 0, timeout: 0 });
-      return { ...this.#write(), idOf: row };
+      return { ...requestOf(this.#events), idOf: row };
     }
     const member = this.#random.below(events.length);
-    return this.#addTwin(events[member]!, { row, member }) ? this.#write() : this.#repeat();
+    return this.#addTwin(events[member]!, { row, member })
+      ? requestOf(this.#events)
+      : this.#repeat();
   }
 
   /**
@@ -350,7 +343,7 @@ export class ContendedMix {
     const event = this.#random.pick(this.#requests.asked.get(of)!.events!);
     const sides = [event.credit, event.debit].filter((one) => this.#among.includes(one));
     const debit = (this.#chance(0.7) ? sides[0] : sides[1]) ?? this.#random.pick(this.#among);
-    const read = { kind, debit, credit: debit, amount: 0, transfers: 0, of };
+    const read = { ...requestAbout(kind, debit), of };
     if (!isConsistent) return read;
     return {
       ...read,
@@ -361,15 +354,7 @@ export class ContendedMix {
 
   #find(of: number, isConsistent: boolean): NewRequest {
     const debit = this.#requests.debit[of]!;
-    return {
-      kind: RequestKind.getTransfers,
-      debit,
-      credit: debit,
-      amount: 0,
-      transfers: 0,
-      of,
-      isConsistent,
-    };
+    return { ...requestAbout(RequestKind.getTransfers, debit), of, isConsistent };
   }
 
   #amount(): number {

@@ -3,7 +3,7 @@ import { PauseHistory } from '../../proto/flow/pause-history.ts';
 import { slotOwners } from '../../server/core/topology.ts';
 import { isAboutCities, type RunPlan } from '../plan/plan.ts';
 import { Random } from '../world/random.ts';
-import { ZONES } from '../world/topologies.ts';
+import { cityOf, ZONES } from '../world/topologies.ts';
 import type { World } from '../world/world.ts';
 import { AccountCreator } from './account-creator.ts';
 import { LoadAccounts } from './accounts.ts';
@@ -13,12 +13,12 @@ import { BankDayArrivals } from './bank-day.ts';
 import { UnaryCalls } from './calls.ts';
 import { RETRY_WINDOW_MS } from './client-policy.ts';
 import { CLIENTS, SURGING_CLIENTS } from './clients.ts';
-import { mixOf, type RequestSource } from './mix.ts';
+import { mixOf } from './mix.ts';
 import { LoadNotes } from './notes.ts';
 import { PromotionCutover, type PromotionNotice } from './promotion-cutover.ts';
 import type { LoadReadResult } from './read-results.ts';
 import { Outcome, type RequestLog } from './request-log.ts';
-import { type NewRequest, RequestTable } from './requests.ts';
+import { type NewRequest, type RequestSource, RequestTable } from './requests.ts';
 import { type ClientOptions, TransferStream } from './stream.ts';
 import { WireEncoder } from './wire.ts';
 
@@ -329,17 +329,13 @@ export function nearestFirst(
   const near = [
     topology.servers.filter((server) => server.zone === own.name),
     topology.servers.filter(
-      (server) => server.zone !== own.name && cityOf(topology, server.zone) === own.city,
+      (server) => server.zone !== own.name && cityOf(server.zone, topology.zones) === own.city,
     ),
-    topology.servers.filter((server) => cityOf(topology, server.zone) !== own.city),
+    topology.servers.filter((server) => cityOf(server.zone, topology.zones) !== own.city),
   ];
   return near.flatMap((servers) =>
     servers.map((_, i) => servers[(i + client) % servers.length]!.id),
   );
-}
-
-function cityOf({ zones }: Pick<World['topology'], 'zones'>, zone: string): string {
-  return zones.find(({ name }) => name === zone)!.city;
 }
 
 /**

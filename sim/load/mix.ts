@@ -7,8 +7,15 @@ import { ContendedMix } from './contended.ts';
 import { NEW_ACCOUNTS_MAX } from './new-accounts.ts';
 import { PendingPool } from './pending-pool.ts';
 import { accountSampler, type DrawAccount } from './popularity.ts';
-import { Outcome } from './request-log.ts';
-import { type NewRequest, NO_ROW, RequestKind, type RequestTable } from './requests.ts';
+import { isServed } from './request-log.ts';
+import {
+  type NewRequest,
+  NO_ROW,
+  RequestKind,
+  type RequestSource,
+  type RequestTable,
+  requestAbout,
+} from './requests.ts';
 import { CHAIN_MAX } from './wire.ts';
 
 const AMOUNT_MAX = 100;
@@ -55,9 +62,6 @@ interface PendingTransfer {
   readonly credit: number;
   readonly amount: number;
 }
-
-/** Generates the requests of a load. `booked` is called for each request that has succeeded. */
-export type RequestSource = Pick<RequestMix, 'next' | 'booked'>;
 
 export function mixOf(
   plan: RunPlan,
@@ -359,16 +363,14 @@ export class RequestMix {
   #newAccounts(): NewRequest {
     const account = this.#drawDebit();
     const amount = 2 + this.#random.below(NEW_ACCOUNTS_MAX - 1);
-    const { accounts: kind } = RequestKind;
-    const chain = { kind, debit: account, credit: account, amount, transfers: 0 };
+    const chain = { ...requestAbout(RequestKind.accounts, account), amount };
     if (this.#random.chance(RIVALS)) this.#rival = { ...chain, of: this.#requests.count };
     return chain;
   }
 
   #read(): NewRequest {
     const account = this.#drawDebit();
-    const kind = this.#kindOfRead();
-    return { kind, debit: account, credit: account, amount: 0, transfers: 0 };
+    return requestAbout(this.#kindOfRead(), account);
   }
 
   #kindOfRead(): RequestKind {
@@ -380,24 +382,13 @@ export class RequestMix {
    * none.
    */
   #repeat(): NewRequest | null {
-    const { count, transfers, outcome, kind, debit, credit, amount, timeout, of } = this.#requests;
+    const requests = this.#requests;
+    const { count } = requests;
     const random = this.#random;
     const recent = random.chance(0.5) ? Math.min(count, RECENT) : count;
     for (let attempt = 0; attempt < TRIES && count > 0; attempt += 1) {
-      const row = this.#requests.origin(count - 1 - random.below(recent));
-      const isAnswered = outcome[row] === Outcome.ok || outcome[row] === Outcome.refused;
-      const isRead = transfers[row] === 0 && kind[row] !== RequestKind.accounts;
-      if (!isAnswered || isRead) continue;
-      return {
-        kind: kind[row]! as RequestKind,
-        debit: debit[row]!,
-        credit: credit[row]!,
-        amount: amount[row]!,
-        timeout: timeout[row]!,
-        transfers: transfers[row]!,
-        of: of[row]!,
-        again: row,
-      };
+      const row = requests.origin(count - 1 - random.below(recent));
+      if (isServed(requests, row) && !requests.isRead(row)) return requests.repeatOf(row);
     }
     return null;
   }

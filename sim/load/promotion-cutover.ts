@@ -1,5 +1,5 @@
-import { Outcome } from './request-log.ts';
-import { type NewRequest, RequestKind, type RequestTable } from './requests.ts';
+import { isServed } from './request-log.ts';
+import type { NewRequest, RequestTable } from './requests.ts';
 
 /** What a disaster promotion tells client programs about the writes that may be lost. */
 export interface PromotionNotice {
@@ -34,12 +34,8 @@ export class PromotionCutover {
    */
   leave(client: number): number[] {
     const requests = this.#requests;
-    const rows = Array.from({ length: requests.count }, (_, row) => row).filter((row) => {
-      const outcome = requests.outcome[row];
-      return (
-        requests.client[row] === client && (outcome === Outcome.ok || outcome === Outcome.refused)
-      );
-    });
+    const all = Array.from({ length: requests.count }, (_, row) => row);
+    const rows = all.filter((row) => requests.client[row] === client && isServed(requests, row));
     for (const row of rows) this.formerRows.add(row);
     return rows;
   }
@@ -64,20 +60,13 @@ export class PromotionCutover {
    */
   toSendAgain(row: number): NewRequest | null {
     const requests = this.#requests;
-    const isRead = requests.transfers[row] === 0 && requests.kind[row] !== RequestKind.accounts;
-    if (isRead || requests.timestampsOf(row).every((time) => this.#isKept(row, time))) return null;
-    const again = requests.origin(row);
+    if (requests.isRead(row)) return null;
+    if (requests.timestampsOf(row).every((time) => this.#isKept(row, time))) return null;
+    const first = requests.origin(row);
     return {
-      ...requests.asked.get(again),
-      kind: requests.kind[again]! as RequestKind,
-      debit: requests.debit[again]!,
-      credit: requests.credit[again]!,
-      amount: requests.amount[again]!,
-      timeout: requests.timeout[again]!,
-      transfers: requests.transfers[again]!,
-      of: requests.of[again]!,
+      ...requests.asked.get(first),
+      ...requests.repeatOf(first),
       client: requests.client[row]!,
-      again,
     };
   }
 

@@ -42,3 +42,8 @@ export const Outcome = {
   /** The client gave up, and knows that the request was not applied. */
   unapplied: 4,
 } as const;
+
+/** Whether the ledger answered a request, by accepting or refusing it. */
+export function isServed({ outcome }: Pick<RequestLog, 'outcome'>, row: number): boolean {
+  return outcome[row] === Outcome.ok || outcome[row] === Outcome.refused;
+}

@@ -120,6 +120,25 @@ export interface NewRequest {
   readonly accounts?: readonly number[];
 }
 
+/** Generates the requests of a load. */
+export interface RequestSource {
+  /** Draws the request that falls due at `dueMs`, in ms from the start of the load. */
+  next(dueMs: number): NewRequest;
+  /** Called for each request that has succeeded. */
+  booked(row: number): void;
+}
+
+/** Returns a request without transfers, such as a read, that concerns one account. */
+export function requestAbout(kind: RequestKind, account: number): NewRequest {
+  return { kind, debit: account, credit: account, amount: 0, transfers: 0 };
+}
+
+/** Returns a request with explicitly listed transfers. */
+export function requestOf(events: readonly NewEvent[]): NewRequest {
+  const { debit, credit } = events[0]!;
+  return { kind: RequestKind.events, debit, credit, amount: 0, transfers: events.length, events };
+}
+
 /** Value of the `status` column while a request has no response. */
 export const NO_STATUS = 0;
 /** Value of a column of request indexes that refers to no request. */
@@ -244,6 +263,28 @@ export class RequestTable {
   timestampsOf(row: number): readonly bigint[] {
     const one = (BigInt(this.timestampHi[row]!) << 32n) | BigInt(this.timestampLo[row]!);
     return this.timestamps.get(row) ?? [one];
+  }
+
+  /** Whether a request creates neither transfers nor accounts. */
+  isRead(row: number): boolean {
+    return this.transfers[row] === 0 && this.kind[row] !== RequestKind.accounts;
+  }
+
+  /**
+   * Returns a request that repeats the original request `row`, with the same ids. It has the values
+   * of the columns, and nothing from `asked`.
+   */
+  repeatOf(row: number): NewRequest {
+    return {
+      kind: this.kind[row]! as RequestKind,
+      debit: this.debit[row]!,
+      credit: this.credit[row]!,
+      amount: this.amount[row]!,
+      timeout: this.timeout[row]!,
+      transfers: this.transfers[row]!,
+      of: this.of[row]!,
+      again: row,
+    };
   }
 
   isConsistent(row: number): boolean {

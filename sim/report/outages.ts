@@ -1,10 +1,11 @@
 import type { RequestLog } from '../load/request-log.ts';
+import { isServed } from '../load/request-log.ts';
 import { clusterOf } from '../plan/cluster.ts';
 import type { LeaderChange, RunRecord } from '../run/record.ts';
 import { DEFAULT_TIMEOUTS } from '../world/topologies.ts';
 import { type Incident, incidentsOf } from './incidents.ts';
 import { LeaderHistory } from './leaders.ts';
-import { isServed, servedMs } from './requests.ts';
+import { servedMs } from './requests.ts';
 import { WINDOW_MS } from './windows.ts';
 
 export interface UnitOutages {

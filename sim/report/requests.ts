@@ -1,13 +1,4 @@
-import { Outcome, type RequestLog } from '../load/request-log.ts';
-
-/**
- * Whether request number `row` was served: booked, read, or refused by the ledger's rules. A
- * refusal counts, because it is a committed result too.
- */
-export function isServed(log: RequestLog, row: number): boolean {
-  const outcome = log.outcome[row];
-  return outcome === Outcome.ok || outcome === Outcome.refused;
-}
+import { isServed, type RequestLog } from '../load/request-log.ts';
 
 /** Returns when request number `row` was served, or Infinity if it never was. */
 export function servedMs(log: RequestLog, row: number): number {
