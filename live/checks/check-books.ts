@@ -5,10 +5,8 @@ import {
   DECISION_ROW_WORDS,
   OPEN_ROW_WORDS,
   RowKind,
-  TRANSFER_ROW_WORDS,
-  TransferRowWord,
-  WORD_BYTES,
 } from '../../ledger/layout.ts';
+import { rowKindOf } from '../../ledger/row-kind.ts';
 import { BaseReader } from '../../server/books/file/base.ts';
 import { CheckedFile } from '../../server/books/file/checked-file.ts';
 import { openToRead } from '../../server/books/file/connection.ts';
@@ -16,6 +14,8 @@ import { eventChunks } from '../../server/books/read/events.ts';
 import { readAccounts, readSmallTable } from '../../server/books/read/image-reader.ts';
 import { converting } from '../../server/books/upgrade/convert.ts';
 import { rowChunks } from '../../server/books/verify/chunk.ts';
+import { u128At } from '../../server/books/verify/words.ts';
+import { rowsOf } from '../../server/core/codec/read-responses.ts';
 import type { LocalCluster } from '../cluster/local-cluster.ts';
 import { booksFilesOf } from './books-files.ts';
 
@@ -103,7 +103,7 @@ function readReplica(files: readonly string[]): ReplicaBooks {
     externalDebits += sums.external;
     for (const { rows } of rowChunks(opened)) {
       digest.update(rows);
-      countTransfers(Buffer.from(rows.buffer, rows.byteOffset, rows.byteLength), seen);
+      countTransfers(rows, seen);
     }
     books.close();
   }
@@ -130,26 +130,16 @@ function sumAccounts(file: CheckedFile): { posted: bigint; pending: bigint; exte
   return { posted, pending, external };
 }
 
-function countTransfers(rows: Buffer, seen: Map<bigint, number>): void {
-  for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS * WORD_BYTES) {
-    const row = rows.subarray(at);
-    const kind = row.readUInt32LE(TransferRowWord.kind * 4) & 0xff;
+function countTransfers(rows: Uint32Array, seen: Map<bigint, number>): void {
+  for (const row of rowsOf(rows)) {
     // Skip the credit side of a cross-unit transfer, and the higher row kinds, which are not
     // transfers.
-    if (kind >= RowKind.creditSide) continue;
+    if (rowKindOf(row) >= RowKind.creditSide) continue;
     const id = u128At(row, 0);
     seen.set(id, (seen.get(id) ?? 0) + 1);
   }
 }
 
-function* accountsOf(file: CheckedFile): Generator<Buffer> {
-  const rowBytes = ACCOUNT_ROW_WORDS * WORD_BYTES;
-  for (const { buffer, byteOffset, byteLength } of readAccounts(file, () => {})) {
-    for (let at = 0; at < byteLength; at += rowBytes)
-      yield Buffer.from(buffer, byteOffset + at, rowBytes);
-  }
-}
-
-function u128At(row: Buffer, word: number): bigint {
-  return row.readBigUInt64LE(word * 4) | (row.readBigUInt64LE(word * 4 + 8) << 64n);
+function* accountsOf(file: CheckedFile): Generator<Uint32Array> {
+  for (const chunk of readAccounts(file, () => {})) yield* rowsOf(chunk, ACCOUNT_ROW_WORDS);
 }

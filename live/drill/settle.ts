@@ -1,6 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { placementOf, preferredLeader, type Topology } from '../../server/core/topology.ts';
 import { type CheckResult, LIVENESS } from '../../sim/check/index.ts';
+import {
+  ANSWERED_SECONDS,
+  HOME_SECONDS,
+  HOME_SECONDS_A_UNIT,
+  LED_SECONDS,
+  SETTLED_SECONDS,
+} from '../../sim/check/settle.ts';
 import { unitsUpTo } from '../../sim/plan/cluster.ts';
 import { type UnitPlacement, unitPlacements } from '../../tools/cluster/unit-placements.ts';
 import { areCaughtUp, type ServerViews } from '../checks/views.ts';
@@ -18,14 +25,6 @@ const READY_SECONDS = 60;
  * restart first, and the promoted server calls them only every 5 s.
  */
 const FENCED_SECONDS = 60;
-/**
- * Timeout for every unit to have a leader again. It equals the simulator's, in sim/check/settle.ts.
- */
-const LED_SECONDS = 10;
-const ANSWERED_SECONDS = 60;
-const SETTLED_SECONDS = 60;
-const HOME_SECONDS = 20;
-const HOME_SECONDS_A_UNIT = 0.5;
 
 const GOALS = ['ready', 'restored', 'led', 'answered', 'home', 'equal'] as const;
 /** A condition that the cluster must reach after a drill's faults have healed. */
@@ -41,7 +40,7 @@ export async function settle(
   goals: readonly SettleGoal[] = GOALS,
 ): Promise<CheckResult> {
   const { setup: plan, members, load, views } = run;
-  const units = Array.from({ length: plan.units }, (_, i) => i + 1);
+  const units = unitsUpTo(plan.units);
   const { length: servers } = members;
   const homeSeconds = HOME_SECONDS + HOME_SECONDS_A_UNIT * plan.units;
   let answeredMs = Number.POSITIVE_INFINITY;

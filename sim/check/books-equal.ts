@@ -1,12 +1,9 @@
-import { TransferRowWord } from '../../ledger/layout.ts';
 import type { Books } from '../../server/core/books/books.ts';
-import { u64At } from '../../server/core/words.ts';
+import { rowTimestampOf } from '../../server/core/reads/row.ts';
 import { type CheckedBooks, type Checker, checkResult } from './checker.ts';
-import { replicasOf, type UnitReplica, unitNumbers } from './cluster-view.ts';
+import { replicasOf, scanAll, type UnitReplica, unitNumbers } from './cluster-view.ts';
 
 const NAME = 'copies equal';
-const PAGE_ROWS = 20_000;
-const LAST_TIMESTAMP = (1n << 63n) - 1n;
 
 /**
  * Checks that all replicas of a unit are at the same log index, and have the same state, digest,
@@ -78,24 +75,13 @@ export function stateText(books: Pick<Books, 'load'>): string {
  * Returns the timestamp of the first row in which two books differ, or null if all rows are equal.
  */
 export function differentRow(a: Pick<Books, 'scan'>, b: Pick<Books, 'scan'>): bigint | null {
-  let fromTimestamp = 0n;
-  for (;;) {
-    const query = {
-      source: { kind: 'all' },
-      fromTimestamp,
-      toTimestamp: LAST_TIMESTAMP,
-      reversed: false,
-      limit: PAGE_ROWS,
-    } as const;
-    const [rows, others] = [a.scan(query), b.scan(query)];
-    for (let i = 0; i < Math.max(rows.length, others.length); i += 1) {
-      const [row, other] = [rows[i], others[i]];
-      const isSame = row !== undefined && other !== undefined && sameRow(row, other);
-      if (!isSame) return u64At((row ?? other)!, TransferRowWord.rowTimestamp);
-    }
-    if (rows.length < PAGE_ROWS) return null;
-    fromTimestamp = u64At(rows.at(-1)!, TransferRowWord.rowTimestamp) + 1n;
+  const others = scanAll(b);
+  for (const row of scanAll(a)) {
+    const other = others.next();
+    if (other.done || !sameRow(row, other.value)) return rowTimestampOf(row);
   }
+  const extra = others.next();
+  return extra.done ? null : rowTimestampOf(extra.value);
 }
 
 function sameRow(a: Uint32Array, b: Uint32Array): boolean {

@@ -1,6 +1,10 @@
 import type { ServerId } from '../../consensus/types.ts';
+import { TIMESTAMP_MAX } from '../../ledger/model/fields.ts';
+import { rowTimestampOf } from '../../server/core/reads/row.ts';
 import type { LedgerUnit } from '../../server/core/unit/unit.ts';
 import type { SimulatedBackup } from '../books/backup.ts';
+
+const PAGE_ROWS = 20_000;
 
 /**
  * One server's replica of a unit: that of a running server, or the books that a stopped one has
@@ -56,4 +60,16 @@ export function allRowsOf(
 
 export function unitNumbers({ topology }: Pick<ClusterView, 'topology'>): number[] {
   return Array.from({ length: topology.units }, (_, i) => i + 1);
+}
+
+/** Yields all rows of a unit's books, oldest first. It reads them a page at a time. */
+export function* scanAll(books: Pick<ReplicaView['books'], 'scan'>): Generator<Uint32Array, void> {
+  const query = { source: { kind: 'all' }, toTimestamp: TIMESTAMP_MAX, reversed: false } as const;
+  let fromTimestamp = 0n;
+  for (;;) {
+    const page = books.scan({ ...query, fromTimestamp, limit: PAGE_ROWS });
+    yield* page;
+    if (page.length < PAGE_ROWS) return;
+    fromTimestamp = rowTimestampOf(page.at(-1)!) + 1n;
+  }
 }

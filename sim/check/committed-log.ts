@@ -1,4 +1,5 @@
 import { type Entry, EntryKind } from '../../consensus/types.ts';
+import { bytesOf } from '../../ledger/audit/sum-node.ts';
 import type { EntryResults } from '../../ledger/machine/machine.ts';
 import { EntryUnpacker } from '../../ledger/packed-entry.ts';
 import { Slab } from '../../server/core/gateway/slab.ts';
@@ -106,8 +107,4 @@ function wordsOf({ words, subBatches }: EntryResults): Uint32Array {
 
 function sameWords(a: Uint32Array, b: Uint32Array): boolean {
   return Buffer.compare(bytesOf(a), bytesOf(b)) === 0;
-}
-
-function bytesOf({ buffer, byteOffset, byteLength }: Uint32Array): Uint8Array {
-  return new Uint8Array(buffer, byteOffset, byteLength);
 }

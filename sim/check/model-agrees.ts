@@ -4,6 +4,7 @@ import { AccountBit, type AccountFields } from '../../ledger/model/fields.ts';
 import type { ModelLedger } from '../../ledger/model/ledger.ts';
 import { unpackAccount, unpackTransfer } from '../../ledger/model/unpack.ts';
 import { isTransfer } from '../../ledger/row-kind.ts';
+import { rowsOf } from '../../server/core/codec/read-responses.ts';
 import { analysisOf } from './analysis.ts';
 import { type CheckedHistory, type Checker, checkResult } from './checker.ts';
 import { replicasOf, unitNumbers } from './cluster-view.ts';
@@ -50,11 +51,8 @@ function accountDiffs({ world }: CheckedHistory, ledger: ModelLedger): string[] 
     );
   const stored = images
     .flatMap(({ accounts }) => [...accounts])
-    .flatMap((chunk) =>
-      Array.from({ length: chunk.length / ACCOUNT_ROW_WORDS }, (_, i) =>
-        unpackAccount(chunk, i * ACCOUNT_ROW_WORDS),
-      ),
-    )
+    .flatMap((chunk) => rowsOf(chunk, ACCOUNT_ROW_WORDS))
+    .map((row) => unpackAccount(row, 0))
     .map((account) => ({ ...account, flags: account.flags | blockedOf(account.id) }));
   // A spread (sharded) account has a part in each unit, so add up the parts.
   const parts = Map.groupBy(stored, ({ id }) => id);

@@ -1,11 +1,9 @@
-import { TransferRowWord, TransferWord } from '../../ledger/layout.ts';
+import { TransferWord } from '../../ledger/layout.ts';
 import { getWords } from '../../ledger/model/unpack.ts';
 import { rowKindOf } from '../../ledger/row-kind.ts';
+import { rowTimestampOf } from '../../server/core/reads/row.ts';
 import type { CheckedHistory } from './checker.ts';
-import { allRowsOf, replicasOf, unitNumbers } from './cluster-view.ts';
-
-const PAGE_ROWS = 20_000;
-const LAST_TIMESTAMP = (1n << 63n) - 1n;
+import { allRowsOf, replicasOf, scanAll, unitNumbers } from './cluster-view.ts';
 
 /**
  * A row of a unit's final books: a transfer, one side of it, or a related event such as an expiry.
@@ -30,31 +28,15 @@ export function bookedRowsOf({ world, timing }: CheckedHistory): BookedRow[] {
   const rows: BookedRow[] = [];
   for (const unit of unitNumbers(world)) {
     const [replica] = replicasOf(world, unit);
-    const books = replica && allRowsOf(world, replica);
-    const query = {
-      source: { kind: 'all' },
-      toTimestamp: LAST_TIMESTAMP,
-      reversed: false,
-    } as const;
-    let fromTimestamp = 0n;
-    for (let count = PAGE_ROWS; count === PAGE_ROWS; ) {
-      const page = books?.scan({ ...query, fromTimestamp, limit: PAGE_ROWS }) ?? [];
-      for (const words of page) {
-        const timestamp = rowTimestampOf(words);
-        fromTimestamp = timestamp + 1n;
-        const hintMs = timing.bookedMs(unit, timestamp);
-        if (hintMs === null) continue;
-        const id = getWords(words, TransferWord.id, 4);
-        rows.push({ words, unit, leg: rowKindOf(words), id, hintMs, rank: 0 });
-      }
-      count = page.length;
+    if (replica === undefined) continue;
+    for (const words of scanAll(allRowsOf(world, replica))) {
+      const hintMs = timing.bookedMs(unit, rowTimestampOf(words));
+      if (hintMs === null) continue;
+      const id = getWords(words, TransferWord.id, 4);
+      rows.push({ words, unit, leg: rowKindOf(words), id, hintMs, rank: 0 });
     }
   }
   rows.sort((a, b) => a.hintMs - b.hintMs);
   for (const [rank, row] of rows.entries()) row.rank = rank;
   return rows;
-}
-
-export function rowTimestampOf(words: Uint32Array): bigint {
-  return getWords(words, TransferRowWord.rowTimestamp, 2);
 }

@@ -10,8 +10,9 @@ import {
 import { unpackAccount, unpackTransfer } from '../../ledger/model/unpack.ts';
 import { isExpiry, isTransfer } from '../../ledger/row-kind.ts';
 import { TransferStatus } from '../../ledger/status.ts';
+import { rowTimestampOf } from '../../server/core/reads/row.ts';
 import type { CheckedHistory } from './checker.ts';
-import { type BookedRow, bookedRowsOf, rowTimestampOf } from './rows.ts';
+import { type BookedRow, bookedRowsOf } from './rows.ts';
 import { idText } from './serial/explain.ts';
 import type { AssumedBooking, ClientHistory, HoldExpiry, OrderHint } from './serial/history.ts';
 import {

@@ -14,14 +14,14 @@ const POLL_US = 10_000;
  * Time allowed for outstanding requests to end after all faults have. It covers the clients' whole
  * retry window, so that this bound cuts no request short.
  */
-const ANSWERED_SECONDS = 60;
+export const ANSWERED_SECONDS = 60;
 /**
  * Time allowed for all servers to run again. It includes the supervisor's restart delay, and a
  * membership change of every Raft group for each replaced server.
  */
 const RUNNING_SECONDS = 20;
-const LED_SECONDS = 10;
-const SETTLED_SECONDS = 60;
+export const LED_SECONDS = 10;
+export const SETTLED_SECONDS = 60;
 const RULES_SECONDS = 10;
 /**
  * Time allowed for pending transfers to expire, on top of their timeout. Expiry can be late,
@@ -32,8 +32,8 @@ const EXPIRY_SECONDS = 30;
  * Base time allowed for leadership to return to the preferred servers. Each server hands over one
  * unit every 0.5 s, and first waits until the peer is stable.
  */
-const HOME_SECONDS = 20;
-const HOME_SECONDS_A_UNIT = 0.5;
+export const HOME_SECONDS = 20;
+export const HOME_SECONDS_A_UNIT = 0.5;
 
 export interface SettleResult {
   readonly findings: readonly Finding[];

@@ -1,9 +1,11 @@
 import type { ServerId } from '../../consensus/types.ts';
 import { RECORD_WORDS, RESULT_WORDS, ResultWord, TRANSFER_ROW_WORDS } from '../../ledger/layout.ts';
+import { TIMESTAMP_MAX } from '../../ledger/model/fields.ts';
 import { unpackTransfer } from '../../ledger/model/unpack.ts';
 import { AccountStatus, TransferStatus } from '../../ledger/status.ts';
 import { readU64 } from '../../ledger/words.ts';
 import { AdaptiveLimit, CALLS_LIMIT } from '../../proto/flow/adaptive-limit.ts';
+import { rowsOf } from '../../server/core/codec/read-responses.ts';
 import type { EvenkeelError } from '../../server/core/error.ts';
 import {
   ErasureStatus,
@@ -35,7 +37,7 @@ const NEWEST_ROWS = {
   reversed: true,
   limit: STATEMENT_ROWS,
   fromTimestamp: 0n,
-  toTimestamp: (1n << 63n) - 1n,
+  toTimestamp: TIMESTAMP_MAX,
 };
 
 /**
@@ -220,9 +222,7 @@ export class UnaryCalls {
     // Like the real services, read the rows first and their notes afterwards.
     const withNotes = (error: EvenkeelError | null, words: Uint32Array) => {
       if (error !== null) return read(error, () => ({}));
-      const rows = Array.from({ length: words.length / TRANSFER_ROW_WORDS }, (_, i) =>
-        words.slice(i * TRANSFER_ROW_WORDS, (i + 1) * TRANSFER_ROW_WORDS),
-      );
+      const rows = rowsOf(words.slice());
       const shown: NotesDone = (failure, found) =>
         read(failure, () => ({
           noted: rows.map((one, i) => ({
