@@ -36,11 +36,12 @@
  *
  *     logs | status | members | peers K | disk K | network | beats on|off
  */
+
 import type { Message, RaftRefusal, ServerId } from '../types.ts';
 import type { ClusterOptions } from './cluster.ts';
 import { entriesOf } from './node.ts';
-import type { Run } from './transcript.ts';
 import { forged } from './transcript-forge.ts';
+import type { Command, Run } from './transcript-run.ts';
 import {
   entriesText,
   membershipText,
@@ -48,8 +49,6 @@ import {
   peerText,
   refusalText,
 } from './transcript-text.ts';
-
-type Command = (run: Run, args: readonly string[]) => void;
 
 /** Wraps a command whose first argument is a server's id. */
 const at =

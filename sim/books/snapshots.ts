@@ -14,9 +14,14 @@ import type {
   SnapshotOffer,
 } from '../../server/core/books/snapshot.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
-import type { ScheduleCommit } from './books.ts';
 import type { BooksFolder } from './folder.ts';
 import { CLUSTER } from './tables.ts';
+
+/**
+ * Queues a write of `bytes` on the simulated storage thread, and calls `complete` when its
+ * simulated duration has passed.
+ */
+export type ScheduleCommit = (bytes: number, complete: () => void) => void;
 
 /**
  * Handles an error that indicates corruption: returns the error to report to the server, or throws

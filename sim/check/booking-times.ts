@@ -1,7 +1,20 @@
 import type { ServerId } from '../../consensus/types.ts';
 import type { RunPlan } from '../plan/plan.ts';
 import type { World } from '../world/world.ts';
-import type { RunTiming } from './checker.ts';
+
+/**
+ * Relates the ledger's timestamps to the clients' clock, which counts ms from the start of the
+ * load.
+ */
+export interface RunTiming {
+  /** Whether no server's clock was made to jump or drift. */
+  readonly doClocksAgree: boolean;
+  /**
+   * Estimates when a row was booked, in ms from the start of the load. Null if the row is older
+   * than the load.
+   */
+  bookedMs(unit: number, rowTimestamp: bigint): number | null;
+}
 
 /**
  * When one unit's rows were booked: those up to the ledger timestamp `timestamps[i]` were first

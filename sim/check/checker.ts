@@ -1,6 +1,7 @@
 import type { RunningLoad } from '../load/load.ts';
 import type { TrialBalances } from '../load/trial-balances.ts';
 import type { World } from '../world/world.ts';
+import type { RunTiming } from './booking-times.ts';
 import type { ClusterView } from './cluster-view.ts';
 import type { SafetyWatch } from './watch.ts';
 
@@ -38,20 +39,6 @@ export interface CheckedBooks {
 export interface CheckedHistory extends CheckedBooks {
   readonly load: CheckedBooks['load'] & Pick<RunningLoad, 'readings'>;
   readonly timing: RunTiming;
-}
-
-/**
- * Relates the ledger's timestamps to the clients' clock, which counts ms from the start of the
- * load.
- */
-export interface RunTiming {
-  /** Whether no server's clock was made to jump or drift. */
-  readonly doClocksAgree: boolean;
-  /**
-   * Estimates when a row was booked, in ms from the start of the load. Null if the row is older
-   * than the load.
-   */
-  bookedMs(unit: number, rowTimestamp: bigint): number | null;
 }
 
 /** Checks one invariant after a run. */
@@ -122,15 +109,4 @@ export interface MoneyProof {
   readonly creditsPosted: bigint;
   readonly debitsPending: bigint;
   readonly creditsPending: bigint;
-}
-
-/**
- * Maximum violations recorded per list. One is enough to fail, and a broken run may produce one for
- * every log entry.
- */
-const WRONG_MAX = 100;
-
-/** Appends the description of a violation to `list`, unless the list is full. */
-export function addProblem(list: string[], text: string): void {
-  if (list.length < WRONG_MAX) list.push(text);
 }

@@ -2,8 +2,8 @@ import { isUpToDate } from '../../consensus/log.ts';
 import type { LogPosition, Message, ServerId } from '../../consensus/types.ts';
 import type { Host } from '../world/host.ts';
 import type { AppendAcks } from './acks.ts';
-import { addProblem } from './checker.ts';
 import type { CommittedLog } from './committed-log.ts';
+import { addProblem } from './problems.ts';
 
 interface Deleted {
   readonly host: Host;

@@ -1,6 +1,6 @@
 import type { ServerId } from '../../consensus/types.ts';
 import type { Layout, Topology } from '../../server/core/topology.ts';
-import { addProblem } from './checker.ts';
+import { addProblem } from './problems.ts';
 
 /**
  * Checks each placement of replicas that the cluster registry decides: only one replica at a time

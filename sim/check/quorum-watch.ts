@@ -5,7 +5,7 @@ import { CAUGHT_UP_ENTRIES } from '../../server/core/limits.ts';
 import type { Host } from '../world/host.ts';
 import type { World } from '../world/world.ts';
 import type { AppendAcks } from './acks.ts';
-import { addProblem } from './checker.ts';
+import { addProblem } from './problems.ts';
 
 /**
  * Checks during a run that each committed entry is durable in enough zones or cities, and that a

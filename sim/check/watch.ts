@@ -7,10 +7,10 @@ import type { Host } from '../world/host.ts';
 import type { World, WorldWatcher } from '../world/world.ts';
 import { AppendAcks } from './acks.ts';
 import { BookingTimes } from './booking-times.ts';
-import { addProblem } from './checker.ts';
 import { CommittedLog } from './committed-log.ts';
 import { DeletionWatch } from './deletion-watch.ts';
 import { MoveWatch } from './move-watch.ts';
+import { addProblem } from './problems.ts';
 import { PromiseWatch } from './promise-watch.ts';
 import { QuorumWatch } from './quorum-watch.ts';
 

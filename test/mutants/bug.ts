@@ -53,6 +53,14 @@ export interface SwarmBug extends Bug {
   readonly notes?: true;
 }
 
+/** The edit that plants a bug: `text` replaces the characters from `start` to `end` of the file. */
+export interface BugEdit {
+  readonly path: string;
+  readonly start: number;
+  readonly end: number;
+  readonly text: string;
+}
+
 type ByTopic<T> = Readonly<Record<string, readonly T[]>>;
 
 export function allOf<T extends Bug>(

@@ -2,7 +2,7 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } f
 import { rename, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import type { BugEdit } from './locate.ts';
+import type { BugEdit } from './bug.ts';
 
 export const ROOT = dirname(dirname(import.meta.dirname));
 const LEFT_OUT = new Set([

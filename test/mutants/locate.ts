@@ -2,20 +2,12 @@ import { dirname } from 'node:path';
 import type { ClassElement, Node, SourceFile } from 'typescript/unstable/ast';
 import * as is from 'typescript/unstable/ast/is';
 import { checkoutFiles, parse, readSources, type Sources } from '../sources.ts';
-import type { Bug } from './bug.ts';
+import type { Bug, BugEdit } from './bug.ts';
 import { ROOT } from './copy.ts';
 
 /** Bugs are planted in what runs in production, not in its tests. */
 const PLANTED_IN =
   /^(?:client|consensus|ledger|server|tools\/(?:backup|promote))\/(?!.*(?:\/testing\/|\.test\.|\.conformance\.)).*\.ts$/;
-
-/** The edit that plants a bug: `text` replaces the characters from `start` to `end` of the file. */
-export interface BugEdit {
-  readonly path: string;
-  readonly start: number;
-  readonly end: number;
-  readonly text: string;
-}
 
 /** Each bug's edit, or a message that says why its source text was not found. */
 export type BugEdits = ReadonlyMap<Bug, BugEdit | string>;

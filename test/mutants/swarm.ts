@@ -3,13 +3,13 @@
  * without faults, then runs with random faults, until a check fails or the time budget is spent.
  * The run that caught a bug must pass without it.
  */
+
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import type { SwarmBug } from './bug.ts';
+import type { BugEdit, SwarmBug } from './bug.ts';
 import { plant } from './copy.ts';
 import type { Caught, HuntRun } from './hunt-main.ts';
-import type { BugEdit } from './locate.ts';
 
 /** Number of runs given to one process: more than any time budget allows. */
 const SEEDS_MAX = 10_000;

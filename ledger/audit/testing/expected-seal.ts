@@ -1,6 +1,6 @@
 import { createCipheriv } from 'node:crypto';
 import { leafHash, nodeHash, sha256 } from '../hash.ts';
-import { COLUMNS, type MadeAccount } from './made-books.ts';
+import { COLUMNS, type MadeAccount } from './made-account.ts';
 
 // What docs/reference/audit-format.md says of salts, states and totals is written down here as it stands
 // there.

@@ -5,25 +5,8 @@ import { accountOf, packAccounts, packTransfers, transferOf } from '../../testin
 import { bytesOf } from '../../words.ts';
 import { sha256 } from '../hash.ts';
 import type { AuditBatch } from '../source.ts';
+import type { MadeAccount } from './made-account.ts';
 import { packTotals } from './pack-totals.ts';
-
-export const COLUMNS = [
-  'debitsPending',
-  'debitsPosted',
-  'creditsPending',
-  'creditsPosted',
-] as const;
-type Column = (typeof COLUMNS)[number];
-
-/** The expected state of an account after the generated audit records. */
-export interface MadeAccount extends Record<Column, bigint> {
-  readonly id: bigint;
-  readonly ledger: number;
-  readonly code: number;
-  readonly unit: number;
-  /** Indexes, among all records, of the account's `account` record and of its postings. */
-  readonly records: number[];
-}
 
 interface Open {
   readonly debit: MadeAccount;

@@ -6,7 +6,7 @@ import {
   TotalRowWord,
 } from '../../layout.ts';
 import { putWords } from '../../testing/records.ts';
-import { COLUMNS, type MadeAccount } from './made-books.ts';
+import { COLUMNS, type MadeAccount } from './made-account.ts';
 
 /** Builds the content of an epoch seal that has only totals. */
 export function packTotals(
