@@ -18,6 +18,7 @@ import { loadSurvivor } from '../server/core/promotion/survivor.ts';
 import { slotOwners } from '../server/core/topology.ts';
 import { concat } from '../server/core/words.ts';
 import { leadersAreHome } from '../sim/check/settle.ts';
+import { runUntil } from '../sim/testing/run-until.ts';
 import { statusesOf } from '../sim/testing/three-units.ts';
 import { foundSuccessor } from '../sim/world/successor.ts';
 import { World } from '../sim/world/world.ts';
@@ -59,7 +60,7 @@ export class LostCity {
   }
 
   run(ms: number): void {
-    this.world.scheduler.run(this.world.scheduler.nowUs + ms * 1_000);
+    this.world.scheduler.runMs(ms);
   }
 
   /** Gives a new id each time. */
@@ -233,8 +234,6 @@ export class LostCity {
   }
 
   until(holds: () => boolean): void {
-    const { scheduler } = this.world;
-    scheduler.run(scheduler.nowUs + 60_000_000, holds);
-    expect(holds()).toBe(true);
+    runUntil(this.world, holds, 60);
   }
 }

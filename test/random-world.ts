@@ -1,11 +1,12 @@
 import type { BundleScope } from '../ledger/audit/bundle/request.ts';
-import { KEYS_WORDS, RECORD_WORDS, TransferRowWord } from '../ledger/layout.ts';
+import { KEYS_WORDS, RECORD_WORDS } from '../ledger/layout.ts';
 import { readSeal } from '../ledger/state/seals.ts';
 import type { Random } from '../ledger/testing/random.ts';
 import { getWords, idWords } from '../ledger/testing/records.ts';
 import { isClearing } from '../server/audit/export/scope.ts';
 import type { UnitBooks } from '../server/audit/testing/made-up-logs.ts';
 import type { BooksState, SnapshotOffer } from '../server/core/books/snapshot.ts';
+import { rowTimestampOf } from '../server/core/reads/row.ts';
 import { converged } from '../sim/check/settle.ts';
 import { startLoad } from '../sim/load/load.ts';
 import type { LoadPlan } from '../sim/plan/plan.ts';
@@ -61,9 +62,9 @@ export function worldAfter(
     }
     const seal = () => void gateway.trialBalance(0, () => {});
     if (step % 10 === 0) scheduler.after(random.below(30_000), 'seal', seal);
-    scheduler.run(scheduler.nowUs + STEP_MS * 1_000);
+    scheduler.runMs(STEP_MS);
   }
-  scheduler.run(scheduler.nowUs + 60_000_000, () => load.idle && converged(world));
+  scheduler.runMs(60_000, () => load.idle && converged(world));
   const { gateway, units } = world.host(SERVER).server!;
   const hasSealedAll = ({ machine }: (typeof units)[number]) =>
     readSeal(machine.sealOf(machine.epoch) as Uint32Array).timestamp === machine.lastTimestamp;
@@ -73,7 +74,7 @@ export function worldAfter(
     gateway.trialBalance(0, () => {
       isSealed = true;
     });
-    scheduler.run(scheduler.nowUs + 60_000_000, () => isSealed && converged(world));
+    scheduler.runMs(60_000, () => isSealed && converged(world));
   }
   return world;
 }
@@ -106,7 +107,7 @@ export class BookedUnit implements UnitBooks {
     const offers: SnapshotOffer[] = [];
     const reading = this.books.readSnapshot(null, null);
     reading.open((_, offer) => offers.push(offer!));
-    scheduler.run(scheduler.nowUs + 60_000_000, () => offers.length > 0);
+    scheduler.runMs(60_000, () => offers.length > 0);
     reading.close();
     return offers[0]!.state;
   }
@@ -117,7 +118,7 @@ export class BookedUnit implements UnitBooks {
 
   rowOf(id: bigint): bigint | null {
     const [found] = this.books.lookUp(idWords(id));
-    return found instanceof Uint32Array ? timeOf(found) : null;
+    return found instanceof Uint32Array ? rowTimestampOf(found) : null;
   }
 
   base(): null {
@@ -134,7 +135,7 @@ export class BookedUnit implements UnitBooks {
   }
 
   transfersAfter(row: bigint): number {
-    return this.#rows().filter((one) => timeOf(one) > row).length;
+    return this.#rows().filter((one) => rowTimestampOf(one) > row).length;
   }
 
   /**
@@ -161,8 +162,4 @@ export class BookedUnit implements UnitBooks {
   #rows(): Uint32Array[] {
     return this.books.scan({ source: { kind: 'all' }, ...EVER });
   }
-}
-
-function timeOf(row: Uint32Array): bigint {
-  return getWords(row, TransferRowWord.rowTimestamp, 2);
 }

@@ -75,7 +75,6 @@ class RateProbe {
   readonly #clients: readonly Client[];
   readonly #latenciesMs: number[] = [];
   #requests = 0;
-  #sent = 0;
   #answered = 0;
   #answeredInTime = 0;
   #endUs = 0;
@@ -110,7 +109,7 @@ class RateProbe {
     const requestsPerMs = this.#perSecond / batch / 1_000;
     this.#startLoad(scheduler.nowUs, requestsPerMs, startUs);
     const backlogMax = (this.#perSecond / batch) * BACKLOG_SECONDS_MAX;
-    scheduler.run(this.#endUs, () => this.#sent - this.#answered > backlogMax);
+    scheduler.run(this.#endUs, () => this.#requests - this.#answered > backlogMax);
     const seconds = (Math.max(scheduler.nowUs, startUs + 1) - startUs) / 1e6;
     const ascending = this.#latenciesMs.sort((a, b) => a - b);
     const aborted = scheduler.nowUs < this.#endUs || ascending.length < 2;
@@ -149,7 +148,6 @@ class RateProbe {
       this.#transfer(records, i * RECORD_WORDS, this.#requests * batch + i);
     }
     this.#requests += 1;
-    this.#sent += 1;
     const answered = () => {
       this.#answered += 1;
       if (scheduler.nowUs <= startUs) return;
@@ -160,11 +158,7 @@ class RateProbe {
       host.serve((gateway) =>
         gateway.createTransfers(records, batch, false, (error, results) => {
           if (error !== null) throw error;
-          for (let at = ResultWord.status; at < results.length; at += RESULT_WORDS) {
-            const status = results[at];
-            if (status !== TransferStatus.created && status !== TransferStatus.exists)
-              throw new Error(`a transfer had status ${status}`);
-          }
+          assertCreated(results, TransferStatus, 'a transfer');
           client.push({ us: 0, after: answered });
         }),
       );
@@ -198,16 +192,12 @@ class RateProbe {
       this.#world.host(first).serve((gateway) =>
         gateway.createAccounts(records, to - from, (error, results) => {
           if (error !== null) throw error;
-          for (let at = ResultWord.status; at < results.length; at += RESULT_WORDS) {
-            const status = results[at];
-            if (status !== AccountStatus.created && status !== AccountStatus.exists)
-              throw new Error(`an account had status ${status}`);
-          }
+          assertCreated(results, AccountStatus, 'an account');
           left -= to - from;
         }),
       );
     }
-    scheduler.run(scheduler.nowUs + READY_MS_MAX * MS_US, () => left === 0);
+    scheduler.runMs(READY_MS_MAX, () => left === 0);
     if (left > 0) throw new Error(`no accounts within ${READY_MS_MAX} ms`);
   }
 }
@@ -252,6 +242,16 @@ function accountRecords(from: number, to: number): Uint32Array {
   }
   return records;
 }
+
+/** Throws unless each result is `created` or `exists`. `what` names the event in the message. */
+function assertCreated(results: Uint32Array, { created, exists }: Statuses, what: string): void {
+  for (let at = ResultWord.status; at < results.length; at += RESULT_WORDS) {
+    const status = results[at];
+    if (status !== created && status !== exists) throw new Error(`${what} had status ${status}`);
+  }
+}
+
+type Statuses = typeof AccountStatus | typeof TransferStatus;
 
 function rounded(ms: number): number {
   return Math.round(ms * 100) / 100;

@@ -80,10 +80,10 @@ export function startLoad(world: World, plan: RunPlan): RunningLoad {
   const accounts = new LoadAccounts(plan.load.accounts, units, plan.load.contended, spareUnits);
   const opening = new AccountCreator(world, accounts, (plan.load.imports ?? 0) > 0);
   const isReady = () => opening.isDone && areAllLed(world);
-  scheduler.run(scheduler.nowUs + READY_MS_MAX * MS_US, isReady);
+  scheduler.runMs(READY_MS_MAX, isReady);
   if (!isReady()) throw new Error(`not all accounts and leaders within ${READY_MS_MAX} ms`);
   // Let the accounts reach the far city: nobody would create them again if a promotion lost them.
-  if (isAboutCities(plan)) scheduler.run(scheduler.nowUs + FAR_MS * MS_US);
+  if (isAboutCities(plan)) scheduler.runMs(FAR_MS);
   return beginLoad(world, plan, accounts);
 }
 

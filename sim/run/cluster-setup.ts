@@ -29,7 +29,7 @@ export function runUntilPlaced(world: World, survives?: 'city', arbiter?: true):
     );
     until(world, 'the commit rule taken', () => world.topology.layout?.survives === survives);
     // The registry starts the replica moves that the rule needs at its next step.
-    world.scheduler.run(world.scheduler.nowUs + 2 * MEMBERS_STEP_MS * 1_000);
+    world.scheduler.runMs(2 * MEMBERS_STEP_MS);
     world.followRegistry();
   }
   if (arbiter)
@@ -85,7 +85,7 @@ function until(world: World, what: string, isDone: () => boolean): void {
         'unavailable',
         `not within ${START_MS_MAX / 1_000} s of the start, before any fault: ${what}; the timeouts in consensus must be well above the round trips, and well below a minute`,
       );
-    scheduler.run(scheduler.nowUs + POLL_MS * 1_000);
+    scheduler.runMs(POLL_MS);
     world.followRegistry();
   }
 }

@@ -208,7 +208,7 @@ class Run {
   #endPromotion(): void {
     const { scheduler } = this.#world;
     const isOver = () => this.#faults.promotion.state !== 'under way';
-    if (!isOver()) scheduler.run(scheduler.nowUs + PROMOTED_MS * 1_000, isOver);
+    if (!isOver()) scheduler.runMs(PROMOTED_MS, isOver);
     if (!isOver()) throw new Error(`the promotion has not ended within ${PROMOTED_MS} ms`);
     this.#load.switchAllClients();
   }

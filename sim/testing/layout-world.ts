@@ -13,13 +13,8 @@ import {
 } from '../../server/core/topology.ts';
 import { unitNumbers } from '../check/cluster-view.ts';
 import { World, type WorldOptions } from '../world/world.ts';
+import { pollUntil } from './run-until.ts';
 import { ScenarioLoad } from './scenario-load.ts';
-
-const SECOND_US = 1_000_000;
-/**
- * Simulated time between two polls of a condition. A poll costs more than most simulation events.
- */
-const POLL_US = 20_000;
 
 /**
  * A simulated cluster under load, with the operator's commands that change its zones, servers and
@@ -70,18 +65,11 @@ export class LayoutWorld {
    * `seconds`.
    */
   until(what: string, isDone: () => boolean, seconds = 60): number {
-    const { scheduler } = this.world;
-    const startUs = scheduler.nowUs;
-    while (!isDone()) {
-      if (scheduler.nowUs - startUs > seconds * SECOND_US)
-        throw new Error(`not within ${seconds} s: ${what}`);
-      scheduler.run(scheduler.nowUs + POLL_US);
-    }
-    return (scheduler.nowUs - startUs) / 1_000;
+    return pollUntil(this.world, what, isDone, { pollMs: 20, seconds });
   }
 
   pause(seconds: number): void {
-    this.world.scheduler.run(this.world.scheduler.nowUs + seconds * SECOND_US);
+    this.world.scheduler.runMs(seconds * 1_000);
   }
 
   /**

@@ -1,19 +1,24 @@
 import { expect } from 'vitest';
-import { AccountWord, RECORD_WORDS, TransferFlag, TransferWord } from '../../ledger/layout.ts';
+import { TransferFlag } from '../../ledger/layout.ts';
 import { slotOf } from '../../ledger/slot.ts';
+import {
+  accountOf,
+  packAccounts,
+  packTransfers,
+  transferOf,
+} from '../../ledger/testing/records.ts';
 import { RELEASE } from '../../server/core/release.ts';
 import type { Server } from '../../server/core/server/server.ts';
 import type { LedgerUnit } from '../../server/core/unit/unit.ts';
 import { World } from '../world/world.ts';
-import { statusesOf } from './three-units.ts';
+import { runUntil } from './run-until.ts';
+import { LEDGER, statusesOf } from './three-units.ts';
 
-const SECOND_US = 1_000_000;
 /**
  * Time within which leadership moves to the preferred servers. Units 1 and 2 are then led by
  * different servers.
  */
 const HOMING_MS = 7_000;
-const LEDGER = 978;
 
 /**
  * A simulated cluster with one account in each unit, for tests of transfers and chains between
@@ -36,14 +41,9 @@ export class LinkedUnits {
       while (owners()![slotOf(Uint32Array.of(id, 0, 0, 0), 0)] !== i + 1) id += 1;
       return id;
     });
-    const records = new Uint32Array(units * RECORD_WORDS);
-    this.accounts.forEach((id, i) => {
-      records[i * RECORD_WORDS + AccountWord.id] = id;
-      records[i * RECORD_WORDS + AccountWord.ledger] = LEDGER;
-      records[i * RECORD_WORDS + AccountWord.codeAndFlags] = 1;
-    });
+    const accounts = this.accounts.map((id) => accountOf({ id: BigInt(id), ledger: LEDGER }));
     let created = false;
-    this.world.host(1).server!.gateway.createAccounts(records, units, () => {
+    this.world.host(1).server!.gateway.createAccounts(packAccounts(accounts), units, () => {
       created = true;
     });
     this.until(() => created);
@@ -76,38 +76,26 @@ export class LinkedUnits {
    * arrives.
    */
   send(id: number, ...units: readonly number[]): { statuses: readonly number[] | null } {
-    const count = units.length - 1;
-    const records = new Uint32Array(count * RECORD_WORDS);
-    for (let i = 0, at = 0; i < count; i += 1, at += RECORD_WORDS) {
-      const flags = i < count - 1 ? TransferFlag.linked : 0;
-      records[at + TransferWord.id] = id + i;
-      records[at + TransferWord.debitAccountId] = this.accounts[units[i]! - 1]!;
-      records[at + TransferWord.creditAccountId] = this.accounts[units[i + 1]! - 1]!;
-      records[at + TransferWord.amount] = 5;
-      records[at + TransferWord.ledger] = LEDGER;
-      records[at + TransferWord.codeAndFlags] = (flags << 16) | 1;
-    }
+    const accounts = units.map((unit) => BigInt(this.accounts[unit - 1]!));
+    const chain = accounts.slice(1).map((credit, i, { length }) => {
+      const flags = i < length - 1 ? TransferFlag.linked : 0;
+      const sides = { debit: accounts[i]!, credit };
+      return transferOf({ id: BigInt(id + i), ...sides, amount: 5n, ledger: LEDGER, flags });
+    });
     const sent: { statuses: number[] | null } = { statuses: null };
-    this.leaderServer(units[0]!).gateway.createTransfers(
-      records,
-      count,
-      false,
-      (error, results) => {
-        expect(error).toBeNull();
-        sent.statuses = statusesOf(results);
-      },
-    );
+    const { gateway } = this.leaderServer(units[0]!);
+    gateway.createTransfers(packTransfers(chain), chain.length, false, (error, results) => {
+      expect(error).toBeNull();
+      sent.statuses = statusesOf(results);
+    });
     return sent;
   }
 
   runMs(ms: number): void {
-    const { scheduler } = this.world;
-    scheduler.run(scheduler.nowUs + ms * 1_000);
+    this.world.scheduler.runMs(ms);
   }
 
   until(holds: () => boolean): void {
-    const { scheduler } = this.world;
-    scheduler.run(scheduler.nowUs + 30 * SECOND_US, holds);
-    expect(holds()).toBe(true);
+    runUntil(this.world, holds);
   }
 }

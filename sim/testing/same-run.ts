@@ -61,7 +61,7 @@ export function sameRun(seed: number) {
     const plan = { ...testPlan(LOAD, RUN_MS), drill: 'same run', seed, faults: FAULTS };
     const started = startLoad(world, plan);
     planned.schedule();
-    scheduler.run(scheduler.nowUs + RUN_MS * 1_000);
+    scheduler.runMs(RUN_MS);
     return started;
   });
   const [, second] = world.hosts[0]!.server!.units;

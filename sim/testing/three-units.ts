@@ -13,8 +13,8 @@ import {
 import type { Gateway, RequestHandle } from '../../server/core/gateway/api.ts';
 import { leadersAreHome } from '../check/settle.ts';
 import { World, type WorldOptions } from '../world/world.ts';
+import { runUntil } from './run-until.ts';
 
-const SECOND_US = 1_000_000;
 export const SEED = Number(process.env.EVENKEEL_SEED ?? 1) >>> 0;
 export const LEDGER = 978;
 export const UNITS = [1, 2, 3];
@@ -53,9 +53,7 @@ export class ThreeUnits {
   }
 
   until(holds: () => boolean): void {
-    const { scheduler } = this.world;
-    scheduler.run(scheduler.nowUs + 30 * SECOND_US, holds);
-    expect(holds()).toBe(true);
+    runUntil(this.world, holds);
   }
 
   gateway(server: number): Gateway {

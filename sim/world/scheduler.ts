@@ -122,6 +122,11 @@ export class Scheduler {
     this.#nowUs = Math.max(this.#nowUs, untilUs);
   }
 
+  /** Runs events for `ms` of simulated time, or until `until` holds after one of them. */
+  runMs(ms: number, until?: () => boolean): void {
+    this.run(this.#nowUs + ms * 1_000, until);
+  }
+
   #push(event: Event): void {
     const heap = this.#heap;
     let at = heap.length;
