@@ -1,11 +1,10 @@
 import { EXPIRE_ITEM_WORDS, PendingState, TransferRowWord } from '../layout.ts';
 import type { Machine } from '../machine/machine.ts';
+import { TIMESTAMP_MAX } from '../model/fields.ts';
 import type { ModelLedger } from '../model/ledger.ts';
 import { type MemoryBooks, rowTime } from './memory-books.ts';
 import { idWords, putWords, unpackTransfer } from './records.ts';
 import { same, sameWords } from './same.ts';
-
-const LAST_TIMESTAMP = 2n ** 63n - 1n;
 
 // Reads that no entry needs are compared with the model: `plain` keeps all in memory, `forgetful`
 // little.
@@ -71,10 +70,10 @@ export function checkHistory(
 }
 
 export function checkDirty(ledger: ModelLedger, plain: Machine, forgetful: Machine): void {
-  const dirty = forgetful.dirtyRows(0n, LAST_TIMESTAMP, false, 1_000_000);
-  const all = plain.dirtyRows(0n, LAST_TIMESTAMP, false, 1_000_000);
+  const dirty = forgetful.dirtyRows(0n, TIMESTAMP_MAX, false, 1_000_000);
+  const all = plain.dirtyRows(0n, TIMESTAMP_MAX, false, 1_000_000);
   same(dirty, dirty.length === 0 ? [] : all.slice(-dirty.length), 'unfolded rows');
-  const reversed = plain.dirtyRows(0n, LAST_TIMESTAMP, true, 3);
+  const reversed = plain.dirtyRows(0n, TIMESTAMP_MAX, true, 3);
   same(reversed, all.slice(-3).toReversed(), 'newest unfolded rows');
   for (const { timestamp, requested, record } of ledger.bookings.slice(-10)) {
     const expected = requested === record.amount ? null : idWords(requested);

@@ -1,5 +1,6 @@
 import { checkClearing, parseContent } from '../audit/bundle/verify.mjs';
 import { trialBalance } from '../books/trial-balance.ts';
+import { highHalf, lowHalf } from '../fields.ts';
 import { TOTAL_ROW_WORDS, TotalRowWord } from '../layout.ts';
 import type { AccountFields } from '../model/fields.ts';
 import { bytesOf } from '../words.ts';
@@ -37,7 +38,7 @@ export function checkTotals(accounts: readonly AccountFields[], totals: Uint32Ar
   const found = new Map<string, bigint[]>();
   for (let at = 0; at < totals.length; at += TOTAL_ROW_WORDS) {
     const codeAndUnit = totals[at + TotalRowWord.codeAndUnit]!;
-    const key = `${totals[at]}/${codeAndUnit >>> 16}/${codeAndUnit & 0xffff}`;
+    const key = `${totals[at]}/${highHalf(codeAndUnit)}/${lowHalf(codeAndUnit)}`;
     const { debitsPending, debitsPosted, creditsPending, creditsPosted } = TotalRowWord;
     const sums = [debitsPending, debitsPosted, creditsPending, creditsPosted];
     const count = BigInt(totals[at + TotalRowWord.accounts]!);

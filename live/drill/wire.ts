@@ -1,5 +1,6 @@
 import type { Account, NewAccount, NewTransfer, Transfer } from '../../client/index.ts';
 import { u128At } from '../../ledger/books/settle-cut.ts';
+import { codeOf, flagsOf } from '../../ledger/fields.ts';
 import { AccountWord, PendingState, RECORD_WORDS, TransferWord } from '../../ledger/layout.ts';
 import type { SeenAccount, SeenTransfer } from '../../sim/load/read-results.ts';
 
@@ -8,8 +9,8 @@ export function accountsOf(words: Uint32Array): NewAccount[] {
   return recordsOf(words).map((at) => ({
     id: u128At(words, at + AccountWord.id),
     ledger: words[at + AccountWord.ledger]!,
-    code: words[at + AccountWord.codeAndFlags]! & 0xffff,
-    flags: words[at + AccountWord.codeAndFlags]! >>> 16,
+    code: codeOf(words, at),
+    flags: flagsOf(words, at),
   }));
 }
 
@@ -24,8 +25,8 @@ export function transfersOf(words: Uint32Array): NewTransfer[] {
     userData32: words[at + TransferWord.userData32]!,
     timeout: words[at + TransferWord.timeout]!,
     ledger: words[at + TransferWord.ledger]!,
-    code: words[at + TransferWord.codeAndFlags]! & 0xffff,
-    flags: words[at + TransferWord.codeAndFlags]! >>> 16,
+    code: codeOf(words, at),
+    flags: flagsOf(words, at),
   }));
 }
 

@@ -1,3 +1,4 @@
+import { isPending } from '../../ledger/fields.ts';
 import { RECORD_WORDS, RowKind, TransferWord } from '../../ledger/layout.ts';
 import {
   type AccountFields,
@@ -206,7 +207,7 @@ export class RunHistory implements ClientHistory {
 }
 
 function isHold({ words }: BookedRow): boolean {
-  return ((words[TransferWord.codeAndFlags]! >>> 16) & Flag.pending) !== 0;
+  return isPending(words);
 }
 
 function deadlineOf({ timestamp, timeout }: TransferFields): bigint {

@@ -1,4 +1,5 @@
 import { u128At } from '../../ledger/books/settle-cut.ts';
+import { highHalf } from '../../ledger/fields.ts';
 import { ACCOUNT_ROW_WORDS, AccountWord } from '../../ledger/layout.ts';
 import type { Books } from '../../server/core/books/books.ts';
 
@@ -49,7 +50,7 @@ export function sumsOf(books: Pick<Books, 'load'>): UnitSums {
  */
 function clearingFor(row: Uint32Array, at: number): string | null {
   if (row[at + 3] !== 0xffff_ffff || row[at + 2] !== 0xffff_ffff) return null;
-  return `${row[at + 1]}:${row[at]! >>> 16}`;
+  return `${row[at + 1]}:${highHalf(row[at]!)}`;
 }
 
 function add<Key>(all: Map<Key, BalanceSums>, key: Key, row: Uint32Array, at: number): void {

@@ -1,3 +1,4 @@
+import { CLOSING, hasAny } from '../../ledger/fields.ts';
 import { TransferFlag as Flag } from '../../ledger/layout.ts';
 import type { LoadPlan, RunPlan } from '../plan/plan.ts';
 import { Random } from '../world/random.ts';
@@ -367,5 +368,5 @@ export class ContendedMix {
 }
 
 function closes({ flags }: NewEvent): boolean {
-  return (flags & (Flag.closingDebit | Flag.closingCredit)) !== 0;
+  return hasAny(flags, CLOSING);
 }

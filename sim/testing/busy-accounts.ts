@@ -1,4 +1,5 @@
 import { expect } from 'vitest';
+import { RESOLVING } from '../../ledger/fields.ts';
 import {
   AccountFlag,
   BALANCES_WORDS,
@@ -23,7 +24,6 @@ import { Random } from '../world/random.ts';
 import { LEDGER, SEED, statusesOf, type ThreeUnits, UNITS } from './three-units.ts';
 
 const F = TransferFlag;
-const RESOLVES = F.postPendingTransfer | F.voidPendingTransfer;
 
 export type ShownTransfer = TransferFields & { readonly state: number };
 
@@ -166,7 +166,7 @@ export class BusyAccounts {
       const wrong = rows.filter(({ debit, flags, amount, state, balances }) => {
         const side = debit === account.id ? 0 : 2;
         if (state === PendingState.pending) sums[side]! += amount;
-        if (!(flags & (F.pending | RESOLVES)) || flags & F.postPendingTransfer) {
+        if (!(flags & (F.pending | RESOLVING)) || flags & F.postPendingTransfer) {
           sums[side + 1]! += amount;
         }
         return balances[1] !== sums[1] || balances[3] !== sums[3];

@@ -1,3 +1,4 @@
+import { NO_WORDS } from '../../ledger/words.ts';
 import type { EvenkeelError } from '../../server/core/error.ts';
 import type { AdmissionTicket } from '../../server/core/gateway/admission.ts';
 import type {
@@ -25,7 +26,6 @@ import type {
 } from '../../server/core/reads/query.ts';
 import type { StreamReader } from './stream-reader.ts';
 
-const NO_WORDS = new Uint32Array(0);
 const NO_TOKEN = new Uint8Array(0);
 
 /** A simulated client, as a server's admission control identifies it. */

@@ -1,4 +1,5 @@
 // What must hold after every step. The customers are silent meanwhile.
+
 import { deepStrictEqual, ok, rejects } from 'node:assert/strict';
 import { copyFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -14,6 +15,7 @@ import {
   standingOf,
 } from '../../bank/index.ts';
 import { AccountFlag, EvenkeelClient, TransferFlag } from '../../client/index.ts';
+import { DAY_NS } from '../../proto/time.ts';
 import { ERASED_MS_MAX, filesWith } from '../live/support/erased.ts';
 import { keysOf, unarchived } from './books.ts';
 import type { Customers } from './customers.ts';
@@ -23,7 +25,6 @@ import { isUpgraded } from './servers.ts';
 import { cosign, engageWitness } from './witness.ts';
 
 const RETRIES = 12;
-const DAY_NS = 86_400_000_000_000n;
 const NOT_POSTED = TransferFlag.pending | TransferFlag.voidPendingTransfer;
 
 export async function checkAll(life: Life): Promise<void> {

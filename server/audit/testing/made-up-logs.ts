@@ -37,7 +37,8 @@ import { NOTE_BODY_WORDS } from '../../../ledger/note.ts';
 import { slotOf } from '../../../ledger/slot.ts';
 import type { CrossingRows } from '../../../ledger/state/channels.ts';
 import { packNote } from '../../../ledger/testing/notes.ts';
-import { bytesOf, writeU64 } from '../../../ledger/words.ts';
+import { idWords, putWords } from '../../../ledger/testing/records.ts';
+import { bytesOf, readU64, writeU64 } from '../../../ledger/words.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { ExportedLogs } from '../export/bundle.ts';
 import { localRequests } from '../export/serve-request.ts';
@@ -121,7 +122,7 @@ export class MadeUpUnit implements UnitBooks {
 
   account(id: bigint, ledger = 1, code = 10): void {
     const record = this.#add(RECORD_KIND.account);
-    writeU128(record, body + AccountWord.id, id);
+    putWords(record, body + AccountWord.id, 4, id);
     record[body + AccountWord.ledger] = ledger;
     record[body + AccountWord.codeAndFlags] = code;
     const isClearing = id >> 64n === 2n ** 64n - 1n;
@@ -206,7 +207,7 @@ export class MadeUpUnit implements UnitBooks {
       row[TotalRowWord.accounts] = group.accounts;
       for (const [i, sum] of group.sums.entries()) {
         const at = TotalRowWord.debitsPending + i * 5;
-        writeU128(row, at, sum % 2n ** 128n);
+        putWords(row, at, 4, sum % 2n ** 128n);
         row[at + 4] = Number(sum >> 128n);
       }
       return row;
@@ -279,7 +280,7 @@ export class MadeUpUnit implements UnitBooks {
     const isIt = (record: Uint32Array) =>
       kindOf(record) === RECORD_KIND.transfer &&
       (record[AuditRecordWord.rowKind]! & 255) < RowKind.reservation &&
-      Buffer.compare(bytesOf(record.subarray(body, body + 4)), bytesOf(u128(transfer))) === 0;
+      Buffer.compare(bytesOf(record.subarray(body, body + 4)), bytesOf(idWords(transfer))) === 0;
     const found = this.records.find(isIt);
     return found === undefined ? null : timeOf(found);
   }
@@ -445,7 +446,7 @@ export function decidedRow(homeUnit: number, sequence: number): Uint32Array {
 /** Returns a slot map that assigns these accounts to unit 2, and all others to unit 1. */
 export function slotsOf(...ofSecond: readonly bigint[]): Uint16Array {
   const slots = new Uint16Array(SLOT_COUNT).fill(1);
-  for (const account of ofSecond) slots[slotOf(u128(account), 0)] = 2;
+  for (const account of ofSecond) slots[slotOf(idWords(account), 0)] = 2;
   return slots;
 }
 
@@ -462,11 +463,11 @@ function transferRecord(
   timestamp: bigint,
 ): Uint32Array {
   const record = new Uint32Array(RECORD_WORDS);
-  writeU128(record, TransferWord.id, id);
-  writeU128(record, TransferWord.debitAccountId, debit);
-  writeU128(record, TransferWord.creditAccountId, credit);
-  writeU128(record, TransferWord.amount, amount);
-  writeU128(record, TransferWord.pendingId, pendingId);
+  putWords(record, TransferWord.id, 4, id);
+  putWords(record, TransferWord.debitAccountId, 4, debit);
+  putWords(record, TransferWord.creditAccountId, 4, credit);
+  putWords(record, TransferWord.amount, 4, amount);
+  putWords(record, TransferWord.pendingId, 4, pendingId);
   record[TransferWord.ledger] = ledger;
   record[TransferWord.codeAndFlags] = 7 | (flags << 16);
   writeU64(record, TransferWord.timestamp, timestamp);
@@ -474,18 +475,7 @@ function transferRecord(
 }
 
 function keyOf(id: bigint, timestamp: bigint): number[] {
-  return [...u128(id), ...u128(timestamp).subarray(0, 2)];
-}
-
-function u128(value: bigint): Uint32Array {
-  const words = new Uint32Array(4);
-  writeU128(words, 0, value);
-  return words;
-}
-
-function writeU128(words: Uint32Array, at: number, value: bigint): void {
-  writeU64(words, at, value & 0xffff_ffff_ffff_ffffn);
-  writeU64(words, at + 2, value >> 64n);
+  return [...idWords(id), ...idWords(timestamp).subarray(0, 2)];
 }
 
 function kindOf(record: Uint32Array): number {
@@ -493,5 +483,5 @@ function kindOf(record: Uint32Array): number {
 }
 
 function timeOf(record: Uint32Array): bigint {
-  return BigInt(record[AuditRecordWord.time]!) | (BigInt(record[AuditRecordWord.time + 1]!) << 32n);
+  return readU64(record, AuditRecordWord.time);
 }

@@ -23,6 +23,7 @@ import {
   type TransferFields,
   transferOf,
 } from '../../../ledger/testing/records.ts';
+import { NS_PER_MS } from '../../../proto/time.ts';
 import { prepareFile } from '../file/connection.ts';
 import { AuditReader } from '../read/audit-reader.ts';
 import { BooksReader } from '../read/reader.ts';
@@ -36,7 +37,6 @@ export const SALT_KEY = new Uint8Array(32).fill(7);
 /** The horizons keep all rows of this account, and all rows with this code. */
 export const KEPT = { account: 3n, code: 9 };
 const START_MS = 1_800_000_000_001;
-const NS_PER_MS = 1_000_000n;
 const { pending, postPendingTransfer, voidPendingTransfer, linked, noted } = TransferFlag;
 
 /** A machine with its books in a file, written by the test's own thread. */

@@ -1,10 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { TransferRowWord } from '../../../ledger/layout.ts';
+import { putWords } from '../../../ledger/testing/records.ts';
 import { EventKind, EventSide, type FeedEvent } from '../feed/event.ts';
 import { encodeEvents } from './events.ts';
 import { recordFields, unsigned } from './testing/arbitrary.ts';
-import { decode, packRecord, putBig, type RecordFields, schema } from './testing/schema.ts';
+import { decode, packRecord, type RecordFields, schema } from './testing/schema.ts';
 
 const event = fc.record({
   kind: fc.constantFrom(...Object.values(EventKind)),
@@ -29,7 +30,7 @@ function wide(values: readonly bigint[] | null): Uint32Array | null {
   if (values === null) return null;
   const packed = new Uint32Array(values.length * 4);
   values.forEach((value, i) => {
-    putBig(packed, i * 4, value, 4);
+    putWords(packed, i * 4, 4, value);
   });
   return packed;
 }

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { getWords } from '../../../ledger/testing/records.ts';
 import { EvenkeelError } from '../error.ts';
 import {
   decodeAccountBalance,
@@ -9,7 +10,7 @@ import {
   decodeWatch,
 } from './read-requests.ts';
 import { unsigned } from './testing/arbitrary.ts';
-import { encode, getBig, toShortBytes } from './testing/schema.ts';
+import { encode, toShortBytes } from './testing/schema.ts';
 
 const TIMESTAMP_MAX = 2n ** 63n - 1n;
 const time = fc.bigInt({ min: 0n, max: TIMESTAMP_MAX });
@@ -117,7 +118,7 @@ describe('requests that read', () => {
             balances,
           });
           const { accountId: words, ...decoded } = decodeAccountTransfers(bytes);
-          expect(getBig(words, 0, 4)).toBe(accountId);
+          expect(getWords(words, 0, 4)).toBe(accountId);
           expect(decoded).toEqual({
             ...resolved(query),
             balances,

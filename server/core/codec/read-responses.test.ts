@@ -8,6 +8,7 @@ import {
   TransferFlag,
   TransferRowWord,
 } from '../../../ledger/layout.ts';
+import { putWords } from '../../../ledger/testing/records.ts';
 import {
   encodeAccountBalance,
   encodeAccounts,
@@ -17,7 +18,7 @@ import {
   encodeTransfers,
 } from './read-responses.ts';
 import { recordFields, unsigned } from './testing/arbitrary.ts';
-import { decode, packRecord, putBig, type RecordFields } from './testing/schema.ts';
+import { decode, packRecord, type RecordFields } from './testing/schema.ts';
 
 const NAMES = ['debitsPending', 'debitsPosted', 'creditsPending', 'creditsPosted'];
 const token = fc.uint8Array({ maxLength: 200 });
@@ -43,10 +44,10 @@ function pack(
     const base = from + i * stride;
     packRecord(fields, words, base);
     words[base + TransferRowWord.pendingState] = state;
-    putBig(words, base + TransferRowWord.rowTimestamp, bookedTimestamp, 2);
+    putWords(words, base + TransferRowWord.rowTimestamp, 2, bookedTimestamp);
     if (stride === TRANSFER_ROW_WORDS) return;
     balances.forEach((value, n) => {
-      putBig(words, base + TRANSFER_ROW_WORDS + 4 * n, value, 4);
+      putWords(words, base + TRANSFER_ROW_WORDS + 4 * n, 4, value);
     });
   });
 }

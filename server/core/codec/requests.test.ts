@@ -1,17 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { EVENTS_PER_REQUEST_MAX, RECORD_WORDS } from '../../../ledger/layout.ts';
+import { getWords } from '../../../ledger/testing/records.ts';
 import { EvenkeelError } from '../error.ts';
 import { decodeCreateAccounts, decodeCreateTransfers, decodeLookup } from './requests.ts';
 import { recordFields, u32, unsigned } from './testing/arbitrary.ts';
-import {
-  encode,
-  getBig,
-  packRecord,
-  type RecordFields,
-  toBytes,
-  toShortBytes,
-} from './testing/schema.ts';
+import { encode, packRecord, type RecordFields, toBytes, toShortBytes } from './testing/schema.ts';
 
 const TRANSFER_WIDE = [
   'id',
@@ -108,7 +102,7 @@ describe('requests that protobufjs encodes', () => {
           encode('LookupAccountsRequest', { ids: ids.map(toShortBytes) }),
         );
         expect(decoded.count).toBe(ids.length);
-        expect(ids.map((_, i) => getBig(decoded.ids, i * 4, 4))).toEqual(ids);
+        expect(ids.map((_, i) => getWords(decoded.ids, i * 4, 4))).toEqual(ids);
       }),
     );
   });
@@ -162,13 +156,13 @@ describe('the amount of a post', () => {
   it('may be 0 if that is said, in no byte or in several', () => {
     for (const zero of ['22 00', '22 01 00', `22 08 ${'00 '.repeat(8)}`]) {
       const { records } = decodeCreateTransfers(event('04', zero));
-      expect(getBig(records, 12, 4)).toBe(0n);
+      expect(getWords(records, 12, 4)).toBe(0n);
     }
   });
 
   it('is 0 where any other transfer leaves it out: released clients send no 0', () => {
     for (const flags of ['00', '02', '08', '10', '42']) {
-      expect(getBig(decodeCreateTransfers(event(flags)).records, 12, 4)).toBe(0n);
+      expect(getWords(decodeCreateTransfers(event(flags)).records, 12, 4)).toBe(0n);
     }
   });
 });

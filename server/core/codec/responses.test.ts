@@ -8,9 +8,10 @@ import {
   ResultWord,
 } from '../../../ledger/layout.ts';
 import { AccountStatus, InternalStatus, TransferStatus } from '../../../ledger/status.ts';
+import { putWords } from '../../../ledger/testing/records.ts';
 import { encodeAccountResults, encodeTransferResults } from './responses.ts';
 import { unsigned } from './testing/arbitrary.ts';
-import { decode, encode, putBig } from './testing/schema.ts';
+import { decode, encode } from './testing/schema.ts';
 
 const status = fc.constantFrom(...Object.values(TransferStatus));
 const sides = fc.integer({ min: 0, max: 3 });
@@ -34,7 +35,7 @@ describe('responses that protobufjs decodes', () => {
         const words = new Uint32Array(results.length * RESULT_WORDS);
         results.forEach((item, i) => {
           words[i * RESULT_WORDS + ResultWord.status] = item.status;
-          putBig(words, i * RESULT_WORDS + ResultWord.timestamp, item.timestamp, 2);
+          putWords(words, i * RESULT_WORDS + ResultWord.timestamp, 2, item.timestamp);
         });
         const bytes = encodeTransferResults(words, false);
         expect(encodeAccountResults(words)).toEqual(bytes);
@@ -63,10 +64,10 @@ describe('responses that protobufjs decodes', () => {
           results.forEach((item, i) => {
             const base = i * RESULT_WITH_BALANCES_WORDS;
             words[base + ResultWord.status] = item.status;
-            putBig(words, base + ResultWord.timestamp, item.timestamp, 2);
+            putWords(words, base + ResultWord.timestamp, 2, item.timestamp);
             words[base + ResultWord.flags] = item.sides;
             item.balances.forEach((value, n) => {
-              putBig(words, base + RESULT_WORDS + 4 * n, value, 4);
+              putWords(words, base + RESULT_WORDS + 4 * n, 4, value);
             });
           });
           expect(BALANCES_WORDS).toBe(16);

@@ -11,6 +11,7 @@ import {
   SealedAccountWord,
 } from '../../../ledger/audit-layout.ts';
 import { RowKind, TransferFlag, TransferWord, WORD_BYTES } from '../../../ledger/layout.ts';
+import { putWords } from '../../../ledger/testing/records.ts';
 import { writeU64 } from '../../../ledger/words.ts';
 
 const SALT_WORDS = SALT_BYTES / WORD_BYTES;
@@ -202,33 +203,28 @@ function entryOf(
   record[AuditRecordWord.rowKind] = (otherUnit << 16) | leg;
   writeU64(record, AuditRecordWord.time, booked);
   const body = record.subarray(AuditRecordWord.body);
-  writeU128(body, TransferWord.id, id);
-  writeU128(body, TransferWord.debitAccountId, debit.id);
-  writeU128(body, TransferWord.creditAccountId, credit.id);
-  writeU128(body, TransferWord.amount, amount);
+  putWords(body, TransferWord.id, 4, id);
+  putWords(body, TransferWord.debitAccountId, 4, debit.id);
+  putWords(body, TransferWord.creditAccountId, 4, credit.id);
+  putWords(body, TransferWord.amount, 4, amount);
   body[TransferWord.ledger] = debit.ledger;
   body[TransferWord.codeAndFlags] = (flags << 16) | code;
   body[TransferWord.userData32] = data.userData32 ?? 0;
   writeU64(body, TransferWord.userData64, data.userData64 ?? 0n);
-  writeU128(body, TransferWord.userData128, data.userData128 ?? 0n);
+  putWords(body, TransferWord.userData128, 4, data.userData128 ?? 0n);
   writeU64(body, TransferWord.timestamp, made);
   return entry;
 }
 
 function packed({ id, ledger, code, otherUnit, balances }: State): Uint32Array {
   const state = new Uint32Array(SEALED_ACCOUNT_WORDS);
-  writeU128(state, SealedAccountWord.id, id);
+  putWords(state, SealedAccountWord.id, 4, id);
   state[SealedAccountWord.ledger] = ledger;
   state[SealedAccountWord.codeAndUnit] = (otherUnit << 16) | code;
   balances.forEach((balance, i) => {
-    writeU128(state, SealedAccountWord.balances + i * 4, balance);
+    putWords(state, SealedAccountWord.balances + i * 4, 4, balance);
   });
   return state;
-}
-
-function writeU128(words: Uint32Array, at: number, value: bigint): void {
-  writeU64(words, at, value % U64);
-  writeU64(words, at + 2, value / U64);
 }
 
 function writeRows(path: string, rows: readonly Uint32Array[]): void {

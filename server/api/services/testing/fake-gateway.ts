@@ -12,6 +12,7 @@ import {
   TransferWord,
 } from '../../../../ledger/layout.ts';
 import { AccountStatus, TransferStatus } from '../../../../ledger/status.ts';
+import { NO_WORDS } from '../../../../ledger/words.ts';
 import type { EvenkeelError } from '../../../core/error.ts';
 import type {
   CrossingsQuery,
@@ -35,6 +36,7 @@ import type {
   TransferQuery,
 } from '../../../core/reads/query.ts';
 import { CROSSING_WORDS, CrossingWord } from '../../../core/unit/open-crossings.ts';
+import { concat } from '../../../core/words.ts';
 
 interface Held {
   readonly answer: () => void;
@@ -102,8 +104,8 @@ export class FakeGateway implements Gateway {
     this.transferRequests.push(ids);
     const refused = ids.find((id) => this.refusals.has(id));
     if (refused !== undefined) {
-      const refuse = () => done(this.refusals.get(refused)!, new Uint32Array(0));
-      if (refused % 2 === 1) return this.#answer(refuse, new Uint32Array(0));
+      const refuse = () => done(this.refusals.get(refused)!, NO_WORDS);
+      if (refused % 2 === 1) return this.#answer(refuse, NO_WORDS);
       refuse();
       return { cancel: () => {} };
     }
@@ -118,11 +120,11 @@ export class FakeGateway implements Gateway {
   }
 
   lookupAccounts(ids: Uint32Array, count: number, done: GatewayDone): RequestHandle {
-    return this.#answer(done, join(lookup(this.#accounts, ids, count)));
+    return this.#answer(done, concat(lookup(this.#accounts, ids, count)));
   }
 
   lookupTransfers(ids: Uint32Array, count: number, done: GatewayDone): RequestHandle {
-    return this.#answer(done, join(lookup(this.#transfers, ids, count)));
+    return this.#answer(done, concat(lookup(this.#transfers, ids, count)));
   }
 
   consistentStatements(
@@ -148,7 +150,7 @@ export class FakeGateway implements Gateway {
     });
     if (query.reversed) rows.reverse();
     const page = rows.slice(0, query.limit).flatMap((row) => [row, ...balances]);
-    return this.#answer(withToken(done), account ? join([account, ...page]) : new Uint32Array(0));
+    return this.#answer(withToken(done), account ? concat([account, ...page]) : NO_WORDS);
   }
 
   accountBalance(accountId: Uint32Array, timestamp: bigint, done: GatewayDone): RequestHandle {
@@ -157,14 +159,14 @@ export class FakeGateway implements Gateway {
     if (account !== undefined) words.set(balancesOf(account)[0]!);
     words[BalanceWord.ledger] = account?.[AccountWord.ledger] ?? 0;
     words[BalanceWord.final] = timestamp === 0n ? 0 : 1;
-    return this.#answer(done, account === undefined ? new Uint32Array(0) : words);
+    return this.#answer(done, account === undefined ? NO_WORDS : words);
   }
 
   queryAccounts(query: AccountQuery, done: PageDone): RequestHandle {
     const accounts = [...this.#accounts.values()].filter(
       (record) => query.ledger === undefined || record[AccountWord.ledger] === query.ledger,
     );
-    return this.#answer(withToken(done), join(accounts.slice(0, query.limit)));
+    return this.#answer(withToken(done), concat(accounts.slice(0, query.limit)));
   }
 
   queryTransfers(query: TransferQuery, done: PageDone): RequestHandle {
@@ -172,24 +174,18 @@ export class FakeGateway implements Gateway {
       (row) =>
         query.amountMin === undefined || BigInt(row[TransferWord.amount]!) >= query.amountMin,
     );
-    return this.#answer(withToken(done), join(rows.slice(0, query.limit)));
+    return this.#answer(withToken(done), concat(rows.slice(0, query.limit)));
   }
 
   /** Finds no notes, because the fake stores none. */
   readNotes(rows: readonly Uint32Array[], done: NotesDone): RequestHandle {
-    return this.#answer(
-      (error) =>
-        done(
-          error,
-          rows.map(() => null),
-        ),
-      new Uint32Array(0),
-    );
+    const notes = rows.map(() => null);
+    return this.#answer((error) => done(error, notes), NO_WORDS);
   }
 
   eraseNotes({ ids }: ErasureRequest, done: ErasureDone): RequestHandle {
     const results = new Array(ids.length / 4).fill({ status: ErasureStatus.noNote, ledgers: [] });
-    return this.#answer((error) => done(error, results), new Uint32Array(0));
+    return this.#answer((error) => done(error, results), NO_WORDS);
   }
 
   /** Each transfer counts as an open crossing. Those of unit 1 are decided. */
@@ -203,7 +199,7 @@ export class FakeGateway implements Gateway {
       row[CrossingWord.age] = 7_000;
       return row;
     });
-    return this.#answer(done, join(rows));
+    return this.#answer(done, concat(rows));
   }
 
   /**
@@ -217,7 +213,7 @@ export class FakeGateway implements Gateway {
     const pairs = [{ fromUnit: 1, toUnit: 2, crossings: 3, ...sent }];
     const cuts = [{ unit: 1, timestamp: 77n }];
     const small = { epoch, cuts, ledgers: [{ ledger: 978, codes, pairs }], wrong: ['all of it'] };
-    return this.#answer(() => done(null, this.balance ?? small), new Uint32Array(0));
+    return this.#answer(() => done(null, this.balance ?? small), NO_WORDS);
   }
 
   /** Does nothing, because the fake has no units to divide a request among. */
@@ -241,7 +237,7 @@ export class FakeGateway implements Gateway {
   }
 
   fail(position: number, error: EvenkeelError): void {
-    this.held[position]!.done(error, new Uint32Array(0));
+    this.held[position]!.done(error, NO_WORDS);
   }
 
   #book(record: Uint32Array, results: Uint32Array, at: number, balances: boolean): void {
@@ -319,10 +315,6 @@ function putBalances(
 function lookup(rows: Map<string, Uint32Array>, ids: Uint32Array, count: number): Uint32Array[] {
   const wanted = Array.from({ length: count }, (_, i) => rows.get(key(ids, i * 4)));
   return wanted.filter((row) => row !== undefined);
-}
-
-function join(rows: readonly Uint32Array[]): Uint32Array {
-  return Uint32Array.from(rows.flatMap((row) => [...row]));
 }
 
 function key(words: Uint32Array, offset: number): string {

@@ -1,6 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import protobuf from 'protobufjs';
 import { RECORD_WORDS } from '../../../../ledger/layout.ts';
+import { putWords } from '../../../../ledger/testing/records.ts';
 
 export const SERVICE_FILES = ['ledger', 'cluster', 'audit'].map((name) =>
   fileURLToPath(new URL(`../../../../proto/evenkeel/v1/${name}.proto`, import.meta.url)),
@@ -54,18 +55,6 @@ export function toShortBytes(value: bigint): Uint8Array {
   return toBytes(value, length);
 }
 
-export function putBig(words: Uint32Array, offset: number, value: bigint, count: number): void {
-  for (let i = 0; i < count; i += 1) {
-    words[offset + i] = Number((value >> BigInt(32 * i)) & 0xffff_ffffn);
-  }
-}
-
-export function getBig(words: Uint32Array, offset: number, count: number): bigint {
-  let value = 0n;
-  for (let i = count - 1; i >= 0; i -= 1) value = (value << 32n) | BigInt(words[offset + i]!);
-  return value;
-}
-
 export interface RecordFields {
   /** The six u128 are in the order of the record. */
   readonly wide: readonly bigint[];
@@ -84,13 +73,13 @@ export interface RecordFields {
  */
 export function packRecord(fields: RecordFields, words = new Uint32Array(RECORD_WORDS), base = 0) {
   fields.wide.forEach((value, i) => {
-    putBig(words, base + 4 * i, value, 4);
+    putWords(words, base + 4 * i, 4, value);
   });
-  putBig(words, base + 24, fields.userData64, 2);
+  putWords(words, base + 24, 2, fields.userData64);
   words[base + 26] = fields.userData32;
   words[base + 27] = fields.timeout;
   words[base + 28] = fields.ledger;
   words[base + 29] = fields.code + fields.flags * 0x1_0000;
-  putBig(words, base + 30, fields.timestamp, 2);
+  putWords(words, base + 30, 2, fields.timestamp);
   return words;
 }

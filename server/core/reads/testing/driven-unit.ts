@@ -24,6 +24,7 @@ import {
 import { Machine } from '../../../../ledger/machine/machine.ts';
 import { slotOf } from '../../../../ledger/slot.ts';
 import { TransferStatus } from '../../../../ledger/status.ts';
+import { NS_PER_SECOND } from '../../../../proto/time.ts';
 import type { Books } from '../../books/books.ts';
 import { putU64 } from '../../words.ts';
 import type { Step } from './model.ts';
@@ -34,7 +35,6 @@ const OTHER_UNIT = 2;
 const LEDGER = 978;
 /** So few transfers stay in memory that most rows must be found in the books. */
 const RESIDENT_MAX = 8;
-const NS_PER_SECOND = 1_000_000_000n;
 
 /** The balances of all accounts right after a row was booked. */
 export interface Snapshot {

@@ -1,3 +1,4 @@
+import { flagsOf, isPending, isPost } from '../../../../ledger/fields.ts';
 import {
   AccountWord,
   BALANCES_WORDS,
@@ -119,16 +120,12 @@ export class ModelUnit implements ReadSource {
   stateOf(position: number, rowsSeen = this.booked.length): PendingState {
     const { row } = this.booked[position]!;
     if (rowKindOf(row) > RowKind.creditSide) return PendingState.none;
-    if (((row[TransferWord.codeAndFlags]! >>> 16) & TransferFlag.pending) === 0) {
-      return PendingState.none;
-    }
+    if (!isPending(row)) return PendingState.none;
     for (let i = position + 1; i < rowsSeen; i += 1) {
       if (this.booked[i]!.resolves !== position) continue;
       const resolving = this.booked[i]!.row;
       if (rowKindOf(resolving) > RowKind.creditSide) return PendingState.expired;
-      const posts =
-        (resolving[TransferWord.codeAndFlags]! >>> 16) & TransferFlag.postPendingTransfer;
-      return posts === 0 ? PendingState.voided : PendingState.posted;
+      return isPost(resolving) ? PendingState.posted : PendingState.voided;
     }
     return PendingState.pending;
   }
@@ -190,7 +187,7 @@ export class ModelUnit implements ReadSource {
     const hold = this.booked[position!]!.row;
     const leg = step.kind === 'home' ? RowKind.debitSide : RowKind.release;
     const debit = hold[TransferWord.debitAccountId]! - 1;
-    const flags = hold[TransferWord.codeAndFlags]! >>> 16;
+    const flags = flagsOf(hold);
     if (leg === RowKind.debitSide && flags !== 0) this.#open.push(this.booked.length);
     this.#book(step, leg, flags, debit, null, hold[TransferWord.amount]!, null, hold);
   }
