@@ -10,19 +10,13 @@ import { LEDGER } from './accounts.ts';
 import { type OnClusterOptions, onCluster, SETTLE_MS_MAX } from './on-cluster.ts';
 import { loadFully, openLoad } from './runner/load.ts';
 import { inRounds } from './runner/rounds.ts';
-import { mean, round, standardError, timed } from './runner/timings.ts';
+import { type Estimate, estimateOf, mean, timed } from './runner/timings.ts';
 
 export interface AccessBenchOptions extends OnClusterOptions {
   readonly accounts: number;
   readonly batch: number;
   readonly rounds: number;
   readonly seconds: number;
-}
-
-/** Throughput lost, in percent: the mean over all rounds, and its standard error. */
-export interface RateLoss {
-  readonly mean: number;
-  readonly standard_error: number;
 }
 
 /**
@@ -32,9 +26,9 @@ export interface RateLoss {
  */
 export interface AccessBenchReport {
   readonly plaintext_per_second: number;
-  readonly lost_by_tls: RateLoss;
-  readonly lost_by_rights: RateLoss;
-  readonly lost_by_codes: RateLoss;
+  readonly lost_by_tls: Estimate;
+  readonly lost_by_rights: Estimate;
+  readonly lost_by_codes: Estimate;
   /**
    * Longest time from requesting the revocation of a role until its open streams on all servers
    * have ended.
@@ -149,7 +143,7 @@ async function watchUntilRefused(reader: EvenkeelClient): Promise<void> {
   throw new Error('a stream had an event, although nothing is being booked');
 }
 
-function lossOf(before: readonly number[], after: readonly number[]): RateLoss {
+function lossOf(before: readonly number[], after: readonly number[]): Estimate {
   const losses = before.map((rate, i) => (100 * (rate - after[i]!)) / mean(before));
-  return { mean: round(mean(losses), 1), standard_error: round(standardError(losses), 1) };
+  return estimateOf(losses, 1);
 }

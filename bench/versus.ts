@@ -3,7 +3,7 @@ import type { PeerRun, PeersPlan } from './peers/report.ts';
 import { measureSystems } from './peers/run.ts';
 import { layoutOf } from './peers/workload.ts';
 import { IN_FLIGHT_BATCHES, IN_FLIGHT_SINGLE } from './runner/load.ts';
-import { mean, round, standardError } from './runner/timings.ts';
+import { type Estimate, estimateOf, mean, round } from './runner/timings.ts';
 
 export interface VersusOptions extends OnClusterOptions {
   /** Path of `cmd/main.ts` in the checkout to compare with. */
@@ -19,33 +19,24 @@ export interface VersusOptions extends OnClusterOptions {
 }
 
 /**
- * This checkout's measurement divided by the other checkout's: the mean over the rounds, and its
- * standard error.
- */
-export interface VersusRatio {
-  readonly mean: number;
-  readonly standard_error: number;
-}
-
-/**
  * Result of `bench versus`, as `--json` prints it. The times per transfer are the CPU time of all
  * three servers.
  */
 export interface VersusReport {
   readonly this_us_per_transfer: number;
   readonly other_us_per_transfer: number;
-  readonly ratio: VersusRatio;
+  readonly ratio: Estimate;
   /** This checkout's transfers per second, timed until the last response. */
   readonly this_per_second: number;
   readonly other_per_second: number;
-  readonly rate_ratio: VersusRatio;
+  readonly rate_ratio: Estimate;
   /**
    * This checkout's transfers per second, timed until the books and the audit log are written, plus
    * a prorated share of one epoch seal.
    */
   readonly this_settled_per_second: number;
   readonly other_settled_per_second: number;
-  readonly settled_ratio: VersusRatio;
+  readonly settled_ratio: Estimate;
 }
 
 /**
@@ -96,11 +87,11 @@ function compared(
   ours: readonly number[],
   other: readonly number[],
   digits: number,
-): { readonly ours: number; readonly other: number; readonly ratio: VersusRatio } {
+): { readonly ours: number; readonly other: number; readonly ratio: Estimate } {
   const ratios = ours.map((value, i) => value / other[i]!);
   return {
     ours: round(mean(ours), digits),
     other: round(mean(other), digits),
-    ratio: { mean: round(mean(ratios), 3), standard_error: round(standardError(ratios), 3) },
+    ratio: estimateOf(ratios, 3),
   };
 }

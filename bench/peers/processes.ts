@@ -1,9 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { procStat } from '../../live/faults/proc-stat.ts';
 import { sum } from '../../sim/sum.ts';
-
-/** Linux reports a process's CPU time in ticks of 10 ms. */
-const TICK_US = 10_000;
+import { TICKS_PER_SECOND } from '../usage.ts';
 
 export interface CpuUsage {
   readonly serverCpuUs: number;
@@ -20,10 +18,7 @@ export function usageOf(pids: readonly number[]): CpuUsage {
   // children.
   const ticks = mapAlive(all, (pid) => sum(procStat(pid).slice(11, 15).map(Number)));
   const { user, system } = process.cpuUsage();
-  return {
-    serverCpuUs: sum(ticks) * TICK_US,
-    clientCpuUs: user + system,
-  };
+  return { serverCpuUs: sum(ticks) * (1_000_000 / TICKS_PER_SECOND), clientCpuUs: user + system };
 }
 
 /**

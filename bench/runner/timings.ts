@@ -71,12 +71,20 @@ export function mean(values: readonly number[]): number {
   return values.reduce((sum, value) => sum + value) / values.length;
 }
 
-/** Returns the standard error of the mean of two or more values. */
-export function standardError(values: readonly number[]): number {
-  const average = mean(values);
-  return Math.sqrt(mean(values.map((value) => (value - average) ** 2)) / (values.length - 1));
-}
-
 export function round(value: number, decimals = 2): number {
   return Math.round(value * 10 ** decimals) / 10 ** decimals;
+}
+
+/** The mean of several measurements, with its standard error. */
+export interface Estimate {
+  readonly mean: number;
+  readonly standard_error: number;
+}
+
+export function estimateOf(values: readonly number[], decimals: number): Estimate {
+  const average = mean(values);
+  const error = Math.sqrt(
+    mean(values.map((value) => (value - average) ** 2)) / (values.length - 1),
+  );
+  return { mean: round(average, decimals), standard_error: round(error, decimals) };
 }

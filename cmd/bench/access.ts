@@ -1,5 +1,6 @@
-import { type AccessBenchReport, benchAccess, type RateLoss } from '../../bench/access.ts';
+import { type AccessBenchReport, benchAccess } from '../../bench/access.ts';
 import { BATCH_MAX } from '../../bench/runner/load.ts';
+import type { Estimate } from '../../bench/runner/timings.ts';
 import { table } from '../../tools/terminal/show.ts';
 import { SMALL_LOAD, whole } from './flags.ts';
 import { count, preset } from './preset.ts';
@@ -20,7 +21,7 @@ export const access = preset({
 });
 
 function describe(report: AccessBenchReport): string {
-  const lost = ({ mean, standard_error }: RateLoss) => `${mean} % ± ${standard_error}`;
+  const lost = ({ mean, standard_error }: Estimate) => `${mean} % ± ${standard_error}`;
   return table([
     ['in plaintext', `${count(report.plaintext_per_second)} transfers/s`],
     ['lost by TLS', lost(report.lost_by_tls)],

@@ -1,5 +1,6 @@
 import { BATCH_MAX } from '../../bench/runner/load.ts';
-import { benchVersus, type VersusRatio, type VersusReport } from '../../bench/versus.ts';
+import type { Estimate } from '../../bench/runner/timings.ts';
+import { benchVersus, type VersusReport } from '../../bench/versus.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { table } from '../../tools/terminal/show.ts';
 import { COALESCING, CROSSINGS, flag, LOAD, mainIn, whole } from './flags.ts';
@@ -32,7 +33,7 @@ export const versus = preset({
 });
 
 function describe(report: VersusReport): string {
-  const row = (name: string, ours: number, other: number, ratio: VersusRatio): string[] => [
+  const row = (name: string, ours: number, other: number, ratio: Estimate): string[] => [
     name,
     count(ours),
     count(other),

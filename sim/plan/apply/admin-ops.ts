@@ -8,6 +8,7 @@ import { placementOf, type TopologyServer } from '../../../server/core/topology.
 import { BUCKET_URL } from '../../world/bucket.ts';
 import { cityOf } from '../../world/topologies.ts';
 import type { World } from '../../world/world.ts';
+import { unitsUpTo } from '../cluster.ts';
 import type { AdminOp } from '../faults.ts';
 
 const RETRY_US = 100_000;
@@ -127,8 +128,7 @@ export class AdminOps {
   }
 
   #move({ unit: only, place, andBack }: AdminOp & { kind: 'move' }, issuer: OpIssuer): void {
-    const all = Array.from({ length: this.#world.topology.units }, (_, i) => i + 1);
-    const units = only === undefined ? all : [only];
+    const units = only === undefined ? unitsUpTo(this.#world.topology.units) : [only];
     let left = units.length;
     const taken = () => {
       left -= 1;

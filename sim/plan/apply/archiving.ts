@@ -5,6 +5,7 @@ import type { RequestTable } from '../../load/requests.ts';
 import type { Host } from '../../world/host.ts';
 import { Random } from '../../world/random.ts';
 import type { World } from '../../world/world.ts';
+import { unitsUpTo } from '../cluster.ts';
 import type { ArchiveFault } from '../faults.ts';
 import type { OpIssuer } from './admin-ops.ts';
 import { farHost } from './promotion.ts';
@@ -55,7 +56,7 @@ export class ArchiveOperator {
     const poll = () => {
       this.#isCutting = issuer.isWanted();
       if (!this.#isCutting) return;
-      const units = Array.from({ length: topology.units }, (_, i) => i + 1);
+      const units = unitsUpTo(topology.units);
       const open = units.filter((unit) => (backup.of(unit).seal?.epoch ?? 0) < epoch);
       for (const unit of open) this.#takeSome(unit);
       if (open.length > 0) return this.#later(POLL_US, poll);
