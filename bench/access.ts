@@ -26,8 +26,11 @@ export interface AccessBenchOptions extends OnClusterOptions {
  */
 export interface AccessBenchReport {
   readonly plaintext_per_second: number;
+  /** Throughput lost by TLS, in percent, over all rounds. */
   readonly lost_by_tls: Estimate;
+  /** Further throughput lost by checking rights, in percent. */
   readonly lost_by_rights: Estimate;
+  /** Further throughput lost by checking ranges of codes, in percent. */
   readonly lost_by_codes: Estimate;
   /**
    * Longest time from requesting the revocation of a role until its open streams on all servers

@@ -25,10 +25,12 @@ export interface VersusOptions extends OnClusterOptions {
 export interface VersusReport {
   readonly this_us_per_transfer: number;
   readonly other_us_per_transfer: number;
+  /** This checkout's CPU time divided by the other checkout's, over all rounds. */
   readonly ratio: Estimate;
   /** This checkout's transfers per second, timed until the last response. */
   readonly this_per_second: number;
   readonly other_per_second: number;
+  /** This checkout's rate divided by the other checkout's. */
   readonly rate_ratio: Estimate;
   /**
    * This checkout's transfers per second, timed until the books and the audit log are written, plus

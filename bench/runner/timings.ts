@@ -81,6 +81,7 @@ export interface Estimate {
   readonly standard_error: number;
 }
 
+/** Returns the mean of 2 or more values and its standard error, both rounded to `decimals`. */
 export function estimateOf(values: readonly number[], decimals: number): Estimate {
   const average = mean(values);
   const error = Math.sqrt(
