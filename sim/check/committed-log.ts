@@ -1,7 +1,7 @@
 import { type Entry, EntryKind } from '../../consensus/types.ts';
-import { bytesOf } from '../../ledger/words.ts';
 import type { EntryResults } from '../../ledger/machine/machine.ts';
 import { EntryUnpacker } from '../../ledger/packed-entry.ts';
+import { bytesOf } from '../../ledger/words.ts';
 import { Slab } from '../../server/core/gateway/slab.ts';
 
 export interface CommittedEntry {
