@@ -1,5 +1,6 @@
 import { Worker } from 'node:worker_threads';
 import { ARBITER_WORKER } from '../../package/files.ts';
+import { PendingRequests } from '../system/pending-requests.ts';
 import type { ArbiterStore } from './objects.ts';
 
 /**
@@ -27,9 +28,8 @@ export type BucketResponse =
  * leaderships.
  */
 export class ArbiterThread implements ArbiterStore {
-  readonly #waiting = new Map<number, PromiseWithResolvers<unknown>>();
+  readonly #pending = new PendingRequests();
   #running: { readonly worker: Worker; readonly idle: NodeJS.Timeout } | null = null;
-  #lastId = 0;
 
   read(url: string, name: string): Promise<string | null> {
     return this.#send({ url, name }) as Promise<string | null>;
@@ -44,8 +44,7 @@ export class ArbiterThread implements ArbiterStore {
     clearTimeout(this.#running?.idle);
     void this.#running?.worker.terminate();
     this.#running = null;
-    for (const { reject } of this.#waiting.values()) reject(cause);
-    this.#waiting.clear();
+    this.#pending.rejectAll(cause);
   }
 
   #send(request: Omit<BucketRequest, 'id'>): Promise<unknown> {
@@ -53,21 +52,19 @@ export class ArbiterThread implements ArbiterStore {
       worker: this.#start(),
       idle: setTimeout(() => this.close(), IDLE_MS_MAX).unref(),
     };
-    this.#running.idle.refresh();
-    this.#lastId += 1;
-    const waiting = Promise.withResolvers<unknown>();
-    this.#waiting.set(this.#lastId, waiting);
-    this.#running.worker.postMessage({ id: this.#lastId, ...request } satisfies BucketRequest);
-    return waiting.promise;
+    const { worker, idle } = this.#running;
+    idle.refresh();
+    return this.#pending.add((id) =>
+      worker.postMessage({ id, ...request } satisfies BucketRequest),
+    );
   }
 
   #start(): Worker {
     const worker = new Worker(ARBITER_WORKER, { name: 'arbiter' });
-    worker.on('message', (answer: BucketResponse) => {
-      const waiting = this.#waiting.get(answer.id);
-      this.#waiting.delete(answer.id);
-      if ('problem' in answer) waiting?.reject(new Error(answer.problem));
-      else waiting?.resolve(answer.result);
+    worker.on('message', (response: BucketResponse) => {
+      const request = this.#pending.take(response.id);
+      if ('problem' in response) request?.reject(new Error(response.problem));
+      else request?.resolve(response.result);
     });
     worker.on('error', (error: Error) => {
       if (this.#running?.worker === worker) this.close(error);

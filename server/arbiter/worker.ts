@@ -6,8 +6,8 @@ const objects = new S3Objects();
 const port = parentPort!;
 
 port.on('message', ({ id, url, name, text }: BucketRequest) => {
-  const asked = text === undefined ? objects.read(url, name) : objects.create(url, name, text);
-  asked.then(
+  const request = text === undefined ? objects.read(url, name) : objects.create(url, name, text);
+  request.then(
     (result) => port.postMessage({ id, result } satisfies BucketResponse),
     ({ message }: Error) => port.postMessage({ id, problem: message } satisfies BucketResponse),
   );

@@ -363,7 +363,7 @@ export class Audit {
    * The units whose books or audit logs are still being built on this server, which may take hours.
    */
   get #catchingUp(): number[] {
-    const logs = this.progress.filter(({ wasLevel, behind }) => !wasLevel && behind > this.#lagMax);
+    const logs = this.progress.filter((log) => !log.hasCaughtUp && log.behind > this.#lagMax);
     const empty = this.#core.units.filter(
       ({ unit, machine }) => !machine.initialised || !this.#repairs.isUsable(unit),
     );
@@ -431,14 +431,14 @@ export class Audit {
     const lags = new Set<number>();
     const held = new Set(this.progress.map(({ log }) => log));
     for (const log of this.#unsigned.keys()) if (!held.has(log)) this.#unsigned.delete(log);
-    for (const { log, size, checkpointSize, behind, wasLevel, error } of this.progress) {
+    for (const { log, size, checkpointSize, behind, hasCaughtUp, error } of this.progress) {
       if (size <= checkpointSize) this.#unsigned.delete(log);
       else if (this.#unsigned.get(log)?.checkpointSize !== checkpointSize)
         this.#unsigned.set(log, { checkpointSize, sinceMs: performance.now() });
       // Backpressure on a unit makes sense only while its audit log can catch up soon. A log that
       // is being rebuilt or has stopped would stall the unit for long, and loses nothing by
       // lagging.
-      if (wasLevel && error === '' && behind > this.#lagMax) lags.add(log);
+      if (hasCaughtUp && error === '' && behind > this.#lagMax) lags.add(log);
     }
     for (const unit of this.#core.units) unit.auditLags = lags.has(unit.unit);
     this.#rounds.progressed();

@@ -72,7 +72,7 @@ export class SealHeads {
       }
     };
     // A thread that has ended has reported that itself.
-    thread.ask('lackingEpochs', isBehind()).then(askFor, () => {});
+    thread.ask('missingEpochs', isBehind()).then(askFor, () => {});
   }
 
   async #ask({ id, zone, address }: ServerRow, epochs: readonly number[]): Promise<boolean> {

@@ -1,5 +1,6 @@
 import { parentPort } from 'node:worker_threads';
 import { EvenkeelError } from '../../core/error.ts';
+import { PendingRequests } from '../../system/pending-requests.ts';
 import { FairScheduler } from './fair-scheduler.ts';
 import type { FromWorker, ToWorker } from './messages.ts';
 
@@ -7,11 +8,9 @@ import type { FromWorker, ToWorker } from './messages.ts';
  * Sends a request from a job to the main thread. Rejects with `unavailable` once the job has ended
  * or is cancelled.
  */
-export type AskMain<Request, Response> = (asked: Request) => Promise<Response>;
+export type AskMain<Request, Response> = (request: Request) => Promise<Response>;
 
 export type JobHandler = (input: never, ask: AskMain<unknown, never>) => unknown;
-
-type OpenRequests = Map<number, PromiseWithResolvers<never>>;
 
 /**
  * The worker side of a `JobThread`: runs the jobs that it sends. The handler for each kind of job
@@ -20,28 +19,23 @@ type OpenRequests = Map<number, PromiseWithResolvers<never>>;
 export function serveJobs(loaders: Readonly<Record<string, () => Promise<JobHandler>>>): void {
   const port = parentPort!;
   const handlers = new Map<string, Promise<JobHandler>>();
-  const running = new Map<number, OpenRequests>();
+  const running = new Map<number, PendingRequests>();
   const scheduler = new FairScheduler();
-  let lastRequestId = 0;
 
   const send = (message: FromWorker) => port.postMessage(message);
   const end = (job: number) => {
-    for (const { reject } of running.get(job)?.values() ?? []) reject(ended());
+    running.get(job)?.rejectAll(ended());
     running.delete(job);
   };
-  const ask = async (job: number, caller: string, asked: unknown) => {
+  const ask = async (job: number, caller: string, request: unknown) => {
     const requests = running.get(job);
     if (requests === undefined) throw ended();
-    const question = ++lastRequestId;
-    send({ type: 'ask', job, question, asked });
-    requests.set(question, Promise.withResolvers());
-    return requests.get(question)!.promise.then(async (response) => {
-      await scheduler.take(caller);
-      return response;
-    });
+    const response = await requests.add((id) => send({ type: 'request', job, id, request }));
+    await scheduler.take(caller);
+    return response as never;
   };
   const run = async (job: number, caller: string, kind: string, input: unknown) => {
-    running.set(job, new Map());
+    running.set(job, new PendingRequests());
     try {
       if (!handlers.has(kind)) handlers.set(kind, loaders[kind]!());
       const handle = await handlers.get(kind)!;
@@ -61,11 +55,7 @@ export function serveJobs(loaders: Readonly<Record<string, () => Promise<JobHand
   port.on('message', (message: ToWorker) => {
     if (message.type === 'run') void run(message.job, message.caller, message.kind, message.input);
     else if (message.type === 'cancel') end(message.job);
-    else {
-      const requests = running.get(message.job);
-      requests?.get(message.question)?.resolve(message.answer as never);
-      requests?.delete(message.question);
-    }
+    else running.get(message.job)?.take(message.id)?.resolve(message.response);
   });
 }
 

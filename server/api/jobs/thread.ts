@@ -116,8 +116,8 @@ export class JobThread {
       const { code, text } = message;
       job.reject(code === null ? new Error(text) : new EvenkeelError(code, text));
     } else {
-      void job.answer!(message.asked as never).then((answer) =>
-        this.#send({ type: 'answer', job: message.job, question: message.question, answer }),
+      void job.answer!(message.request as never).then((response) =>
+        this.#send({ type: 'response', job: message.job, id: message.id, response }),
       );
     }
   }

@@ -70,7 +70,7 @@ const FIGURES: MetricSources = {
       checkpointSize: 85,
       behind: 3,
       lagMs: 40,
-      wasLevel: true,
+      hasCaughtUp: true,
       checkedMs: 0,
       unsignedMs: 1_500,
       differs: true,

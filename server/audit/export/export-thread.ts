@@ -15,7 +15,7 @@ export type ExportTask = { readonly place: LogsLocation; readonly self: number }
   | { readonly request: BundleRequest; readonly sealed: number; readonly isUpgrading: boolean }
   | { readonly cut: CutTask }
   | { readonly headsAt: number }
-  | { readonly unit: number; readonly question: Uint8Array }
+  | { readonly unit: number; readonly unitRequest: Uint8Array }
 );
 
 /**
@@ -30,7 +30,7 @@ export interface ExportHost {
    * Starts a request to another server that has a replica of `unit`, and cancels the previous
    * request.
    */
-  send(server: number, unit: number, question: Uint8Array): void;
+  send(server: number, unit: number, request: Uint8Array): void;
   /** Returns the next chunk of the response to `send`, or null at its end. */
   receive(): Promise<BundlePart | null>;
   pause(ms: number): Promise<void>;
@@ -50,14 +50,14 @@ export interface ExportFlags {
   readonly isBrief: boolean;
 }
 
-export type HostReply = { readonly value: unknown } | { readonly trouble: string };
+export type HostReply = { readonly value: unknown } | { readonly problem: string };
 export type ToExport = ExportTask | null | 'next' | 'close';
 /**
  * A message from an export thread: the next chunk (null at the end), an error, or a call to the
  * main thread.
  */
 export type FromExport =
-  | { readonly piece: BundlePart | null }
+  | { readonly chunk: BundlePart | null }
   | { readonly code: string; readonly message: string }
   | { readonly name: keyof ExportHost; readonly values: readonly unknown[] };
 
@@ -79,7 +79,7 @@ export class ExportThread {
     this.#pending.resolve(null);
     this.#worker.on('message', (message: FromExport) => {
       if ('name' in message) void this.#serve(host[message.name], message.values);
-      else if ('piece' in message) this.#pending.resolve(message.piece);
+      else if ('chunk' in message) this.#pending.resolve(message.chunk);
       else this.#pending.reject(new EvenkeelError(message.code, message.message));
     });
     this.#worker.on('error', (error) => this.#pending.reject(error));
@@ -131,7 +131,7 @@ export class ExportThread {
     try {
       this.#post({ value: await work(...(values as never[])) });
     } catch (error) {
-      this.#post({ trouble: (error as Error).message });
+      this.#post({ problem: (error as Error).message });
     }
     Atomics.store(this.#replied, 0, 1);
     Atomics.notify(this.#replied, 0);

@@ -1,10 +1,11 @@
-import type { BundlePart, BundleRequest } from '../../../ledger/audit/bundle/request.ts';
+import type { BundleRequest } from '../../../ledger/audit/bundle/request.ts';
 import type { BackupRequest } from '../../../ledger/backup/cut.ts';
 import { RuleVersion } from '../../../ledger/layout.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { overloaded } from '../../core/gateway/admission.ts';
 import type { Server } from '../../core/server/server.ts';
 import type { ServerConfig } from '../../system/config/config.ts';
+import type { AuditCalls } from '../calls.ts';
 import type { Repairs } from '../thread/repairs.ts';
 import { cutSettingsOf } from './cut-settings.ts';
 import { type ExportTask, ExportThread } from './export-thread.ts';
@@ -17,14 +18,7 @@ export interface ExportsOptions {
   readonly place: LogsLocation;
   readonly core: Pick<Server, 'units' | 'unit' | 'registry' | 'health' | 'version'>;
   readonly repairs: Repairs;
-  readonly calls: {
-    exportUnit(
-      address: string,
-      unit: number,
-      question: Uint8Array,
-      signal: AbortSignal,
-    ): AsyncGenerator<BundlePart>;
-  };
+  readonly calls: Pick<AuditCalls, 'exportUnit'>;
   /** Seals an epoch (a new one for 0), and returns its number once signed checkpoints cover it. */
   readonly seal: (epoch: number) => Promise<number>;
   /** Throws `not_keeper` unless this server's log of epochs is ready. */
@@ -69,8 +63,8 @@ export class Exports {
     return { place: { ...place, ledgers: core.registry.topology?.ledgers }, self: config.server };
   }
 
-  async seal(asked: number): Promise<number> {
-    const epoch = await this.#options.seal(asked);
+  async seal(requested: number): Promise<number> {
+    const epoch = await this.#options.seal(requested);
     this.#sealed = Math.max(this.#sealed, epoch);
     return epoch;
   }
@@ -160,14 +154,14 @@ export class Exports {
    * Starts the response to another server's encoded request about `unit`. Throws `unavailable` if
    * there is no usable replica here.
    */
-  answer(unit: number, question: Uint8Array): ExportChunks {
+  answer(unit: number, request: Uint8Array): ExportChunks {
     const replica = this.#options.core.unit(unit);
     if (replica === undefined || !this.#options.repairs.isUsable(unit))
       throw new EvenkeelError('unavailable', `this server has no sound replica of unit ${unit}`);
     // The audit log follows the books, which may not have the newest seal yet.
     replica.writeBackNow();
     const thread = this.#takeSpare() ?? new ExportThread(hostOf(this.#options));
-    thread.begin({ ...this.#own, unit, question: new Uint8Array(question) });
+    thread.begin({ ...this.#own, unit, unitRequest: new Uint8Array(request) });
     const close = () => {
       if (thread.isBusy) return thread.close();
       thread.begin(null);

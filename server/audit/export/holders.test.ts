@@ -20,7 +20,7 @@ function remote(logs: ExportedLogs, line: Line = (pieces) => pieces): ExportedLo
   const ask = withFailover({
     of: () => [1, 2],
     pause: () => {},
-    answer: (server, unit, asked) =>
+    request: (server, unit, asked) =>
       requestRemote(asked, (bytes) => {
         const question = decodeRequest(bytes);
         const parts = [...encodeResponse(serveRequest(logs.units[unit - 1]!, question))];

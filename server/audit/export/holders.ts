@@ -17,7 +17,7 @@ export interface UnitReplicas {
    * Sends the request to one server, and streams its response. Throws `unavailable` if that server
    * can't serve it now.
    */
-  answer(server: number, unit: number, question: UnitRequest): UnitStream;
+  request(server: number, unit: number, request: UnitRequest): UnitStream;
   pause(ms: number): void;
 }
 
@@ -40,7 +40,7 @@ const OUTCOME = '';
 export function withFailover(holders: UnitReplicas): RequestUnit {
   /** Servers that have failed a request, which are tried last. */
   const failed = new Set<number>();
-  function* askEach(unit: number, question: UnitRequest): UnitStream {
+  function* askEach(unit: number, request: UnitRequest): UnitStream {
     const untilMs = performance.now() + WAIT_MS;
     let why = 'it has no replica';
     for (; performance.now() < untilMs; holders.pause(PAUSE_MS)) {
@@ -48,7 +48,7 @@ export function withFailover(holders: UnitReplicas): RequestUnit {
       for (const server of servers) {
         let sentBytes = 0;
         try {
-          return yield* tapChunks(holders.answer(server, unit, question), ({ bytes }) => {
+          return yield* tapChunks(holders.request(server, unit, request), ({ bytes }) => {
             sentBytes += bytes.length;
           });
         } catch (error) {
@@ -67,10 +67,10 @@ export function withFailover(holders: UnitReplicas): RequestUnit {
 /**
  * Encodes a response for the requesting server: its file chunks, then its result or error as JSON.
  */
-export function* encodeResponse(answering: UnitStream): Generator<BundlePart> {
+export function* encodeResponse(stream: UnitStream): Generator<BundlePart> {
   let outcome: object;
   try {
-    outcome = { answer: yield* answering };
+    outcome = { answer: yield* stream };
   } catch (error) {
     if (!(error instanceof EvenkeelError)) throw error;
     outcome = { code: error.code, message: error.message };
@@ -83,10 +83,10 @@ export function* encodeResponse(answering: UnitStream): Generator<BundlePart> {
  * the chunks that `encodeResponse` produces there.
  */
 export function* requestRemote(
-  question: UnitRequest,
-  send: (question: Uint8Array) => Iterable<BundlePart>,
+  request: UnitRequest,
+  send: (request: Uint8Array) => Iterable<BundlePart>,
 ): UnitStream {
-  const encoded = encodeRequest(question);
+  const encoded = encodeRequest(request);
   if (encoded.length > REQUEST_BYTES_MAX) {
     const text = 'bad_range: one unit has too many notes for this bundle; export a shorter period';
     throw new EvenkeelError('bad_range', text);

@@ -58,7 +58,7 @@ export function hostOf({
       all.delete(self);
       return [...own, ...[...all].sort((a, b) => cost(a) - cost(b))];
     },
-    send(server, unit, question) {
+    send(server, unit, request) {
       close();
       const row = serversOf(config, core.registry.topology).find(({ id }) => id === server);
       if (row === undefined) throw new Error('it is no member any more');
@@ -66,7 +66,7 @@ export function hostOf({
       call = {
         server,
         ending,
-        chunks: calls.exportUnit(row.address, unit, question, ending.signal),
+        chunks: calls.exportUnit(row.address, unit, request, ending.signal),
       };
     },
     async receive() {

@@ -33,7 +33,7 @@ interface LocalServer extends Pick<UnitReplicas, 'pause'> {
 export function* requestLocal(
   place: LogsLocation,
   unit: number,
-  question: UnitRequest,
+  request: UnitRequest,
   server: LocalServer,
 ): UnitStream {
   const files = [storeFile(place.dataDir, unit), booksFile(join(place.dataDir, 'books'), unit)];
@@ -49,7 +49,7 @@ export function* requestLocal(
     try {
       logged = openUnit(place, unit);
       horizon = logged.source.base()?.epoch;
-      if (coveredEpoch(logged.store) < question.epoch) continue;
+      if (coveredEpoch(logged.store) < request.epoch) continue;
       const books = logged.source;
       const source: BooksSource = {
         base: () => books.base(),
@@ -58,9 +58,9 @@ export function* requestLocal(
           return books.read(after, limit);
         },
       };
-      const answered = yield* serveRequest({ ...logged, source }, question, server.crossings);
+      const result = yield* serveRequest({ ...logged, source }, request, server.crossings);
       assertKept();
-      return answered;
+      return result;
     } catch (error) {
       assertKept();
       server.assertWanted();
@@ -73,7 +73,7 @@ export function* requestLocal(
       logged?.close();
     }
   }
-  throw unavailable(`it has no checkpoint of unit ${unit} over epoch ${question.epoch} yet`);
+  throw unavailable(`it has no checkpoint of unit ${unit} over epoch ${request.epoch} yet`);
 }
 
 /**

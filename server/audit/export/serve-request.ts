@@ -19,7 +19,7 @@ export type CrossingsOf = (unit: number, epoch: number) => CrossingRows | undefi
  * is unit 1.
  */
 export function localRequests(units: readonly LoggedUnit[], crossings?: CrossingsOf): RequestUnit {
-  return ((unit, question) => serveRequest(units[unit - 1]!, question, crossings)) as RequestUnit;
+  return ((unit, request) => serveRequest(units[unit - 1]!, request, crossings)) as RequestUnit;
 }
 
 /**

@@ -109,7 +109,7 @@ export type UnitStream<Kind extends keyof UnitResults = keyof UnitResults> = Gen
 /** Sends a request to some replica of `unit`, and streams the response. */
 export type RequestUnit = <Kind extends keyof UnitResults>(
   unit: number,
-  question: UnitRequest & { kind: Kind },
+  request: UnitRequest & { kind: Kind },
 ) => UnitStream<Kind>;
 
 /**
@@ -146,8 +146,8 @@ export function toJson(value: unknown, indent?: number): string {
   return JSON.stringify(value, (_, one) => (typeof one === 'bigint' ? `${one}` : one), indent);
 }
 
-export function encodeRequest(question: UnitRequest): Uint8Array {
-  return zstdCompressSync(toJson(question));
+export function encodeRequest(request: UnitRequest): Uint8Array {
+  return zstdCompressSync(toJson(request));
 }
 
 /** Decodes another server's request about a unit. Throws `invalid_request` if it is malformed. */

@@ -54,7 +54,7 @@ function host<Name extends keyof ExportHost>(name: Name, ...values: Parameters<E
   post({ name, values });
   Atomics.wait(replied, 0, 0);
   const reply = receiveMessageOnPort(port)!.message as HostReply;
-  if ('trouble' in reply) throw new EvenkeelError('unavailable', reply.trouble);
+  if ('problem' in reply) throw new EvenkeelError('unavailable', reply.problem);
   return reply.value as Awaited<ReturnType<ExportHost[Name]>>;
 }
 
@@ -65,28 +65,28 @@ const server = {
   crossings: (unit: number, epoch: number) => host('crossings', unit, epoch),
 };
 
-function* chunksFrom(holder: number, unit: number, question: Uint8Array): Generator<BundlePart> {
-  host('send', holder, unit, question);
-  for (let piece = host('receive'); piece !== null; piece = host('receive')) yield piece;
+function* chunksFrom(holder: number, unit: number, request: Uint8Array): Generator<BundlePart> {
+  host('send', holder, unit, request);
+  for (let chunk = host('receive'); chunk !== null; chunk = host('receive')) yield chunk;
 }
 
 function* partsOf(task: ExportTask): Generator<BundlePart> {
   const { place } = task;
-  if ('question' in task) {
-    const question = decodeRequest(task.question);
-    return yield* encodeResponse(requestLocal(place, task.unit, question, server));
+  if ('unitRequest' in task) {
+    const request = decodeRequest(task.unitRequest);
+    return yield* encodeResponse(requestLocal(place, task.unit, request, server));
   }
   const ask = withFailover({
     of: (unit) => host('holders', unit),
-    answer: (holder, unit, question) =>
+    request: (holder, unit, request) =>
       holder === task.self
-        ? requestLocal(place, unit, question, server)
-        : requestRemote(question, (bytes) => chunksFrom(holder, unit, bytes)),
+        ? requestLocal(place, unit, request, server)
+        : requestRemote(request, (bytes) => chunksFrom(holder, unit, bytes)),
     pause: server.pause,
   });
   if ('headsAt' in task) {
-    const question = { kind: 'head', epoch: task.headsAt } as const;
-    const heads = Array.from({ length: place.units }, (_, i) => collect(ask(i + 1, question))[0]);
+    const request = { kind: 'head', epoch: task.headsAt } as const;
+    const heads = Array.from({ length: place.units }, (_, i) => collect(ask(i + 1, request))[0]);
     return yield { path: 'heads', bytes: Buffer.from(toJson(heads)) };
   }
   let epochs: ReturnType<typeof openEpochs> | undefined;
@@ -117,9 +117,9 @@ port.on('message', (message: ToExport) => {
 function next(): FromExport {
   try {
     const { value, done } = chunks!.next();
-    return { piece: done === true ? null : value };
+    return { chunk: done === true ? null : value };
   } catch (error) {
-    if (!isWanted()) return { piece: null };
+    if (!isWanted()) return { chunk: null };
     const { code = 'export_failed', message } = error as Error & { code?: string };
     return { code, message };
   }

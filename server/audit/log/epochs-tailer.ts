@@ -68,7 +68,7 @@ export class EpochsTailer {
       checkpointSize: this.#open?.store.checkpointSize ?? 0,
       behind: 0,
       lagMs: 0,
-      wasLevel: true,
+      hasCaughtUp: true,
       checkedMs: this.checker.checkedMs,
       error: this.#error,
     };

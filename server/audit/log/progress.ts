@@ -16,7 +16,7 @@ export interface LogProgress {
    */
   readonly lagMs: number;
   /** Whether the audit log has caught up with non-empty books at some time since it was opened. */
-  readonly wasLevel: boolean;
+  readonly hasCaughtUp: boolean;
   /** Whether another server has computed a different Merkle root for this log. */
   readonly differs: boolean;
   /** Wall-clock time at which the store's last check for corruption ended, or 0 if none has. */

@@ -107,7 +107,7 @@ describe("a unit's tailer", () => {
     expect(bank.told).toEqual([
       expect.stringMatching(/^warn unit 1: .*corrupt, and is being rebuilt/),
     ]);
-    expect(bank.follower.progress).toMatchObject({ behind: 0, wasLevel: true, error: '' });
+    expect(bank.follower.progress).toMatchObject({ behind: 0, hasCaughtUp: true, error: '' });
   });
 
   it('keeps its store in the newest version', () => {

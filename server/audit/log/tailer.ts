@@ -134,7 +134,7 @@ export class UnitTailer {
       checkpointSize: store?.checkpointSize ?? 0,
       behind: this.#behind,
       lagMs: this.#lagMs,
-      wasLevel: this.#hasCaughtUp,
+      hasCaughtUp: this.#hasCaughtUp,
       checkedMs: this.checker.checkedMs,
       error: this.#error,
     };

@@ -147,7 +147,7 @@ export class Notary {
    * Stores other servers' signed checkpoints whose root matches the local log. Those beyond the
    * local log are held until it has caught up.
    */
-  keep(notes: readonly string[]): null {
+  keep(notes: readonly string[]): void {
     for (const note of notes) {
       const parsed = parseNote(note);
       const { origin, size, root } = parseCheckpoint(parsed.text);
@@ -162,7 +162,6 @@ export class Notary {
       if (verdict === 'early') this.#early.set(log, { size, note });
       if (verdict === 'same') this.#keep(this.#options.openLog(log)!, size, note);
     }
-    return null;
   }
 
   /** Returns the newest signed checkpoint of a log, or null if there is none. */

@@ -2,12 +2,12 @@ import { Worker } from 'node:worker_threads';
 import { AUDIT_WORKER } from '../../../package/files.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { LogLine } from '../../core/log-line.ts';
+import { PendingRequests } from '../../system/pending-requests.ts';
 import type { CorruptionReport } from '../log/corruption.ts';
 import type { LogProgress } from '../log/progress.ts';
 import { EPOCHS_LOG } from '../log/store.ts';
 import type { AuditRpc, AuditTask, FromAudit, ToAudit } from './messages.ts';
 
-type Pending = PromiseWithResolvers<unknown>;
 export type OnFound = (finding: CorruptionReport, generation: number) => void;
 
 const NOTHING_YET: LogProgress = {
@@ -17,7 +17,7 @@ const NOTHING_YET: LogProgress = {
   checkpointSize: 0,
   behind: 0,
   lagMs: 0,
-  wasLevel: false,
+  hasCaughtUp: false,
   differs: false,
   checkedMs: 0,
   error: '',
@@ -29,9 +29,8 @@ const NOTHING_YET: LogProgress = {
  */
 export class AuditThread {
   readonly #worker: Worker;
-  readonly #pending = new Map<number, Pending>();
+  readonly #pending = new PendingRequests();
   readonly #exited: Promise<void>;
-  #lastId = 0;
   #death: EvenkeelError | null = null;
   #progress: readonly LogProgress[] = [];
   readonly #onProgress: () => void;
@@ -67,7 +66,7 @@ export class AuditThread {
 
   /** Reports that the books of these units have new commits. */
   notify(units: readonly number[]): void {
-    this.#post({ kind: 'news', units });
+    this.#post({ kind: 'commits', units });
   }
 
   /**
@@ -76,14 +75,11 @@ export class AuditThread {
    */
   async ask<Name extends keyof AuditRpc>(
     name: Name,
-    about: Parameters<AuditRpc[Name]>[0],
+    input: Parameters<AuditRpc[Name]>[0],
   ): Promise<ReturnType<AuditRpc[Name]>> {
     if (this.#death !== null) throw this.#death;
-    const id = ++this.#lastId;
-    const pending = Promise.withResolvers<unknown>();
-    this.#pending.set(id, pending);
-    this.#post({ kind: 'ask', id, name, about });
-    return (await pending.promise) as ReturnType<AuditRpc[Name]>;
+    const result = this.#pending.add((id) => this.#post({ kind: 'request', id, name, input }));
+    return (await result) as ReturnType<AuditRpc[Name]>;
   }
 
   async close(): Promise<void> {
@@ -103,19 +99,13 @@ export class AuditThread {
       case 'log':
         log(message.level, message.text);
         break;
-      case 'answer':
-        this.#take(message.id)?.resolve(message.answer);
+      case 'result':
+        this.#pending.take(message.id)?.resolve(message.result);
         break;
       case 'failed':
-        this.#take(message.id)?.reject(new EvenkeelError(message.code, message.message));
+        this.#pending.take(message.id)?.reject(new EvenkeelError(message.code, message.text));
         break;
     }
-  }
-
-  #take(id: number): Pending | undefined {
-    const pending = this.#pending.get(id);
-    this.#pending.delete(id);
-    return pending;
   }
 
   /**
@@ -129,8 +119,7 @@ export class AuditThread {
     this.#progress = (this.#progress.length === 0 ? [NOTHING_YET] : this.#progress).map(
       (progress) => ({ ...progress, error }),
     );
-    for (const { reject } of this.#pending.values()) reject(this.#death);
-    this.#pending.clear();
+    this.#pending.rejectAll(this.#death);
     this.#onProgress();
   }
 

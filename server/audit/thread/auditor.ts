@@ -111,7 +111,7 @@ export class Auditor {
    * Sets the logs to maintain, which must ascend, and closes the files of all others. Their signed
    * sizes stay recorded, so no smaller tree is signed if a log returns.
    */
-  hold(logs: readonly number[]): null {
+  hold(logs: readonly number[]): void {
     const units = logs.filter((log) => log !== EPOCHS_LOG);
     for (const [unit, tailer] of this.#byUnit) {
       if (units.includes(unit)) continue;
@@ -138,7 +138,6 @@ export class Auditor {
     }
     this.#next = 0;
     this.#sealsAreDue = true;
-    return null;
   }
 
   /** Reports that the books of these units have new commits. */
@@ -146,36 +145,34 @@ export class Auditor {
     for (const unit of units) this.#byUnit.get(unit)?.notify();
   }
 
-  booksChanged(books: BooksState): null {
+  booksChanged(books: BooksState): void {
     const { unit, generation, isUsable } = books;
     const previous = this.#books.get(unit) ?? { generation: 0, isUsable: true };
-    if (generation === previous.generation && isUsable === previous.isUsable) return null;
+    if (generation === previous.generation && isUsable === previous.isUsable) return;
     this.#books.set(unit, books);
     this.#outvoted.delete(unit);
     this.#byUnit.get(unit)?.booksChanged(isUsable);
-    return null;
   }
 
   /** Marks a corrupt store for a rebuild, or starts a check if it is only suspect. */
-  found({ log, what, message }: CorruptionReport): null {
+  found({ log, what, message }: CorruptionReport): void {
     const tailer = this.#tailerOf(log);
     if (what === 'suspect') tailer?.checker.suspect();
     else if (tailer?.open) tailer.open.store.corruption ??= message;
-    return null;
   }
 
   /**
    * Marks a log for a rebuild, because other servers agree on a different root. Does nothing if an
    * earlier rebuild has not helped.
    */
-  outvoted(log: number): null {
+  outvoted(log: number): void {
     // A store that has a checkpoint again has agreed with other servers since its rebuild.
     const store = this.#tailerOf(log)?.open?.store;
-    if (store === undefined || (this.#outvoted.has(log) && store.checkpointSize === 0)) return null;
+    if (store === undefined || (this.#outvoted.has(log) && store.checkpointSize === 0)) return;
     this.#outvoted.add(log);
     // The log of epochs is derived from the units' stores, so check those too.
     if (log === EPOCHS_LOG) for (const { checker } of this.#tailers) checker.suspect();
-    return this.found({ log, what: 'store', message: 'other servers have another root' });
+    this.found({ log, what: 'store', message: 'other servers have another root' });
   }
 
   /** Whether a store is marked as corrupt, and waits for `work` to rebuild it. */
@@ -233,7 +230,7 @@ export class Auditor {
   get pages(): Map<number, PageUsage> {
     const pages = new Map<number, PageUsage>();
     for (const [unit, { open, progress }] of this.#byUnit)
-      if (open !== null && progress.wasLevel) pages.set(unit, open.store.pages);
+      if (open !== null && progress.hasCaughtUp) pages.set(unit, open.store.pages);
     return pages;
   }
 
@@ -261,7 +258,7 @@ export class Auditor {
     });
   }
 
-  lackingEpochs(isBehind: boolean): number[] {
+  missingEpochs(isBehind: boolean): number[] {
     return (this.#isOpening ? null : this.#epochs)?.missing(this.#stores, isBehind) ?? [];
   }
 
@@ -270,13 +267,12 @@ export class Auditor {
     return { entries, generations: this.#generations };
   }
 
-  takeHeads(heard: HeardEntries & KnownHeads): null {
+  takeHeads(heard: HeardEntries & KnownHeads): void {
     this.#heardGenerations = this.#generations.map((own, i) =>
       Math.max(own, heard.generations[i] ?? 0),
     );
     this.#epochs?.hear(heard);
     this.#sealsAreDue = true;
-    return null;
   }
 
   /**

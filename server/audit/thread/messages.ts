@@ -51,12 +51,12 @@ export interface AuditRpc {
    * Sets the logs to maintain, which must ascend. The files of all other logs are closed before the
    * response.
    */
-  hold(logs: readonly number[]): null;
-  booksChanged(books: BooksState): null;
+  hold(logs: readonly number[]): void;
+  booksChanged(books: BooksState): void;
   /** Reports corruption that an export has found in an audit store. */
-  found(finding: CorruptionReport): null;
+  found(finding: CorruptionReport): void;
   /** Reports that 2 other servers have a different root for this log, which is then rebuilt. */
-  outvoted(log: number): null;
+  outvoted(log: number): void;
   /**
    * Returns the size and root of those of these logs that have grown since their newest checkpoint.
    */
@@ -64,15 +64,15 @@ export interface AuditRpc {
   cosign(heads: readonly LogHead[]): readonly Cosignature[];
   /** Signs, stores and returns checkpoints that include the other servers' cosignatures. */
   sign(items: readonly CosignedHead[]): readonly string[];
-  keep(notes: readonly string[]): null;
+  keep(notes: readonly string[]): void;
   /** Returns a log's newest signed checkpoint, or null if there is none. */
   checkpoint(log: number): string | null;
   /** Whether signed checkpoints cover the epoch, in the log of epochs and in these units' logs. */
-  covers(asked: { readonly epoch: number; readonly units: readonly number[] }): boolean;
+  covers(request: { readonly epoch: number; readonly units: readonly number[] }): boolean;
   /** Returns the epochs whose unit log heads must be requested from other servers. */
-  lackingEpochs(isBehind: boolean): readonly number[];
+  missingEpochs(isBehind: boolean): readonly number[];
   knownHeads(epochs: readonly number[]): KnownHeads;
-  takeHeads(heard: HeardEntries & KnownHeads): null;
+  takeHeads(heard: HeardEntries & KnownHeads): void;
   pages(nothing: null): ReadonlyMap<number, PageUsage>;
   keys(nothing: null): ServerKeys;
   /**
@@ -82,15 +82,16 @@ export interface AuditRpc {
   nextKeys(nothing: null): NextKeys;
 }
 
+export interface AuditRequest {
+  readonly id: number;
+  readonly name: keyof AuditRpc;
+  readonly input: unknown;
+}
+
 export type ToAudit =
   /** Reports that the books of these units have new commits. */
-  | { readonly kind: 'news'; readonly units: readonly number[] }
-  | {
-      readonly kind: 'ask';
-      readonly id: number;
-      readonly name: keyof AuditRpc;
-      readonly about: unknown;
-    }
+  | { readonly kind: 'commits'; readonly units: readonly number[] }
+  | ({ readonly kind: 'request' } & AuditRequest)
   | { readonly kind: 'close' };
 
 export type FromAudit =
@@ -100,11 +101,6 @@ export type FromAudit =
    */
   | { readonly kind: 'found'; readonly finding: CorruptionReport; readonly generation: number }
   | { readonly kind: 'progress'; readonly logs: readonly LogProgress[] }
-  | { readonly kind: 'answer'; readonly id: number; readonly answer: unknown }
-  | {
-      readonly kind: 'failed';
-      readonly id: number;
-      readonly code: string;
-      readonly message: string;
-    }
+  | { readonly kind: 'result'; readonly id: number; readonly result: unknown }
+  | { readonly kind: 'failed'; readonly id: number; readonly code: string; readonly text: string }
   | { readonly kind: 'log'; readonly level: 'info' | 'warn' | 'error'; readonly text: string };

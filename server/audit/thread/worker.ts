@@ -5,7 +5,7 @@ import { Cpu } from '../../system/cpu.ts';
 import { workInBackground } from '../../system/priority.ts';
 import { blamingBooks } from '../log/corruption.ts';
 import { Auditor } from './auditor.ts';
-import type { AuditRpc, AuditTask, FromAudit, ToAudit } from './messages.ts';
+import type { AuditRequest, AuditRpc, AuditTask, FromAudit, ToAudit } from './messages.ts';
 
 /** The audit thread of a server. It serves the main thread's requests between steps of its work. */
 const port = parentPort!;
@@ -28,25 +28,25 @@ const auditor = new Auditor(task, {
 });
 const { notary } = auditor;
 
-const handlers: { [Name in keyof AuditRpc]: (about: never) => unknown } = {
-  hold: (logs: Parameters<AuditRpc['hold']>[0]) => {
+const handlers: { [Name in keyof AuditRpc]: (input: Parameters<AuditRpc[Name]>[0]) => unknown } = {
+  hold: (logs) => {
     workOn();
-    return auditor.hold(logs);
+    auditor.hold(logs);
   },
-  booksChanged: (books: Parameters<AuditRpc['booksChanged']>[0]) => auditor.booksChanged(books),
-  found: (finding: Parameters<AuditRpc['found']>[0]) => auditor.found(finding),
-  outvoted: (log: number) => auditor.outvoted(log),
-  heads: (logs: Parameters<AuditRpc['heads']>[0]) => notary.heads(logs),
-  cosign: (heads: Parameters<AuditRpc['cosign']>[0]) => notary.cosign(heads),
-  sign: (items: Parameters<AuditRpc['sign']>[0]) => notary.sign(items),
-  keep: (notes: Parameters<AuditRpc['keep']>[0]) => notary.keep(notes),
-  checkpoint: (log: number) => notary.checkpoint(log),
-  covers: ({ epoch, units }: Parameters<AuditRpc['covers']>[0]) => auditor.covers(epoch, units),
-  lackingEpochs: (isBehind: boolean) => auditor.lackingEpochs(isBehind),
-  knownHeads: (epochs: readonly number[]) => auditor.knownHeads(epochs),
-  takeHeads: (heard: Parameters<AuditRpc['takeHeads']>[0]) => {
+  booksChanged: (books) => auditor.booksChanged(books),
+  found: (finding) => auditor.found(finding),
+  outvoted: (log) => auditor.outvoted(log),
+  heads: (logs) => notary.heads(logs),
+  cosign: (heads) => notary.cosign(heads),
+  sign: (items) => notary.sign(items),
+  keep: (notes) => notary.keep(notes),
+  checkpoint: (log) => notary.checkpoint(log),
+  covers: ({ epoch, units }) => auditor.covers(epoch, units),
+  missingEpochs: (isBehind) => auditor.missingEpochs(isBehind),
+  knownHeads: (epochs) => auditor.knownHeads(epochs),
+  takeHeads: (heard) => {
     workOn();
-    return auditor.takeHeads(heard);
+    auditor.takeHeads(heard);
   },
   pages: () => auditor.pages,
   keys: () => auditor.signatures.view(),
@@ -58,10 +58,10 @@ let reported = '';
 let timer: NodeJS.Timeout | undefined;
 
 port.on('message', (message: ToAudit) => {
-  if (message.kind === 'news') {
+  if (message.kind === 'commits') {
     auditor.notify(message.units);
     workOn();
-  } else if (message.kind === 'ask') {
+  } else if (message.kind === 'request') {
     void handle(message);
   } else {
     auditor.close();
@@ -106,12 +106,12 @@ function reportProgress(): void {
   post({ kind: 'progress', logs });
 }
 
-async function handle({ id, name, about }: ToAudit & { kind: 'ask' }): Promise<void> {
+async function handle({ id, name, input }: AuditRequest): Promise<void> {
   try {
-    post({ kind: 'answer', id, answer: await handlers[name](about as never) });
+    post({ kind: 'result', id, result: await handlers[name](input as never) });
   } catch (error) {
     const { code, message } = error as Error & { code?: unknown };
-    post({ kind: 'failed', id, code: String(code), message });
+    post({ kind: 'failed', id, code: String(code), text: message });
   }
   if (auditor.hasCorruption || name === 'booksChanged') workOn();
   // A checkpoint may have been signed or stored.

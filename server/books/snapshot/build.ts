@@ -1,8 +1,10 @@
 import { statSync } from 'node:fs';
 import type { BooksBuild, BooksChunk, BooksState } from '../../core/books/snapshot.ts';
 import { removeGeneration } from '../file/generation.ts';
-import type { FromSnapshot, SnapshotTask } from './messages.ts';
-import { errorOf, SnapshotThread } from './thread.ts';
+import type { SnapshotTask, ToSnapshot } from './messages.ts';
+import { SnapshotThread } from './thread.ts';
+
+type OnHas = (error: Error | null, has: BooksState | null) => void;
 
 export interface BuildPlan {
   readonly task: SnapshotTask & { readonly kind: 'build' };
@@ -35,11 +37,11 @@ export class SqliteBuild implements BooksBuild {
     this.closed = plan.free;
   }
 
-  open(done: (error: Error | null, has: BooksState | null) => void): void {
+  open(done: OnHas): void {
     void this.#plan.free.then(() => {
       if (this.#isOver) return;
       this.#thread = new SnapshotThread(this.#plan.task);
-      this.#thread.send({ kind: 'open' }, [], (reply) => this.#reportHas(reply, done));
+      this.#requestHas({ kind: 'open' }, done);
     });
   }
 
@@ -49,17 +51,17 @@ export class SqliteBuild implements BooksBuild {
     // Only a whole buffer can be transferred to the thread, so copy a partial view first.
     const whole = rows.byteLength === rows.buffer.byteLength ? rows : rows.slice();
     const buffer = whole.buffer as ArrayBuffer;
-    this.#open.send({ kind: 'add', chunk: { table, rows: whole } }, [buffer], ({ error }) =>
-      done(error && errorOf(error)),
-    );
+    this.#open.send({ kind: 'add', chunk: { table, rows: whole } }, (error) => done(error), [
+      buffer,
+    ]);
   }
 
-  keep(state: BooksState, done: (error: Error | null, has: BooksState | null) => void): void {
-    this.#open.send({ kind: 'keep', state }, [], (reply) => this.#reportHas(reply, done));
+  keep(state: BooksState, done: OnHas): void {
+    this.#requestHas({ kind: 'keep', state }, done);
   }
 
   finish(state: BooksState, done: (error: Error | null) => void): void {
-    this.#open.send({ kind: 'finish', state }, [], ({ error }) => done(error && errorOf(error)));
+    this.#open.send({ kind: 'finish', state }, (error) => done(error));
   }
 
   install(done: (error: Error | null) => void): void {
@@ -85,12 +87,11 @@ export class SqliteBuild implements BooksBuild {
     return this.#thread;
   }
 
-  #reportHas(
-    reply: FromSnapshot,
-    done: (error: Error | null, has: BooksState | null) => void,
-  ): void {
-    this.bytes = statSync(this.#plan.task.file, { throwIfNoEntry: false })?.size ?? 0;
-    if (reply.error === null) done(null, reply.has ?? null);
-    else done(errorOf(reply.error), null);
+  /** Sends a request whose result is the state that the new file has. */
+  #requestHas(message: ToSnapshot, done: OnHas): void {
+    this.#open.send(message, (error, { has = null }) => {
+      this.bytes = statSync(this.#plan.task.file, { throwIfNoEntry: false })?.size ?? 0;
+      done(error, has);
+    });
   }
 }

@@ -56,11 +56,10 @@ export type ToSnapshot =
   | { readonly kind: 'keep'; readonly state: BooksState }
   | { readonly kind: 'finish'; readonly state: BooksState };
 
-export type FromSnapshot =
-  | {
-      readonly error: null;
-      readonly offer?: SnapshotOffer;
-      readonly has?: BooksState;
-      readonly chunk?: BooksChunk | null;
-    }
-  | { readonly error: { readonly code: string; readonly message: string } };
+/** The reply to a request: its error, or the result that this kind of request has. */
+export interface FromSnapshot {
+  readonly error?: { readonly code: string; readonly message: string };
+  readonly offer?: SnapshotOffer;
+  readonly has?: BooksState;
+  readonly chunk?: BooksChunk | null;
+}

@@ -4,7 +4,7 @@ import type { BooksChunk, SnapshotCursor, SnapshotOffer } from '../../core/books
 import { EvenkeelError } from '../../core/error.ts';
 import type { FromSnapshot, SnapshotTask, ToSnapshot } from './messages.ts';
 
-type OnReply = (reply: FromSnapshot) => void;
+type OnReply = (error: EvenkeelError | null, reply: FromSnapshot) => void;
 
 /**
  * Request-reply wrapper around the worker thread for one snapshot task. Each task has its own
@@ -12,22 +12,24 @@ type OnReply = (reply: FromSnapshot) => void;
  */
 export class SnapshotThread {
   readonly #worker: Worker;
-  readonly #waiting: OnReply[] = [];
+  readonly #waiting: ((reply: FromSnapshot) => void)[] = [];
   #failure: FromSnapshot | null = null;
   #closed = false;
   readonly #exited: Promise<void>;
 
   constructor(task: SnapshotTask) {
     this.#worker = new Worker(SNAPSHOT_WORKER, { workerData: task });
-    this.#worker.on('message', (reply: FromSnapshot) => this.#onReply(reply));
+    this.#worker.on('message', (reply: FromSnapshot) => this.#waiting.shift()?.(reply));
     this.#worker.on('error', (error) => this.#fail(String(error)));
     this.#worker.on('messageerror', (error) => this.#fail(String(error)));
     this.#worker.on('exit', (code) => this.#fail(`its thread ended with code ${code}`));
     this.#exited = new Promise((resolve) => this.#worker.on('exit', () => resolve()));
   }
 
-  send(message: ToSnapshot, transfer: ArrayBuffer[], onReply: OnReply): void {
+  send(message: ToSnapshot, done: OnReply, transfer: ArrayBuffer[] = []): void {
     if (this.#closed) throw new Error('this snapshot is closed');
+    const onReply = ({ error, ...reply }: FromSnapshot): void =>
+      done(error ? new EvenkeelError(error.code, error.message) : null, reply);
     if (this.#failure !== null) {
       const failure = this.#failure;
       process.nextTick(() => {
@@ -48,10 +50,6 @@ export class SnapshotThread {
     this.#closed = true;
     this.#waiting.length = 0;
     return this.#exited;
-  }
-
-  #onReply(reply: FromSnapshot): void {
-    if (!this.#closed) this.#waiting.shift()?.(reply);
   }
 
   #fail(text: string): void {
@@ -80,29 +78,21 @@ export class SqliteReading implements SnapshotCursor {
   }
 
   open(done: (error: Error | null, offer: SnapshotOffer | null) => void): void {
-    this.#thread.send({ kind: 'open' }, [], (reply) => {
-      if (reply.error === null) done(null, reply.offer ?? null);
-      else done(this.#errorOf(reply.error), null);
-    });
+    this.#send({ kind: 'open' }, (error, { offer = null }) => done(error, offer));
   }
 
   next(done: (error: Error | null, chunk: BooksChunk | null) => void): void {
-    this.#thread.send({ kind: 'next' }, [], (reply) => {
-      if (reply.error === null) done(null, reply.chunk ?? null);
-      else done(this.#errorOf(reply.error), null);
-    });
+    this.#send({ kind: 'next' }, (error, { chunk = null }) => done(error, chunk));
   }
 
   close(): void {
     this.closed = this.#thread.close();
   }
 
-  #errorOf(error: { code: string; message: string }): Error {
-    if (error.code === 'books_rotten') this.#onCorrupt(error.message);
-    return errorOf(error);
+  #send(message: ToSnapshot, done: OnReply): void {
+    this.#thread.send(message, (error, reply) => {
+      if (error?.code === 'books_rotten') this.#onCorrupt(error.message);
+      done(error, reply);
+    });
   }
-}
-
-export function errorOf({ code, message }: { code: string; message: string }): Error {
-  return new EvenkeelError(code, message);
 }

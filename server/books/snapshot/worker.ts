@@ -35,8 +35,7 @@ port.on('message', (message: ToSnapshot | 'close') => {
     } catch (error) {
       reply = { error: describe(error) };
     }
-    const chunk = reply.error === null ? reply.chunk : null;
-    port.postMessage(reply, chunk ? [chunk.rows.buffer as ArrayBuffer] : []);
+    port.postMessage(reply, reply.chunk ? [reply.chunk.rows.buffer as ArrayBuffer] : []);
   });
 });
 
@@ -46,32 +45,32 @@ async function replyTo(message: ToSnapshot): Promise<FromSnapshot> {
       return open();
     case 'next': {
       const next = chunks!.next();
-      return { error: null, chunk: next.done === true ? null : next.value };
+      return { chunk: next.done === true ? null : next.value };
     }
     case 'add':
       writer!.add(message.chunk);
-      return { error: null };
+      return {};
     case 'keep':
-      return { error: null, has: writer!.keep(message.state) };
+      return { has: writer!.keep(message.state) };
     case 'finish':
       writer!.finish(message.state);
-      return { error: null };
+      return {};
   }
 }
 
 async function open(): Promise<FromSnapshot> {
   if (task.kind === 'base') {
     chunks = newBase(task.file, task.saltKey);
-    return { error: null };
+    return {};
   }
   if (task.kind === 'read') {
     const reader = new SnapshotReader(task.file, task.have, task.partRows, task.form);
     chunks = reader.chunks();
-    return { error: null, offer: reader.offer };
+    return { offer: reader.offer };
   }
-  if (task.kind === 'check') return { error: null };
+  if (task.kind === 'check') return {};
   writer = await SnapshotWriter.begin(task);
-  return { error: null, has: writer.has };
+  return { has: writer.has };
 }
 
 function* checkSteps(): Generator<BooksChunk> {
