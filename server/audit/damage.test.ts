@@ -16,7 +16,8 @@ import type { BundlePart, BundleRequest } from '../../ledger/audit/bundle/reques
 import type { AuditCursor } from '../../ledger/audit/source.ts';
 import { booksFile } from '../books/file/connection.ts';
 import { DAMAGES, type Damage, damagePage } from '../books/file/page-damage.ts';
-import { type ClusterLogs, exportBundle } from './export/bundle.ts';
+import { exportBundle } from './export/bundle.ts';
+import type { ClusterLogs } from './export/cluster-logs.ts';
 import { reportCorruption, requestLocal } from './export/local-replica.ts';
 import { type LogsLocation, openEpochs } from './export/open-logs.ts';
 import type { RequestUnit, UnitRequest } from './export/unit-requests.ts';

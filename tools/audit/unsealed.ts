@@ -1,4 +1,4 @@
-import type { ExportedLogs } from '../../server/audit/export/bundle.ts';
+import type { ExportedLogs } from '../../server/audit/export/cluster-logs.ts';
 import { newestEpoch, sealAt } from '../../server/audit/export/period.ts';
 
 /**

@@ -4,7 +4,8 @@ import { verifyBundle } from '../../../ledger/audit/bundle/verify.mjs';
 import { MadeUpUnit, madeUpLogs, slotsOf } from '../testing/made-up-logs.ts';
 import { notedBank } from '../testing/noted-bank.ts';
 import { filesOf, inMemory } from '../testing/small-bank.ts';
-import { type ExportedLogs, exportBundle } from './bundle.ts';
+import { exportBundle } from './bundle.ts';
+import type { ExportedLogs } from './cluster-logs.ts';
 import { collect } from './unit-requests.ts';
 
 const EPOCHS = 9;

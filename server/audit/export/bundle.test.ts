@@ -5,8 +5,9 @@ import { RuleVersion, TransferFlag } from '../../../ledger/layout.ts';
 import { StoreVersion } from '../log/store.ts';
 import { MadeUpUnit, madeUpLogs, slotsOf } from '../testing/made-up-logs.ts';
 import { filesOf, inMemory, smallBank } from '../testing/small-bank.ts';
-import { type ExportedLogs, exportBundle } from './bundle.ts';
+import { exportBundle } from './bundle.ts';
 import { inChunks } from './chunks.ts';
+import type { ExportedLogs } from './cluster-logs.ts';
 
 const SCOPES: readonly BundleScope[] = [
   { kind: 'all' },

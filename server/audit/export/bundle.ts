@@ -6,56 +6,15 @@ import type {
   BundleRequest,
   BundleScope,
 } from '../../../ledger/audit/bundle/request.ts';
-import type { SignerKey } from '../../../ledger/audit/key.ts';
 import { BUNDLE_README, VERIFIER } from '../../../package/files.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { type ArchiveReach, archived } from '../log/base.ts';
-import type { LoggedUnit } from '../log/entries.ts';
-import type { AuditStore } from '../log/store.ts';
+import type { ClusterLogs } from './cluster-logs.ts';
 import { LogFolder } from './log-folder.ts';
 import { NotesExport } from './notes.ts';
 import { assertScope, type ExportPeriod, entryOf, periodOf, sinceOf, sizeSince } from './period.ts';
 import { isSpread } from './scope.ts';
-import { type RequestUnit, tapChunks, toJson } from './unit-requests.ts';
-
-/**
- * The sources of an export: the log of epochs, a way to query each unit, and the cluster's keys and
- * ledgers.
- */
-export interface ClusterLogs {
-  readonly clusterId: string;
-  /**
-   * Whether the cluster was restored from a backup, so that its audit logs begin with another
-   * cluster's.
-   */
-  readonly isRestored: boolean;
-  /**
-   * Whether some servers may run a release that can't serve the requests for an audit bundle of
-   * version 4.
-   */
-  readonly isUpgrading?: boolean;
-  readonly epochs: AuditStore;
-  /** Returns the units that may have the account, ascending, or all units for null. */
-  readonly unitsOf: (account: bigint | null) => readonly number[];
-  readonly ask: RequestUnit;
-  readonly ledgers: readonly {
-    ledger: number;
-    currency: string;
-    scale: number;
-    currencyCode?: string | undefined;
-  }[];
-  /** The public keys that the audit bundle itself claims, as a C2SP tlog-policy. */
-  readonly policy: string;
-  /** Returns the key of the given generation that signs the export's manifest. */
-  readonly keyOf: (generation: number) => SignerKey;
-  /** Creation date of the export. Informational only. */
-  readonly made: Date;
-}
-
-/** The sources of an export with a local replica of every unit, from unit 1 on. */
-export interface ExportedLogs extends ClusterLogs {
-  readonly units: readonly LoggedUnit[];
-}
+import { tapChunks, toJson } from './unit-requests.ts';
 
 const VERSION = 1;
 

@@ -14,12 +14,12 @@ import {
 import { erasuresOf, noteContentsOf, notesOf } from '../../../ledger/backup/notes.ts';
 import { bytesOf, concat } from '../../../ledger/words.ts';
 import { EvenkeelError } from '../../core/error.ts';
-import { entriesOf, type LoggedEntries, type LoggedUnit } from '../log/entries.ts';
+import { entriesOf, type LoggedUnit } from '../log/entries.ts';
 import { headOf } from '../log/epochs-log.ts';
+import type { LoggedEntries } from '../log/records.ts';
 import type { AuditStore } from '../log/store.ts';
 import { sealAt } from './period.ts';
-import type { CrossingsOf } from './serve-request.ts';
-import type { UnitRequestOf, UnitStream } from './unit-requests.ts';
+import type { CrossingsOf, UnitRequestOf, UnitStream } from './unit-requests.ts';
 
 const NS_PER_MS = 1_000_000n;
 

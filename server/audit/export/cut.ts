@@ -5,7 +5,7 @@ import { inclusionProof } from '../../../ledger/audit/tree.ts';
 import { BackupFormat, CutFile } from '../../../ledger/backup/cut.ts';
 import { isGroup } from '../../core/access/grant.ts';
 import { EvenkeelError } from '../../core/error.ts';
-import type { ClusterLogs } from './bundle.ts';
+import type { ClusterLogs } from './cluster-logs.ts';
 import type { CutAbout } from './cut-about.ts';
 import type { CutSettings } from './cut-settings.ts';
 import { promisedCheckpoint } from './period.ts';

@@ -3,7 +3,7 @@ import type { BundleRequest } from '../../../ledger/audit/bundle/request.ts';
 import { verifyDropped } from '../../../ledger/audit/bundle/verify.mjs';
 import { MadeUpUnit, madeUpLogs, slotsOf } from '../testing/made-up-logs.ts';
 import { filesOf, inMemory } from '../testing/small-bank.ts';
-import type { ExportedLogs } from './bundle.ts';
+import type { ExportedLogs } from './cluster-logs.ts';
 
 /** Each list has the ids of the transfers of one epoch. */
 function logsOf(...epochs: bigint[][]): ExportedLogs {

@@ -5,7 +5,7 @@ import { EvenkeelError } from '../../core/error.ts';
 import type { CorruptionReport } from '../log/corruption.ts';
 import type { CutTask } from './cut.ts';
 import type { LogsLocation } from './open-logs.ts';
-import type { CrossingsOf } from './serve-request.ts';
+import type { CrossingsOf } from './unit-requests.ts';
 
 /**
  * A job for an export thread: an audit bundle, a backup increment (cut), all units' log heads at an

@@ -3,22 +3,14 @@ import type { BackupRequest } from '../../../ledger/backup/cut.ts';
 import { RuleVersion } from '../../../ledger/layout.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { overloaded } from '../../core/gateway/admission.ts';
-import type { Server } from '../../core/server/server.ts';
-import type { ServerConfig } from '../../system/config/config.ts';
-import type { AuditCalls } from '../calls.ts';
-import type { Repairs } from '../thread/repairs.ts';
 import { cutSettingsOf } from './cut-settings.ts';
 import { type ExportTask, ExportThread } from './export-thread.ts';
-import { hostOf } from './host.ts';
+import { type HostOptions, hostOf } from './host.ts';
 import type { LogsLocation } from './open-logs.ts';
 import type { UnitResults } from './unit-requests.ts';
 
-export interface ExportsOptions {
-  readonly config: ServerConfig;
+export interface ExportsOptions extends HostOptions {
   readonly place: LogsLocation;
-  readonly core: Pick<Server, 'units' | 'unit' | 'registry' | 'health' | 'version'>;
-  readonly repairs: Repairs;
-  readonly calls: Pick<AuditCalls, 'exportUnit'>;
   /** Seals an epoch (a new one for 0), and returns its number once signed checkpoints cover it. */
   readonly seal: (epoch: number) => Promise<number>;
   /** Throws `not_keeper` unless this server's log of epochs is ready. */

@@ -3,7 +3,7 @@ import type { BundlePart, BundleRequest } from '../../../ledger/audit/bundle/req
 import { madeUpLogs } from '../testing/made-up-logs.ts';
 import { notedBank } from '../testing/noted-bank.ts';
 import { filesOf, SCOPES, smallBank } from '../testing/small-bank.ts';
-import type { ExportedLogs } from './bundle.ts';
+import type { ExportedLogs } from './cluster-logs.ts';
 import { encodeResponse, requestRemote, unavailable, withFailover } from './holders.ts';
 import { serveRequest } from './serve-request.ts';
 import { decodeRequest, type UnitRequest } from './unit-requests.ts';

@@ -1,9 +1,19 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BundlePart } from '../../../ledger/audit/bundle/request.ts';
+import type { Server } from '../../core/server/server.ts';
 import { holdersOf, placementOf, preferredLeader, zoneOfServer } from '../../core/topology.ts';
+import type { ServerConfig } from '../../system/config/config.ts';
 import { serversOf } from '../../system/config/servers.ts';
+import type { AuditCalls } from '../calls.ts';
+import type { Repairs } from '../thread/repairs.ts';
 import type { ExportHost } from './export-thread.ts';
-import type { ExportsOptions } from './exports.ts';
+
+export interface HostOptions {
+  readonly config: ServerConfig;
+  readonly core: Pick<Server, 'units' | 'unit' | 'registry' | 'health' | 'version'>;
+  readonly repairs: Repairs;
+  readonly calls: Pick<AuditCalls, 'exportUnit'>;
+}
 
 /**
  * A server that has not been heard from for this long counts as silent, and is tried last for an
@@ -23,12 +33,8 @@ const POLL_MS = 500;
  * Returns the main thread's services for one export thread. `close` cancels the current request to
  * another server.
  */
-export function hostOf({
-  config,
-  core,
-  calls,
-  repairs,
-}: ExportsOptions): ExportHost & { close(): void } {
+export function hostOf(options: HostOptions): ExportHost & { close(): void } {
+  const { config, core, calls, repairs } = options;
   const self = config.server;
   const generations = new Map(core.units.map(({ unit }) => [unit, repairs.generationOf(unit)]));
   const isSilent = (id: number) =>

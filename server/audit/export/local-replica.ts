@@ -8,8 +8,8 @@ import { storeFile } from '../log/store.ts';
 import { type UnitReplicas, unavailable } from './holders.ts';
 import { type LogsLocation, openUnit } from './open-logs.ts';
 import { coveredEpoch } from './period.ts';
-import { type CrossingsOf, serveRequest } from './serve-request.ts';
-import type { UnitRequest, UnitStream } from './unit-requests.ts';
+import { serveRequest } from './serve-request.ts';
+import type { CrossingsOf, UnitRequest, UnitStream } from './unit-requests.ts';
 
 /**
  * Maximum number of polls for a checkpoint that covers the requested epoch. A follower gets it

@@ -4,12 +4,13 @@
  * erased long after the period. So each unit with such notes gets its own folder, whose proofs lead
  * to the newest checkpoint of its log. docs/reference/audit-format.md specifies the files.
  */
+
 import type { BundlePart } from '../../../ledger/audit/bundle/request.ts';
 import { OwedNotes } from '../../../ledger/audit/bundle/verify.mjs';
 import { ENTRY_BYTES } from '../../../ledger/audit-layout.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { archived } from '../log/base.ts';
-import type { ClusterLogs } from './bundle.ts';
+import type { ClusterLogs } from './cluster-logs.ts';
 import { STILL_SEARCHING, wordsOf } from './notes-folder.ts';
 import { idAt } from './scope.ts';
 

@@ -16,7 +16,7 @@ import { attachBooks, type LoggedUnit } from '../log/entries.ts';
 import { provedSeal } from '../log/proved-seal.ts';
 import { AuditStore, EPOCHS_LOG, storeFile } from '../log/store.ts';
 import { AuditKeys, bundleName, originOf } from '../signing/keys.ts';
-import type { ClusterLogs, ExportedLogs } from './bundle.ts';
+import type { ClusterLogs, ExportedLogs } from './cluster-logs.ts';
 import { readLedgers } from './ledgers-file.ts';
 import { wordsOfId } from './scope.ts';
 import { localRequests } from './serve-request.ts';

@@ -4,8 +4,9 @@ import { epochEntry } from '../../../ledger/audit/epochs.ts';
 import { parseNote } from '../../../ledger/audit/note.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { archived } from '../log/base.ts';
-import type { AuditStore, StoredCheckpoint, StoredSeal } from '../log/store.ts';
-import type { ClusterLogs, ExportedLogs } from './bundle.ts';
+import type { StoredSeal } from '../log/records.ts';
+import type { AuditStore, StoredCheckpoint } from '../log/store.ts';
+import type { ClusterLogs, ExportedLogs } from './cluster-logs.ts';
 import { isClearing } from './scope.ts';
 import { collect } from './unit-requests.ts';
 

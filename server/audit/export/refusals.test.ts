@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { BundleRequest } from '../../../ledger/audit/bundle/request.ts';
 import { clearingId, madeUpLogs } from '../testing/made-up-logs.ts';
 import { filesOf, smallBank } from '../testing/small-bank.ts';
-import type { ExportedLogs } from './bundle.ts';
+import type { ExportedLogs } from './cluster-logs.ts';
 
 const logs = madeUpLogs(smallBank(), 2);
 const others = madeUpLogs(smallBank(), 2, { secret: '7'.repeat(64) });

@@ -9,7 +9,7 @@ import {
 } from '../testing/made-up-logs.ts';
 import { filesOf, inMemory } from '../testing/small-bank.ts';
 import { outcomeOf, signedAgain } from '../testing/tampering.ts';
-import type { ExportedLogs } from './bundle.ts';
+import type { ExportedLogs } from './cluster-logs.ts';
 import { LogFolder } from './log-folder.ts';
 import { entryOf } from './period.ts';
 

@@ -1,18 +1,11 @@
 import { toBase64 } from '../../../ledger/audit/base64.ts';
-import type { CrossingRows } from '../../../ledger/state/channels.ts';
 import type { LoggedUnit } from '../log/entries.ts';
 import { headOf } from '../log/epochs-log.ts';
 import { blocksOf, cutEnd } from './cut-unit.ts';
 import { NotesFolder } from './notes-folder.ts';
 import { coveredEpoch, sealAt } from './period.ts';
 import { unitFolder } from './unit.ts';
-import type { RequestUnit, UnitRequest, UnitStream } from './unit-requests.ts';
-
-/**
- * Returns a unit's cross-unit transfer state at one of its newest epoch seals, or undefined if it
- * is not known. Only a running server has it.
- */
-export type CrossingsOf = (unit: number, epoch: number) => CrossingRows | undefined;
+import type { CrossingsOf, RequestUnit, UnitRequest, UnitStream } from './unit-requests.ts';
 
 /**
  * Returns a function that serves an export's requests from these local replicas, the first of which

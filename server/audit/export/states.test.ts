@@ -4,7 +4,7 @@ import { SUBTREE_STATES } from '../../../ledger/audit/seal-state.ts';
 import { StoreVersion } from '../log/store.ts';
 import { MadeUpUnit, madeUpLogs, slotsOf } from '../testing/made-up-logs.ts';
 import { filesOf } from '../testing/small-bank.ts';
-import type { ExportedLogs } from './bundle.ts';
+import type { ExportedLogs } from './cluster-logs.ts';
 
 /** The manifest has the hashes of all other files. */
 const manifestOf = (logs: ExportedLogs, request: Partial<BundleRequest>): string =>

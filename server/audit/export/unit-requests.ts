@@ -3,9 +3,11 @@
  * epochs, but perhaps none of the units. The requests are stateless, so any replica can serve the
  * next one. Between servers they are sent as compressed JSON.
  */
+
 import { zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import { z } from 'zod';
 import type { BundlePart } from '../../../ledger/audit/bundle/request.ts';
+import type { CrossingRows } from '../../../ledger/state/channels.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import type { ArchiveReach } from '../log/base.ts';
 import type { CutAbout } from './cut-about.ts';
@@ -111,6 +113,12 @@ export type RequestUnit = <Kind extends keyof UnitResults>(
   unit: number,
   request: UnitRequest & { kind: Kind },
 ) => UnitStream<Kind>;
+
+/**
+ * Returns a unit's cross-unit transfer state at one of its newest epoch seals, or undefined if it
+ * is not known. Only a running server has it.
+ */
+export type CrossingsOf = (unit: number, epoch: number) => CrossingRows | undefined;
 
 /**
  * Runs a streamed response to its end. Returns its result, and the concatenated bytes of its

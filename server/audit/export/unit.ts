@@ -5,9 +5,9 @@ import { AUDIT_RECORD_WORDS, RECORD_KIND } from '../../../ledger/audit-layout.ts
 import { TOTAL_ROW_WORDS, TotalRowWord } from '../../../ledger/layout.ts';
 import { readSeal } from '../../../ledger/state/seals.ts';
 import { bytesOf } from '../../../ledger/words.ts';
-import { entriesOf, type LoggedEntries, type LoggedUnit, saltedEntries } from '../log/entries.ts';
+import { entriesOf, type LoggedUnit, saltedEntries } from '../log/entries.ts';
+import type { LoggedEntries, StoredSeal } from '../log/records.ts';
 import { SealStates } from '../log/seal-states.ts';
-import type { StoredSeal } from '../log/store.ts';
 import { LogFolder } from './log-folder.ts';
 import { sealAt, sizeSince } from './period.ts';
 import { includedRecords } from './scope.ts';

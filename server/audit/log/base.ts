@@ -17,8 +17,7 @@ import type { Horizon } from '../../../ledger/horizon.ts';
 import { bytesOf, readSafeU64, readU64 } from '../../../ledger/words.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { concat } from '../../core/words.ts';
-import type { LoggedEntries } from './entries.ts';
-import type { StoredSeal } from './store.ts';
+import type { LoggedEntries, StoredSeal } from './records.ts';
 
 export type HorizonBase = StoredBase & { readonly horizon: Horizon };
 

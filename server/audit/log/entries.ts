@@ -14,6 +14,7 @@ import { BooksDamage } from '../../books/file/checksums/corruption-error.ts';
 import type { Books } from '../../core/books/books.ts';
 import { AuditBase, type BooksSource } from './base.ts';
 import { assertIntact, BooksBehind, blameOf, isSame } from './corruption.ts';
+import type { LoggedEntries } from './records.ts';
 import type { AuditStore, ReadMark } from './store.ts';
 
 /**
@@ -54,16 +55,6 @@ export interface LoggedUnit extends LogWithBooks {
  * after any epoch seal.
  */
 export type UnitNotes = Pick<Books, 'notesAt' | 'notesBetween' | 'erasuresAfter'>;
-
-/** Consecutive leaves of an audit log, as records. */
-export interface LoggedEntries {
-  /** The index of the first leaf. */
-  readonly first: number;
-  /** The records, AUDIT_RECORD_WORDS each. Seal records have their Merkle roots filled in. */
-  readonly records: Uint32Array;
-  /** The variable-length contents of the `seal` and `slots` records, in order. */
-  readonly contents: readonly Uint32Array[];
-}
 
 export const RECORDS_AT_ONCE = 4_096;
 const { body } = AuditRecordWord;

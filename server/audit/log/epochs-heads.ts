@@ -1,6 +1,7 @@
 import type { TreeHead } from '../../../ledger/audit/tree.ts';
 import { headOf } from './epochs-log.ts';
-import type { AuditStore, StoredSeal } from './store.ts';
+import type { StoredSeal } from './records.ts';
+import type { AuditStore } from './store.ts';
 
 /**
  * A server's audit stores, from unit 1 on. Null for a unit that is not hosted here, or whose store

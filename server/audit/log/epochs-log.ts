@@ -1,6 +1,7 @@
 import { leafHash } from '../../../ledger/audit/hash.ts';
 import { addLeaves, rootAt, type TreeHead } from '../../../ledger/audit/tree.ts';
-import type { AuditStore, StoredSeal } from './store.ts';
+import type { StoredSeal } from './records.ts';
+import type { AuditStore } from './store.ts';
 
 /** Returns the size and Merkle root of a unit's audit log up to and including this seal. */
 export function headOf({ tiles }: AuditStore, { leaf }: StoredSeal): TreeHead {

@@ -9,7 +9,7 @@ import {
 import { bytesOf, readU64 } from '../../../ledger/words.ts';
 import { assertIntact, isSame, unlessBehind } from './corruption.ts';
 import { assertLeaf, assertMark, entriesOf, type LogWithBooks } from './entries.ts';
-import type { StoredSeal } from './store.ts';
+import type { StoredSeal } from './records.ts';
 
 /**
  * Returns the stored seal of an epoch, or null, after verifying every column against the log's

@@ -16,8 +16,8 @@ import {
 import { bytesOf } from '../../../ledger/words.ts';
 import { assertIntact, isSame } from './corruption.ts';
 import { type LogWithBooks, RECORDS_AT_ONCE } from './entries.ts';
+import type { StoredSeal } from './records.ts';
 import { REGION_ACCOUNTS } from './state-store.ts';
-import type { StoredSeal } from './store.ts';
 
 /**
  * Reads the account states at one epoch seal, and throws `audit_damaged` unless they match the

@@ -20,6 +20,7 @@ import { type AuditBase, archived } from './base.ts';
 import { assertIntact, isSame, isStoreCorrupt } from './corruption.ts';
 import { EpochEntries } from './epochs-entries.ts';
 import { ProvedTiles } from './proved-tiles.ts';
+import type { StoredSeal } from './records.ts';
 import { REGION_ACCOUNTS, STATES_TABLE, StateStore } from './state-store.ts';
 import { keptUpTo, THINNED_TABLE, thin } from './thinning.ts';
 import { TileStore } from './tile-store.ts';
@@ -122,22 +123,6 @@ const ROOTS_TABLE =
 export interface ReadMark {
   readonly leaf: number;
   readonly cursor: AuditCursor;
-}
-
-export interface StoredSeal {
-  readonly epoch: number;
-  /** The previous seal's epoch. This seal serves for every epoch after it, up to `epoch`. */
-  readonly after: number;
-  readonly leaf: number;
-  readonly timestamp: bigint;
-  readonly accounts: number;
-  /** The position in the books just after the seal. */
-  readonly cursor: AuditCursor;
-  /** The generation of the log's signing key at the seal. */
-  readonly generation: number;
-  /** The seal's audit record, AUDIT_RECORD_WORDS long. */
-  readonly record: Uint32Array;
-  readonly content: Uint32Array;
 }
 
 export interface StoredCheckpoint {

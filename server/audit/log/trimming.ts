@@ -1,7 +1,7 @@
 import type { Database } from 'better-sqlite3';
 import { TILE_HASHES } from '../../../ledger/audit/hash-store.ts';
+import type { StoredSeal } from './records.ts';
 import { REGION_ACCOUNTS, type StateStore } from './state-store.ts';
-import type { StoredSeal } from './store.ts';
 
 /**
  * A table with one row: the epoch of the newest archive horizon before which data may have been

@@ -40,7 +40,7 @@ import { packNote } from '../../../ledger/testing/notes.ts';
 import { idWords, putWords } from '../../../ledger/testing/records.ts';
 import { bytesOf, readU64, writeU64 } from '../../../ledger/words.ts';
 import { EvenkeelError } from '../../core/error.ts';
-import type { ExportedLogs } from '../export/bundle.ts';
+import type { ExportedLogs } from '../export/cluster-logs.ts';
 import { localRequests } from '../export/serve-request.ts';
 import type { BooksSource, HorizonBase } from '../log/base.ts';
 import { attachBooks, type LoggedUnit } from '../log/entries.ts';

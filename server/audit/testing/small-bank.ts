@@ -1,7 +1,8 @@
 import type { BundleRequest, BundleScope } from '../../../ledger/audit/bundle/request.ts';
 import type { BundleFiles } from '../../../ledger/audit/bundle/verify.mjs';
 import { RowKind, TransferFlag } from '../../../ledger/layout.ts';
-import { type ExportedLogs, exportBundle } from '../export/bundle.ts';
+import { exportBundle } from '../export/bundle.ts';
+import type { ExportedLogs } from '../export/cluster-logs.ts';
 import {
   clearingId,
   decidedRow,

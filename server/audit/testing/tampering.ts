@@ -1,6 +1,6 @@
 import { Manifest } from '../../../ledger/audit/bundle/files.ts';
 import { type VerifyOptions, verifyBundle } from '../../../ledger/audit/bundle/verify.mjs';
-import type { ExportedLogs } from '../export/bundle.ts';
+import type { ExportedLogs } from '../export/cluster-logs.ts';
 import { inMemory } from './small-bank.ts';
 
 /** The files of a bundle by path. */

@@ -3,7 +3,7 @@
 import type { BundleRequest } from '../../../ledger/audit/bundle/request.ts';
 import { TransferFlag } from '../../../ledger/layout.ts';
 import type { Random } from '../../../ledger/testing/random.ts';
-import type { ExportedLogs } from '../export/bundle.ts';
+import type { ExportedLogs } from '../export/cluster-logs.ts';
 import { entryOf } from '../export/period.ts';
 import { ENTRY_BYTES, ForgedLog, rowsOf, SECRET } from './forger.ts';
 import { MadeUpUnit, madeUpLogs, slotsOf } from './made-up-logs.ts';
