@@ -45,6 +45,8 @@ export async function withRedirects<T>(
   throw last;
 }
 
+type Parts = AsyncGenerator<BundlePart>;
+
 /** Client for the Audit gRPC service of other servers. */
 export class AuditCalls {
   readonly #calls: GrpcCalls;
@@ -62,13 +64,8 @@ export class AuditCalls {
     heads: readonly LogHead[],
     withinMs?: number,
   ): Promise<readonly Cosignature[]> {
-    const asked = heads.map(({ size, ...head }) => ({ ...head, size: BigInt(size) }));
-    const { cosignatures } = await this.#calls.call(
-      address,
-      method.cosign,
-      { heads: asked },
-      withinMs,
-    );
+    const request = { heads: heads.map(({ size, ...head }) => ({ ...head, size: BigInt(size) })) };
+    const { cosignatures } = await this.#calls.call(address, method.cosign, request, withinMs);
     return cosignatures.map(({ line, key, differs, signedSize }) => ({
       line,
       key,
@@ -123,36 +120,24 @@ export class AuditCalls {
    * Streams the files of an audit bundle in chunks, with backpressure. Fails with the call's error,
    * or with the reason of `signal`.
    */
-  async *export(
-    address: string,
-    request: BundleRequest,
-    signal: AbortSignal,
-  ): AsyncGenerator<BundlePart> {
-    const chunks = this.#calls.stream(address, method.export, messageOf(request), signal);
-    for await (const { path, content } of chunks) yield { path, bytes: content };
+  export(address: string, request: BundleRequest, signal: AbortSignal): Parts {
+    return partsOf(this.#calls.stream(address, method.export, messageOf(request), signal));
   }
 
   /** Streams the files of a backup's next increment (cut) in chunks, with backpressure. */
-  async *backup(
-    address: string,
-    request: BackupRequest,
-    signal: AbortSignal,
-  ): AsyncGenerator<BundlePart> {
-    const chunks = this.#calls.stream(address, method.backup, request, signal);
-    for await (const { path, content } of chunks) yield { path, bytes: content };
+  backup(address: string, request: BackupRequest, signal: AbortSignal): Parts {
+    return partsOf(this.#calls.stream(address, method.backup, request, signal));
   }
 
   /**
    * Streams another server's response to an encoded request about its replica of `unit`, for an
    * export that this server is making.
    */
-  async *exportUnit(
-    address: string,
-    unit: number,
-    question: Uint8Array,
-    signal: AbortSignal,
-  ): AsyncGenerator<BundlePart> {
-    const chunks = this.#calls.stream(address, method.exportUnit, { unit, question }, signal);
-    for await (const { path, content } of chunks) yield { path, bytes: content };
+  exportUnit(address: string, unit: number, question: Uint8Array, signal: AbortSignal): Parts {
+    return partsOf(this.#calls.stream(address, method.exportUnit, { unit, question }, signal));
   }
+}
+
+async function* partsOf(chunks: AsyncIterable<{ path: string; content: Uint8Array }>): Parts {
+  for await (const { path, content } of chunks) yield { path, bytes: content };
 }

@@ -13,6 +13,7 @@ import {
 } from '../../../ledger/backup/cut.ts';
 import { erasuresOf, noteContentsOf, notesOf } from '../../../ledger/backup/notes.ts';
 import { bytesOf, concat } from '../../../ledger/words.ts';
+import { NS_PER_MS } from '../../../proto/time.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { entriesOf, type LoggedUnit } from '../log/entries.ts';
 import { headOf } from '../log/epochs-log.ts';
@@ -20,8 +21,6 @@ import type { LoggedEntries } from '../log/records.ts';
 import type { AuditStore } from '../log/store.ts';
 import { sealAt } from './period.ts';
 import type { CrossingsOf, UnitRequestOf, UnitStream } from './unit-requests.ts';
-
-const NS_PER_MS = 1_000_000n;
 
 /**
  * Yields the file with a unit's cross-unit transfer state at the end of a backup increment (cut),

@@ -9,13 +9,8 @@ import {
   RECORD_KIND,
   SALT_BYTES,
 } from '../../../ledger/audit-layout.ts';
-import {
-  EventRowWord,
-  RowKind,
-  TransferFlag,
-  TransferWord,
-  WORD_BYTES,
-} from '../../../ledger/layout.ts';
+import { isPending } from '../../../ledger/fields.ts';
+import { EventRowWord, RowKind, WORD_BYTES } from '../../../ledger/layout.ts';
 import {
   ERASURE_REASON_WORD,
   ErasureReason,
@@ -24,6 +19,7 @@ import {
   NoteWord,
   noteKey,
 } from '../../../ledger/note.ts';
+import { toBigInt } from '../../../ledger/u128.ts';
 import { bytesOf, readSafeU64 } from '../../../ledger/words.ts';
 import { sequenceOfNote } from '../../core/books/notes.ts';
 import { EvenkeelError } from '../../core/error.ts';
@@ -33,14 +29,12 @@ import { entriesOf, type LoggedUnit, saltedEntries } from '../log/entries.ts';
 import type { ReadMark } from '../log/store.ts';
 import { LogFolder } from './log-folder.ts';
 import { sealAt } from './period.ts';
-import { idAt } from './scope.ts';
 import type { UnitRequestOf, UnitResults, UnitStream } from './unit-requests.ts';
 
 const { body } = AuditRecordWord;
 const ERASURES_AT_ONCE = 4_096;
 const ID_WORDS = 4;
 const NOTHING = new Uint8Array(0);
-const PENDING = TransferFlag.pending << 16;
 
 /**
  * An empty chunk, yielded as a keepalive during a long search so that the reader does not time out.
@@ -72,7 +66,7 @@ export class NotesFolder {
     const ids = new Set(request);
     const found: UnitResults['holds'] = [];
     for (const id of ids) {
-      const row = logged.rowOf(idAt(wordsOf(id), 0)) ?? 0n;
+      const row = logged.rowOf(toBigInt(wordsOf(id), 0)) ?? 0n;
       this.#addRun(({ cursor }) => cursor.row < row);
       yield STILL_SEARCHING;
     }
@@ -227,7 +221,7 @@ function isHold(records: Uint32Array, at: number): boolean {
   return (
     kindAt(records, at) === RECORD_KIND.transfer &&
     (records[at + AuditRecordWord.rowKind]! & 0xff) <= RowKind.creditSide &&
-    (records[at + body + TransferWord.codeAndFlags]! & PENDING) !== 0
+    isPending(records, at + body)
   );
 }
 

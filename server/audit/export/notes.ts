@@ -8,11 +8,11 @@
 import type { BundlePart } from '../../../ledger/audit/bundle/request.ts';
 import { OwedNotes } from '../../../ledger/audit/bundle/verify.mjs';
 import { ENTRY_BYTES } from '../../../ledger/audit-layout.ts';
+import { toBigInt } from '../../../ledger/u128.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { archived } from '../log/base.ts';
 import type { ClusterLogs } from './cluster-logs.ts';
 import { STILL_SEARCHING, wordsOf } from './notes-folder.ts';
-import { idAt } from './scope.ts';
 
 /**
  * Maximum number of transfer notes plus older holds in one audit bundle, because exporter and
@@ -93,7 +93,7 @@ export class NotesExport {
         if (base !== null)
           throw archived(base, 'a note of this bundle is among them, so leave out --notes');
       }
-      throw new Error(`no unit has the note of transfer ${idAt(wordsOf(lost), 0)}`);
+      throw new Error(`no unit has the note of transfer ${toBigInt(wordsOf(lost), 0)}`);
     }
     const needed = folders.filter(({ holds, notes }) => holds.length + notes.length > 0);
     for (const { unit, holds, notes } of needed) {

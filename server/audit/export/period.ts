@@ -46,11 +46,7 @@ export function periodOf(
   const epoch = sealed === 0 ? 0 : promisedCheckpoint(epochs, sealed).size;
   const surveys = units.map((unit) => collect(ask(unit, { kind: 'survey', epoch, ...times }))[0]);
   const newest = newestWithin(epochs, Math.min(...surveys.map(({ covered }) => covered)));
-  if (newest < sealed)
-    throw new EvenkeelError(
-      'unavailable',
-      `this server has lost its checkpoint of epoch ${sealed}`,
-    );
+  if (newest < sealed) throw lostCheckpoint(sealed);
   const at = (side: 'from' | 'to') => {
     const around = surveys.map((survey) => survey[side] ?? newest + 1);
     return epochOf(request[side], side, around, newest);
@@ -145,7 +141,11 @@ export function entryOf({ epochs, unitsOf, ask }: ClusterLogs, epoch: number): U
 export function promisedCheckpoint(epochs: AuditStore, epoch: number): StoredCheckpoint {
   const checkpoint = epochs.checkpointOver(epoch);
   if (checkpoint !== null) return checkpoint;
-  throw new EvenkeelError('unavailable', `this server has lost its checkpoint of epoch ${epoch}`);
+  throw lostCheckpoint(epoch);
+}
+
+function lostCheckpoint(epoch: number): EvenkeelError {
+  return new EvenkeelError('unavailable', `this server has lost its checkpoint of epoch ${epoch}`);
 }
 
 export function sealAt(store: AuditStore, epoch: number): StoredSeal {

@@ -15,8 +15,7 @@ import type {
 } from '../../../proto/evenkeel/v1/audit_pb.ts';
 import { invalid } from '../../core/codec/reader.ts';
 import { bytesOf, u128Of } from '../../core/codec/values.ts';
-
-const TIME_END_NS = 2n ** 63n;
+import { TIMESTAMP_MAX } from '../../core/reads/source.ts';
 
 /** Converts a request for an audit bundle to its protobuf message. */
 export function messageOf({
@@ -33,12 +32,7 @@ export function messageOf({
     ...(to !== null && { to: pointMessage(to) }),
     since: [...since],
     notes,
-    archived: archived.map(({ unit, leaf, entry, tile }) => ({
-      unit,
-      leaf: BigInt(leaf),
-      entry,
-      tile,
-    })),
+    archived: archived.map((entry) => ({ ...entry, leaf: BigInt(entry.leaf) })),
   };
 }
 
@@ -114,6 +108,6 @@ function pointOf(name: string, message: ExportPoint | undefined): BundlePoint | 
   if (message === undefined) return null;
   const { point } = message;
   if (point.case === 'epoch') return { epoch: point.value };
-  if (point.case === 'timestamp' && point.value < TIME_END_NS) return { timeNs: point.value };
+  if (point.case === 'timestamp' && point.value <= TIMESTAMP_MAX) return { timeNs: point.value };
   throw invalid(`${name}: neither an epoch nor a time below 2^63 ns`);
 }

@@ -8,7 +8,7 @@ import {
   SealedAccountWord,
 } from '../../../ledger/audit-layout.ts';
 import { AccountWord, TransferWord } from '../../../ledger/layout.ts';
-import { readU64 } from '../../../ledger/words.ts';
+import { toBigInt } from '../../../ledger/u128.ts';
 
 const { body } = AuditRecordWord;
 /** The high 64 bits of every clearing account's id. */
@@ -26,7 +26,7 @@ const SPREAD = 2n ** 64n - 2n;
 export function includesState(scope: BundleScope, states: Uint32Array, at: number): boolean {
   if (scope.kind === 'ledger') return states[at + SealedAccountWord.ledger] === scope.ledger;
   if (scope.kind !== 'account' && scope.kind !== 'balance') return true;
-  return idAt(states, at + SealedAccountWord.id) === scope.account;
+  return toBigInt(states, at + SealedAccountWord.id) === scope.account;
 }
 
 /**
@@ -45,14 +45,15 @@ function includesRecord(scope: BundleScope, records: Uint32Array, at: number): b
   if (effect === 0 && !isCreation) return false;
   if (scope.kind === 'ledger') return records[at + body + TransferWord.ledger] === scope.ledger;
   if (scope.kind !== 'account') return true;
-  if (isCreation) return idAt(records, at + body + AccountWord.id) === scope.account;
+  if (isCreation) return toBigInt(records, at + body + AccountWord.id) === scope.account;
   const sides = [
     [Effect.clearsDebit, TransferWord.debitAccountId],
     [Effect.clearsCredit, TransferWord.creditAccountId],
   ] as const;
   // No scope is a clearing account, so that side of a transfer doesn't count.
   return sides.some(
-    ([clears, id]) => (effect & clears) === 0 && idAt(records, at + body + id) === scope.account,
+    ([clears, id]) =>
+      (effect & clears) === 0 && toBigInt(records, at + body + id) === scope.account,
   );
 }
 
@@ -62,10 +63,6 @@ export function isSpread(scope: BundleScope): boolean {
 
 export function isClearing(scope: BundleScope): boolean {
   return 'account' in scope && scope.account >> 64n === CLEARING;
-}
-
-export function idAt(words: Uint32Array, at: number): bigint {
-  return readU64(words, at) | (readU64(words, at + 2) << 64n);
 }
 
 export function wordsOfId(id: bigint): Uint32Array {

@@ -7,6 +7,7 @@ import { addLeaves, multiproof } from '../../../ledger/audit/tree.ts';
 import { HASH_BYTES, SEALED_ACCOUNT_WORDS } from '../../../ledger/audit-layout.ts';
 import { invariant } from '../../../ledger/invariant.ts';
 import { bytesOf } from '../../../ledger/words.ts';
+import { slice } from '../../books/file/columns.ts';
 import type { LoggedUnit } from '../log/entries.ts';
 import type { SealStates } from '../log/seal-states.ts';
 import { REGION_ACCOUNTS } from '../log/state-store.ts';
@@ -84,9 +85,8 @@ function* exportOne(
   const beside = [...multiproof(upper, subtrees, roots.length / HASH_BYTES)];
   for (const subtree of subtrees) {
     const first = (subtree * SUBTREE_STATES) % REGION_ACCOUNTS;
-    const states = atSeal
-      .region(Math.floor(handle / REGION_ACCOUNTS))
-      .subarray(first * SEALED_ACCOUNT_WORDS, (first + SUBTREE_STATES) * SEALED_ACCOUNT_WORDS);
+    const region = atSeal.region(Math.floor(handle / REGION_ACCOUNTS));
+    const states = slice(region, SEALED_ACCOUNT_WORDS, first, SUBTREE_STATES);
     const index = handle % SUBTREE_STATES;
     const state = states.slice(index * SEALED_ACCOUNT_WORDS, (index + 1) * SEALED_ACCOUNT_WORDS);
     invariant(includesState(scope, state, 0), 'books and audit log number an account differently');

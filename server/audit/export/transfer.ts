@@ -9,12 +9,13 @@ import {
   SALT_BYTES,
 } from '../../../ledger/audit-layout.ts';
 import { TransferWord } from '../../../ledger/layout.ts';
+import { toBigInt } from '../../../ledger/u128.ts';
 import { readU64 } from '../../../ledger/words.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { asWords } from '../../core/words.ts';
 import type { ArchiveReach } from '../log/base.ts';
 import { entriesOf, type LoggedUnit, saltedEntries } from '../log/entries.ts';
-import { idAt, wordsOfId } from './scope.ts';
+import { wordsOfId } from './scope.ts';
 import type { UnitRequestOf } from './unit-requests.ts';
 
 interface FoundTransfer {
@@ -85,6 +86,6 @@ export function checkedTransfer(
 export function isRecordOf(transfer: bigint, records: Uint32Array, at: number): boolean {
   return (
     kindAt(records, at) === RECORD_KIND.transfer &&
-    idAt(records, at + AuditRecordWord.body + TransferWord.id) === transfer
+    toBigInt(records, at + AuditRecordWord.body + TransferWord.id) === transfer
   );
 }

@@ -2,6 +2,7 @@ import type { BundlePart, BundleScope } from '../../../ledger/audit/bundle/reque
 import { kindAt } from '../../../ledger/audit/log.ts';
 import { frontierAt } from '../../../ledger/audit/tree.ts';
 import { AUDIT_RECORD_WORDS, RECORD_KIND } from '../../../ledger/audit-layout.ts';
+import { highHalf } from '../../../ledger/fields.ts';
 import { TOTAL_ROW_WORDS, TotalRowWord } from '../../../ledger/layout.ts';
 import { readSeal } from '../../../ledger/state/seals.ts';
 import { bytesOf } from '../../../ledger/words.ts';
@@ -135,7 +136,7 @@ function hasMoreClearing({ content }: StoredSeal, scope: BundleScope): boolean {
   const ledger = 'ledger' in scope ? scope.ledger : null;
   const { totals } = readSeal(content);
   for (let at = 0; at < totals.length; at += TOTAL_ROW_WORDS) {
-    const isClearing = totals[at + TotalRowWord.codeAndUnit]! >>> 16 !== 0;
+    const isClearing = highHalf(totals[at + TotalRowWord.codeAndUnit]!) !== 0;
     const isInScope = ledger === null || totals[at + TotalRowWord.ledger] === ledger;
     if (isClearing && isInScope && totals[at + TotalRowWord.accounts]! > 1) return true;
   }

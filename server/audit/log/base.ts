@@ -15,6 +15,7 @@ import {
 } from '../../../ledger/audit-layout.ts';
 import type { Horizon } from '../../../ledger/horizon.ts';
 import { bytesOf, readSafeU64, readU64 } from '../../../ledger/words.ts';
+import { NS_PER_MS } from '../../../proto/time.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { concat } from '../../core/words.ts';
 import type { LoggedEntries, StoredSeal } from './records.ts';
@@ -107,7 +108,7 @@ export class AuditBase {
 
   get reach(): ArchiveReach {
     const { epoch, time } = this.horizon;
-    return { after: this.seal.after, epoch, timeMs: Number((time + 999_999n) / 1_000_000n) };
+    return { after: this.seal.after, epoch, timeMs: Number((time + NS_PER_MS - 1n) / NS_PER_MS) };
   }
 
   /**

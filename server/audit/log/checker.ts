@@ -6,6 +6,10 @@ import { AuditStore, CHECKED_END } from './store.ts';
 
 export interface CheckerOptions {
   readonly storeFile: string;
+  /**
+   * The log's first public key, by which `AuditStore` detects a file that was made with another
+   * secret.
+   */
   readonly firstKey: string;
   /**
    * Period within which the whole store is checked once. A check starts after half of it. 0

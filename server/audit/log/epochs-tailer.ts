@@ -1,12 +1,13 @@
 import { epochEntry, epochOf, headsIn } from '../../../ledger/audit/epochs.ts';
 import type { TreeHead } from '../../../ledger/audit/tree.ts';
+import { closedOnError } from '../../books/file/closed-on-error.ts';
 import { epochsPhases } from './check.ts';
 import { type CheckerOptions, StoreChecker } from './checker.ts';
 import { assertIntact, type CorruptionReport, isStoreCorrupt } from './corruption.ts';
 import { agreedHeads, ownHeads, sealsOf, type UnitStores } from './epochs-heads.ts';
 import { EpochsLog } from './epochs-log.ts';
 import type { LogProgress } from './progress.ts';
-import { AuditStore, closedOnError, EPOCHS_LOG, removeStore } from './store.ts';
+import { AuditStore, EPOCHS_LOG, removeStore } from './store.ts';
 
 export interface EpochsTailerOptions extends CheckerOptions {
   /** Called when the store was found corrupt, and is being rebuilt. */

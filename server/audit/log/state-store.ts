@@ -5,6 +5,7 @@ import { AuditError } from '../../../ledger/audit/error.ts';
 import type { StateChunk } from '../../../ledger/audit/seal-state.ts';
 import { SEALED_ACCOUNT_WORDS } from '../../../ledger/audit-layout.ts';
 import { bytesOf, wordsOf } from '../../../ledger/words.ts';
+import { slice } from '../../books/file/columns.ts';
 import type { AuditBase } from './base.ts';
 
 /**
@@ -96,11 +97,7 @@ export class StateStore {
     const add = this.#database.prepare('INSERT OR REPLACE INTO state VALUES (?, ?, ?)');
     for (const { accounts, states } of changed) {
       for (const [i, account] of accounts.entries())
-        add.run(
-          account,
-          epoch,
-          bytesOf(states.subarray(i * SEALED_ACCOUNT_WORDS, (i + 1) * SEALED_ACCOUNT_WORDS)),
-        );
+        add.run(account, epoch, bytesOf(slice(states, SEALED_ACCOUNT_WORDS, i, 1)));
     }
   }
 
@@ -158,15 +155,9 @@ export class StateStore {
       const region = new Region(number, sizeOf(number, count));
       this.#collect(region, after, epoch);
       const { accounts, states } = region.filled();
-      this.#database
-        .prepare(ADD)
-        .run(
-          number,
-          epoch,
-          region.missing === 0 ? 0 : behind,
-          bytesOf(accounts),
-          compressed(states),
-        );
+      const stillBehind = region.missing === 0 ? 0 : behind;
+      const add = this.#database.prepare(ADD);
+      add.run(number, epoch, stillBehind, bytesOf(accounts), compressed(states));
     }
     return this.remove(number, after, epoch);
   }
@@ -216,8 +207,7 @@ export class StateStore {
     const single = database.prepare(SINGLE_STATES).pluck().all(range) as (Buffer | null)[];
     for (const [i, state] of single.entries()) {
       if (region.has(i)) continue;
-      const bytes =
-        state ?? bytesOf(ofBase.subarray(i * SEALED_ACCOUNT_WORDS, (i + 1) * SEALED_ACCOUNT_WORDS));
+      const bytes = state ?? bytesOf(slice(ofBase, SEALED_ACCOUNT_WORDS, i, 1));
       if (bytes.length !== SEALED_ACCOUNT_WORDS * 4)
         throw this.#corruption(`lacks account ${region.first + i}`);
       region.states.set(wordsOf(bytes), i * SEALED_ACCOUNT_WORDS);
@@ -330,10 +320,8 @@ function* byRegion(changed: Iterable<StateChunk>): Generator<StateChunk> {
       }
       end = endOfRegion(accounts, from);
       ACCOUNTS.set(accounts.subarray(from, end), length);
-      STATES.set(
-        states.subarray(from * SEALED_ACCOUNT_WORDS, end * SEALED_ACCOUNT_WORDS),
-        length * SEALED_ACCOUNT_WORDS,
-      );
+      const some = slice(states, SEALED_ACCOUNT_WORDS, from, end - from);
+      STATES.set(some, length * SEALED_ACCOUNT_WORDS);
       length += end - from;
     }
   }

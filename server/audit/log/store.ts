@@ -13,6 +13,7 @@ import type { AuditCursor } from '../../../ledger/audit/source.ts';
 import { rootAt, type TreeHead } from '../../../ledger/audit/tree.ts';
 import { invariant } from '../../../ledger/invariant.ts';
 import { bytesOf, wordsOf } from '../../../ledger/words.ts';
+import { closedOnError } from '../../books/file/closed-on-error.ts';
 import { recoverWal } from '../../books/file/leftover-wal.ts';
 import { type PageUsage, pagesOf } from '../../books/file/pages.ts';
 import { EvenkeelError } from '../../core/error.ts';
@@ -716,13 +717,4 @@ function open(file: string, readonly: boolean): Database {
   const database = new Sqlite(file, { readonly });
   closedOnError(database, () => database.pragma(`cache_size = -${CACHE_KIB}`));
   return database;
-}
-
-export function closedOnError<T>(file: { close(): unknown }, work: () => T): T {
-  try {
-    return work();
-  } catch (error) {
-    file.close();
-    throw error;
-  }
 }

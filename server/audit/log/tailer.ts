@@ -1,16 +1,18 @@
 import { AuditError } from '../../../ledger/audit/error.ts';
 import type { Hasher } from '../../../ledger/audit/hasher.ts';
+import { NS_PER_MS } from '../../../proto/time.ts';
+import { closedOnError } from '../../books/file/closed-on-error.ts';
 import type { FeedCommit } from '../../books/storage/commit-feed.ts';
 import type { BooksSource } from './base.ts';
 import { unitPhases } from './check.ts';
-import { StoreChecker } from './checker.ts';
+import { type CheckerOptions, StoreChecker } from './checker.ts';
 import { blameOf, type CorruptionReport, isStoreCorrupt, unlessBehind } from './corruption.ts';
 import { attachBooks } from './entries.ts';
 import type { LogProgress } from './progress.ts';
 import { provedSeal } from './proved-seal.ts';
 import { RecentCommits } from './recent-commits.ts';
 import { accountsDue } from './seal-pace.ts';
-import { AuditStore, closedOnError, removeStore, StoreVersion } from './store.ts';
+import { AuditStore, removeStore, StoreVersion } from './store.ts';
 import { UnitLog } from './unit-log.ts';
 
 /** A reader of one unit's books, from which the audit log takes its records. */
@@ -22,24 +24,17 @@ export interface TailedBooks extends BooksSource {
   close(): void;
 }
 
-export interface TailerOptions {
+export interface TailerOptions extends CheckerOptions {
   readonly unit: number;
-  readonly storeFile: string;
   readonly saltKey: Uint8Array;
   /** The SHA-256 hasher, shared by all units. */
   readonly hasher: Hasher;
-  /**
-   * The log's first public key, by which `AuditStore` detects a file that was made with another
-   * secret.
-   */
-  readonly firstKey: string;
   readonly openBooks: () => TailedBooks;
   /**
    * Called when a commit passed to `committed` is no longer needed, so that its memory can be
    * reused.
    */
   readonly release: (commit: FeedCommit) => void;
-  readonly nowMs: () => number;
   /**
    * Backpressure limit: a leader accepts no more transfers while its audit log is behind by more
    * than this number of them.
@@ -47,8 +42,6 @@ export interface TailerOptions {
   readonly lagMax: number;
   /** Whether the machine has more runnable threads than cores. */
   readonly isCrowded: () => boolean;
-  /** Period within which the whole store is checked for corruption. 0 disables periodic checks. */
-  readonly checkMs: number;
   /** Called when the books are corrupt, or when the store was corrupt and is being rebuilt. */
   readonly found: (finding: CorruptionReport) => void;
   readonly log: (level: 'info' | 'warn' | 'error', text: string) => void;
@@ -289,7 +282,7 @@ export class UnitTailer {
     this.#lagMs = this.#ageMsOf(log);
     const due = accountsDue({
       accounts,
-      waitedMs: Math.max(0, this.#sealBeganMs - Number(timestamp / 1_000_000n)),
+      waitedMs: Math.max(0, this.#sealBeganMs - Number(timestamp / NS_PER_MS)),
       // A clock that is set back must not delay the seal.
       elapsedMs: Math.abs(nowMs() - this.#sealBeganMs),
       behind: this.#behind,
@@ -311,7 +304,7 @@ export class UnitTailer {
   }
 
   #ageMsOf({ newestRow }: UnitLog): number {
-    return Math.max(0, this.#options.nowMs() - Number(newestRow / 1_000_000n));
+    return Math.max(0, this.#options.nowMs() - Number(newestRow / NS_PER_MS));
   }
 
   #openStore(source: TailedBooks): { readonly store: AuditStore; readonly log: UnitLog } {
@@ -333,17 +326,15 @@ export class UnitTailer {
     const { message } = error;
     this.close();
     this.notify();
-    if ((error as { code?: unknown }).code === 'archived' && error.message !== this.#archived) {
+    if ((error as { code?: unknown }).code === 'archived' && message !== this.#archived) {
       // The books have got a base beyond the log, which starts there when it is opened again.
-      this.#archived = error.message;
+      this.#archived = message;
       this.#hasCaughtUp = false;
       return;
     }
     if (isStoreCorrupt(error) && Math.abs(nowMs() - this.#rebuiltMs) >= REBUILD_MS) {
-      log(
-        'warn',
-        `unit ${unit}: the stored audit log is corrupt, and is being rebuilt from the books: ${error.message}`,
-      );
+      const text = `unit ${unit}: the stored audit log is corrupt, and is being rebuilt from the books`;
+      log('warn', `${text}: ${message}`);
       removeStore(storeFile);
       this.checker.rewind();
       found({ log: unit, what: 'store', message });
@@ -352,10 +343,9 @@ export class UnitTailer {
       return;
     }
     if (blameOf(error) === 'books') found({ log: unit, what: 'books', message });
-    if (this.#error === '')
-      log('error', `unit ${unit}: its audit log is stalled: ${error.message}`);
-    this.#error = error.message;
-    this.#failedMs = this.#options.nowMs();
+    if (this.#error === '') log('error', `unit ${unit}: its audit log is stalled: ${message}`);
+    this.#error = message;
+    this.#failedMs = nowMs();
   }
 
   close(): void {

@@ -1,4 +1,5 @@
 import type { Database } from 'better-sqlite3';
+import { DAY_NS } from '../../../proto/time.ts';
 import { REGION_ACCOUNTS, type StateStore } from './state-store.ts';
 
 /**
@@ -13,7 +14,6 @@ export const THINNED_TABLE = `CREATE TABLE thinned (
     region INTEGER NOT NULL
   ) STRICT`;
 
-const DAY_NS = 86_400_000_000_000n;
 /** Number of UTC days, counting the newest seal's, in which all seals keep their account states. */
 const WHOLE_DAYS = 2n;
 

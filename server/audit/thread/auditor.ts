@@ -405,26 +405,18 @@ export class Auditor {
   #openLog(number: number): OpenLog | null {
     if (number !== EPOCHS_LOG) {
       const open = this.#byUnit.get(number)?.open ?? null;
-      return open && openLog(open.store, open.log, open.log.generation);
+      return open && openLog(open.store, open.log.size, open.log.generation);
     }
     // The log of epochs has no key rotation records. It switches to the next key when the last unit
     // does.
     const known = this.#generations.filter((count) => count > 0);
     const open = known.length === 0 ? null : (this.#epochs?.open ?? null);
-    return open && openLog(open.store, open.log, Math.min(...known) - 1);
+    return open && openLog(open.store, open.log.size, Math.min(...known) - 1);
   }
 }
 
-function openLog(
-  store: AuditStore,
-  log: { readonly size: number; rootAt(size: number): Uint8Array },
-  generation: number,
-): OpenLog | null {
+function openLog(store: AuditStore, size: number, generation: number): OpenLog | null {
   if (store.corruption !== null) return null;
-  return {
-    store,
-    size: log.size,
-    generation,
-    rootAt: (size) => store.guarded(() => log.rootAt(size)),
-  };
+  const rootAt = (leaves: number) => store.guarded(() => store.rootAt(leaves));
+  return { store, size, generation, rootAt };
 }

@@ -12,8 +12,8 @@ import { wordsOf } from '../../../ledger/words.ts';
 //   1 word    CRC-32 of all preceding bytes, seeded with the block's key (`place`)
 
 /**
- * Maximum size of a block in 32-bit words, chosen so that 2 full blocks and SQLite's overhead fill
- * a page.
+ * Maximum size of a block of balances or transfers in 32-bit words, chosen so that 2 full blocks
+ * and SQLite's overhead fill a page.
  */
 export const BLOCK_WORDS_MAX = 1_018;
 /**

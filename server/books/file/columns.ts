@@ -9,6 +9,7 @@
  * blob, but it can CAST digits.
  */
 export const NUMBER_BYTES = 20;
+export const NUMBER_WORDS = NUMBER_BYTES / 4;
 export const ID_BYTES = 16;
 
 const POWER_4 = 10_000;
@@ -27,7 +28,7 @@ export function putNumber(column: Uint32Array, row: number, lo: number, hi: numb
   const carry = Math.floor(rest / POWER_8);
   const top = upperHigh * POWER_22_OF_2 + carry;
   const highest = Math.floor(top / POWER_8);
-  const at = row * (NUMBER_BYTES / 4);
+  const at = row * NUMBER_WORDS;
   column[at] = FOUR_DIGITS[highest]!;
   putEightDigits(column, at + 1, (top - highest * POWER_8) | 0);
   putEightDigits(column, at + 3, (rest - carry * POWER_8) | 0);
@@ -72,7 +73,7 @@ export function idAt(parameter: string): string {
 /** Builds a bulk-insert blob of decimal numbers from the u64 at offset `word` of each row. */
 export function u64Column(rows: Uint32Array, rowWords: number, word: number): Uint32Array {
   const count = rows.length / rowWords;
-  const column = new Uint32Array(count * (NUMBER_BYTES / 4));
+  const column = new Uint32Array(count * NUMBER_WORDS);
   for (let row = 0; row < count; row++) {
     const at = row * rowWords + word;
     putNumber(column, row, rows[at]!, rows[at + 1]!);
@@ -93,7 +94,7 @@ export function idColumn(rows: Uint32Array, rowWords: number): Uint32Array {
 
 export function u32Column(rows: Uint32Array, rowWords: number, word: number): Uint32Array {
   const count = rows.length / rowWords;
-  const column = new Uint32Array(count * (NUMBER_BYTES / 4));
+  const column = new Uint32Array(count * NUMBER_WORDS);
   for (let row = 0; row < count; row++) putNumber(column, row, rows[row * rowWords + word]!, 0);
   return column;
 }

@@ -4,6 +4,7 @@ import Sqlite, { type Database } from 'better-sqlite3';
 import { EvenkeelError } from '../../core/error.ts';
 import { lockFile } from '../../system/files/lock-file.ts';
 import { syncPath } from '../../system/files/sync-path.ts';
+import { closedOnError } from './closed-on-error.ts';
 import { isCorruption } from './corruption.ts';
 import { assertIdentity, createSchema, hasSchema, readMeta } from './schema.ts';
 
@@ -132,14 +133,11 @@ export function openToRead(file: string): Database {
  */
 function open(file: string, readonly: boolean, setUp: (database: Database) => unknown): Database {
   const database = new Sqlite(file, { readonly });
-  try {
+  return closedOnError(database, () => {
     database.pragma('temp_store = MEMORY');
     setUp(database);
     return database;
-  } catch (error) {
-    database.close();
-    throw error;
-  }
+  });
 }
 
 /**

@@ -12,6 +12,7 @@ import {
 import { dirname } from 'node:path';
 import Sqlite, { type Database } from 'better-sqlite3';
 import { syncPath } from '../../system/files/sync-path.ts';
+import { closedOnError } from './closed-on-error.ts';
 import { isLocked } from './connection.ts';
 
 const CHUNK_BYTES = 1 << 20;
@@ -69,15 +70,10 @@ function lockExclusive(database: Database): boolean {
   return false;
 }
 
-function openToTouch(path: string, readonly = false): Database {
+export function openToTouch(path: string, readonly = false): Database {
   const database = new Sqlite(path, { readonly, timeout: 0 });
-  try {
-    touch(database);
-    return database;
-  } catch (error) {
-    database.close();
-    throw error;
-  }
+  closedOnError(database, () => touch(database));
+  return database;
 }
 
 /** Makes SQLite open the WAL, which it does only at the first read. */

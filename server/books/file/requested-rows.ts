@@ -5,7 +5,7 @@ import { concat, u64At } from '../../core/words.ts';
 import type { CheckedFile } from './checked-file.ts';
 import { prepared } from './checksums/prepared.ts';
 import { tableOf, tablesOf } from './checksums/tables.ts';
-import { chunks, NUMBER_BYTES, numberAt, slice, u64Column } from './columns.ts';
+import { chunks, NUMBER_WORDS, numberAt, slice, u64Column } from './columns.ts';
 import { NUMBERS } from './connection.ts';
 import { appendCrc, stripCrc } from './with-crc.ts';
 
@@ -13,7 +13,6 @@ import { appendCrc, stripCrc } from './with-crc.ts';
 // such as a balancing transfer.
 
 const TABLE = 'requested_row';
-const NUMBER_WORDS = NUMBER_BYTES / WORD_BYTES;
 const STORED_BYTES = (REQUESTED_ROW_WORDS + 1) * WORD_BYTES;
 const AMOUNT_AT = RequestedRowWord.amount * WORD_BYTES;
 

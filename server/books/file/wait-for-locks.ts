@@ -1,9 +1,8 @@
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import Sqlite from 'better-sqlite3';
 import type { LogLine } from '../../core/log-line.ts';
 import { isLocked } from './connection.ts';
-import { recoverWal } from './leftover-wal.ts';
+import { openToTouch, recoverWal } from './leftover-wal.ts';
 
 const POLL_MS = 100;
 const POLLS_PER_WARNING = 100;
@@ -46,10 +45,5 @@ export function prepareToOpen(file: string): void {
   recoverWal(file);
   // Open for writing: a read-only connection would leave WAL files behind, and a server that fails
   // to start must change nothing.
-  const database = new Sqlite(file, { timeout: 0 });
-  try {
-    database.prepare('SELECT count(*) FROM sqlite_schema').get();
-  } finally {
-    database.close();
-  }
+  openToTouch(file).close();
 }

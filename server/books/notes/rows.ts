@@ -1,6 +1,7 @@
 import type { Database } from 'better-sqlite3';
 import { NoteWord } from '../../../ledger/note.ts';
 import { equal } from '../../../ledger/u128.ts';
+import { TIMESTAMP_MAX } from '../../core/reads/source.ts';
 import { concat, u64At } from '../../core/words.ts';
 import { BooksDamage } from '../file/checksums/corruption-error.ts';
 import type { KeyRange } from '../file/checksums/table.ts';
@@ -96,7 +97,7 @@ export class NoteFinder {
    */
   find(keys: Uint32Array, key: number): [block: NoteBlock, at: number][] {
     const timestamp = u64At(keys, key + NoteWord.timestamp);
-    if (timestamp >= 2n ** 63n) return [];
+    if (timestamp > TIMESTAMP_MAX) return [];
     const window = windowOf(timestamp);
     if (this.#last?.window !== window) this.#last = { window, blocks: this.#blocksAt(window) };
     const ofEarlierReleases = timestamp === window ? [] : this.#blocksAt(timestamp);

@@ -11,12 +11,15 @@ import {
   TransferRowWord,
 } from '../../../ledger/layout.ts';
 import { concat } from '../../../ledger/words.ts';
+import { NS_PER_MS } from '../../../proto/time.ts';
 import { EvenkeelError } from '../../core/error.ts';
+import { TIMESTAMP_MAX } from '../../core/reads/source.ts';
 import { u64At } from '../../core/words.ts';
 import { BaseReader } from '../file/base.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { prepared } from '../file/checksums/prepared.ts';
 import { tablesOf } from '../file/checksums/tables.ts';
+import { closedOnError } from '../file/closed-on-error.ts';
 import { idWords } from '../file/columns.ts';
 import { openToRead } from '../file/connection.ts';
 import { requestedBetween } from '../file/requested-rows.ts';
@@ -24,7 +27,7 @@ import { readMeta } from '../file/schema.ts';
 import { readEvents } from './events.ts';
 import { findHandle } from './image-reader.ts';
 import { NoteReader } from './note-reader.ts';
-import { StoredRows, TIMESTAMP_MAX } from './stored-rows.ts';
+import { StoredRows } from './stored-rows.ts';
 
 /**
  * Page cache size for the audit log's connection. It reads each row once and in order, so more
@@ -135,12 +138,7 @@ class OpenFile {
     this.file = new CheckedFile(path, { open });
     const { database } = this.file;
     database.pragma(`cache_size = -${CACHE_KIB}`);
-    try {
-      readMeta(database);
-    } catch (error) {
-      database.close();
-      throw error;
-    }
+    closedOnError(database, () => readMeta(database));
     this.rows = new StoredRows(this.file);
     this.notes = new NoteReader(this.file);
     this.archive = new BaseReader(database);
@@ -157,7 +155,7 @@ class OpenFile {
   #read(after: AuditCursor, limit: number): AuditBatch {
     const { base } = this.archive;
     if (base !== null && after.event < base.eventCount) {
-      const time = new Date(Number(base.horizon.time / 1_000_000n)).toISOString();
+      const time = new Date(Number(base.horizon.time / NS_PER_MS)).toISOString();
       throw new EvenkeelError('archived', `archived: the records up to ${time} are in the backup`);
     }
     // A seal ends its batch, so read rows only as far as the events show that no seal comes first.

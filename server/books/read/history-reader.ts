@@ -1,10 +1,10 @@
 import { AccountFlag, AccountWord, HISTORY_EVERY } from '../../../ledger/layout.ts';
 import type { HistoryBalances } from '../../core/books/books.ts';
+import { TIMESTAMP_MAX } from '../../core/reads/source.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { HISTORY, timestampOf } from '../runs/entries.ts';
 import { keyOf, type RunReader } from '../runs/reader.ts';
 import { probeAccount } from './image-reader.ts';
-import { TIMESTAMP_MAX } from './stored-rows.ts';
 
 /**
  * Reads accounts' past balances from the history index. It is sparse: an entry for every

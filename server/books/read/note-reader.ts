@@ -1,11 +1,13 @@
 import { EVENT_ROW_WORDS, WORD_BYTES } from '../../../ledger/layout.ts';
 import { NoteWord, noteEnd } from '../../../ledger/note.ts';
+import { NO_WORDS } from '../../../ledger/words.ts';
 import {
   NOTE_KEY_WORDS,
   pageOfKeys,
   type ReferencePage,
   type ReferenceQuery,
 } from '../../core/books/notes.ts';
+import { TIMESTAMP_MAX } from '../../core/reads/source.ts';
 import { concat, u64At } from '../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { BooksDamage } from '../file/checksums/corruption-error.ts';
@@ -13,7 +15,6 @@ import { tableOf, tablesOf } from '../file/checksums/tables.ts';
 import { stripCrc } from '../file/with-crc.ts';
 import { candidatesIn, PART_SEQUENCES, partOf } from '../notes/references.ts';
 import { lastSequence, NoteFinder, readNotes, scanNotes } from '../notes/rows.ts';
-import { TIMESTAMP_MAX } from './stored-rows.ts';
 
 /**
  * Number of index parts after which a search by reference ends its page, which limits it to some
@@ -22,8 +23,6 @@ import { TIMESTAMP_MAX } from './stored-rows.ts';
 const SEARCHED_PARTS_MAX = 512;
 
 type PartRow = [number: bigint, first: bigint, last: bigint, fences: Buffer];
-
-const NONE = new Uint32Array(0);
 
 /**
  * Reads transfer notes from a unit's SQLite file: by transfer, by sequence number or by reference.
@@ -95,7 +94,7 @@ export class NoteReader {
     const { database } = this.#file;
     const { reference, fromTimestamp: from, reversed, limit } = query;
     const to = query.toTimestamp < TIMESTAMP_MAX ? query.toTimestamp : TIMESTAMP_MAX;
-    if (from > to) return { keys: NONE, next: null };
+    if (from > to) return { keys: NO_WORDS, next: null };
     const keysOf = (sequence: number): Uint32Array =>
       keysWithReference(readNotes(database, sequence - 1, sequence, 1), [0], query);
     const [newest, offsets] = scanNotes(database, partOf(lastSequence(database)) * PART_SEQUENCES);

@@ -1,6 +1,7 @@
 import { TransferRowWord } from '../../../ledger/layout.ts';
 import type { ScanQuery } from '../../core/books/books.ts';
 import { assertScan, isInScan } from '../../core/books/scan.ts';
+import { TIMESTAMP_MAX } from '../../core/reads/source.ts';
 import { u64At } from '../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { between } from '../file/checksums/table.ts';
@@ -8,7 +9,7 @@ import { tableOf, tablesOf } from '../file/checksums/tables.ts';
 import { timestampOf, USER_DATA } from '../runs/entries.ts';
 import { keyOf } from '../runs/reader.ts';
 import type { RowReader } from './row-reader.ts';
-import { type RowSpan, TIMESTAMP_MAX } from './stored-rows.ts';
+import type { RowSpan } from './stored-rows.ts';
 
 type Source = Exclude<ScanQuery['source'], { kind: 'all' }>;
 type Indexed = Source['kind'];

@@ -6,13 +6,14 @@ import { afterAll, expect, test } from 'vitest';
 import { TRANSFER_ROW_WORDS, TransferRowWord } from '../../../ledger/layout.ts';
 import { concat } from '../../../ledger/words.ts';
 import { addSums, transfersSum } from '../../core/books/sum.ts';
+import { TIMESTAMP_MAX } from '../../core/reads/source.ts';
 import { u64At } from '../../core/words.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 import { addNumbers, openToWrite, prepareFile } from '../file/connection.ts';
 import { insertSingleRow } from '../testing/old-books.ts';
 import { BulkTransfers } from '../write/bulk-transfers.ts';
-import { StoredRows, TIMESTAMP_MAX } from './stored-rows.ts';
+import { StoredRows } from './stored-rows.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'evenkeel-stored-'));
 const path = join(folder, 'unit.sqlite');

@@ -1,11 +1,10 @@
 import { TRANSFER_ROW_WORDS, TransferRowWord } from '../../../ledger/layout.ts';
+import { TIMESTAMP_MAX } from '../../core/reads/source.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import type { CheckedTable } from '../file/checksums/table.ts';
 import { tableOf, tablesOf } from '../file/checksums/tables.ts';
 import type { RowBlock } from '../file/row-block.ts';
 import { ROW_COUNT, unpackStored, WHOLE_ROW_BYTES } from '../file/stored-row.ts';
-
-export const TIMESTAMP_MAX = 2n ** 63n - 1n;
 
 const TABLE = 'transfer_row';
 const COUNT_AFTER = `SELECT coalesce(sum(${ROW_COUNT}), 0) FROM ${TABLE} WHERE timestamp > ?`;

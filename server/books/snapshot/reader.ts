@@ -22,6 +22,7 @@ import {
   takesRuns,
 } from '../../core/books/snapshot.ts';
 import { EvenkeelError } from '../../core/error.ts';
+import { TIMESTAMP_MAX } from '../../core/reads/source.ts';
 import { BaseReader } from '../file/base.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { tableOf } from '../file/checksums/tables.ts';
@@ -39,8 +40,6 @@ import { PendingReader } from '../read/pending-reader.ts';
 import { type RunList, readList } from '../runs/list.ts';
 import { SnapshotRows } from './rows.ts';
 import { runChunks } from './runs.ts';
-
-const LAST = 2n ** 63n - 1n;
 
 /**
  * Factor by which a snapshot part has more rows if the receiver needn't index them, because they
@@ -174,12 +173,12 @@ export class SnapshotReader {
     for (const accounts of readAccounts(file, () => {})) {
       yield* chunksOf(SnapshotTable.accounts, accounts);
     }
-    yield* this.#transfers(LAST);
+    yield* this.#transfers(TIMESTAMP_MAX);
     for (const pendings of new PendingReader(file).all(chunkRowsMax(SnapshotTable.pendings))) {
       yield { table: SnapshotTable.pendings, rows: pendings };
     }
-    yield* rows.requested(after, LAST);
-    yield* rows.history(after, LAST);
+    yield* rows.requested(after, TIMESTAMP_MAX);
+    yield* rows.history(after, TIMESTAMP_MAX);
     yield* this.#failedIds();
     const small = [
       [SnapshotTable.opened, 'opened', OPEN_ROW_WORDS],

@@ -9,12 +9,13 @@ import {
 } from '../../../ledger/layout.ts';
 import { wordsOf, writeU64 } from '../../../ledger/words.ts';
 import { isTransfer, rowKindOf } from '../../core/books/row.ts';
+import { TIMESTAMP_MAX } from '../../core/reads/source.ts';
 import { concat, u64At } from '../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { keyOf } from '../file/columns.ts';
 import type { Meta } from '../file/schema.ts';
 import { stripCrc } from '../file/with-crc.ts';
-import { StoredRows, TIMESTAMP_MAX } from '../read/stored-rows.ts';
+import { StoredRows } from '../read/stored-rows.ts';
 import {
   compare,
   HISTORY,

@@ -8,11 +8,12 @@ import {
 import { isChained } from '../../../ledger/row-kind.ts';
 import { rowKindOf } from '../../core/books/row.ts';
 import { addSums, transfersSum } from '../../core/books/sum.ts';
+import { TIMESTAMP_MAX } from '../../core/reads/source.ts';
 import { u64At } from '../../core/words.ts';
 import { BaseReader } from '../file/base.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { BLOCK_ROWS_MAX } from '../file/row-block.ts';
-import { StoredRows, TIMESTAMP_MAX } from '../read/stored-rows.ts';
+import { StoredRows } from '../read/stored-rows.ts';
 import { differ } from './difference.ts';
 
 /**

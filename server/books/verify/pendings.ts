@@ -9,6 +9,7 @@ import {
   TransferWord,
 } from '../../../ledger/layout.ts';
 import { equal } from '../../../ledger/u128.ts';
+import { NS_PER_SECOND } from '../../../proto/time.ts';
 import { isExpiry, isPendingTransfer, resolvesPending, rowKindOf } from '../../core/books/row.ts';
 import { u64At } from '../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
@@ -20,7 +21,6 @@ import { differ, mustEqual } from './difference.ts';
 import { firstUnequal, idText } from './words.ts';
 
 const TABLE = 'pending_row';
-const NS_PER_SECOND = 1_000_000_000n;
 const STATES = `SELECT timestamp, state, resolved FROM pending_row
   WHERE timestamp > ? ORDER BY timestamp LIMIT ${NUMBERS}`;
 

@@ -3,12 +3,11 @@ import { RowKind, TRANSFER_ROW_WORDS, WORD_BYTES } from '../../../ledger/layout.
 import { rowKindOf } from '../../../ledger/row-kind.ts';
 import { bytesOf } from '../../../ledger/words.ts';
 import { CheckedFile } from '../file/checked-file.ts';
+import { ID_BYTES } from '../file/columns.ts';
 import { openToRead } from '../file/connection.ts';
 import { convertTemporarily, needsConversion, withTempFiles } from '../upgrade/convert.ts';
 import { rowChunks } from './chunk.ts';
 import type { VerifyResult } from './verify.ts';
-
-const ID_BYTES = 16;
 
 export interface ReusedIds {
   readonly count: number;

@@ -1,5 +1,5 @@
+import { TIMESTAMP_MAX } from '../../core/reads/source.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
-import { TIMESTAMP_MAX } from '../read/stored-rows.ts';
 import { BLOCK_ENTRIES } from '../runs/block.ts';
 import { compare, HISTORY, INDEXES, type LsmIndex, timestampOf } from '../runs/entries.ts';
 import type { Run, RunSpan } from '../runs/list.ts';

@@ -1,5 +1,6 @@
 import { crc32 } from 'node:zlib';
 import { TRANSFER_ROW_WORDS, TransferRowWord, WORD_BYTES } from '../../../ledger/layout.ts';
+import { BLOCK_WORDS_MAX } from '../file/account-block.ts';
 import { crc32OfWords } from '../file/crc32.ts';
 import {
   BLOCK_ROWS_MAX,
@@ -10,11 +11,6 @@ import {
 } from '../file/row-block.ts';
 import { crcChange } from '../file/row-crcs.ts';
 
-/**
- * Maximum size of a block of transfers in 32-bit words, chosen so that 2 full blocks and SQLite's
- * overhead fill a page.
- */
-const BLOCK_WORDS_MAX = 1_018;
 const ROW_WORDS = TRANSFER_ROW_WORDS;
 
 /**

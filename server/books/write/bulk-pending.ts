@@ -1,16 +1,11 @@
 import type { Database, Statement } from 'better-sqlite3';
-import {
-  PENDING_ROW_WORDS,
-  PendingRowWord,
-  PendingState,
-  WORD_BYTES,
-} from '../../../ledger/layout.ts';
+import { PENDING_ROW_WORDS, PendingRowWord, PendingState } from '../../../ledger/layout.ts';
 import { u64At } from '../../core/words.ts';
 import { BooksDamage } from '../file/checksums/corruption-error.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 import {
   chunks,
-  NUMBER_BYTES,
+  NUMBER_WORDS,
   numberAt,
   putNumber,
   slice,
@@ -19,8 +14,6 @@ import {
 } from '../file/columns.ts';
 import { NUMBERS } from '../file/connection.ts';
 import { crc32OfWords } from '../file/crc32.ts';
-
-const NUMBER_WORDS = NUMBER_BYTES / WORD_BYTES;
 
 const VALUES = `${numberAt('timestamps')}, ${numberAt('states')}, ${numberAt('deadlines')},
   ${numberAt('resolved')}, ${numberAt('crcs')}`;

@@ -16,7 +16,7 @@ import {
   chunks,
   ID_BYTES,
   idAt,
-  NUMBER_BYTES,
+  NUMBER_WORDS,
   numberAt,
   putId,
   slice,
@@ -31,7 +31,6 @@ const ACCOUNT_BYTES = ACCOUNT_ROW_WORDS * WORD_BYTES;
 const STORED_EVENT_WORDS = EVENT_ROW_WORDS + 1;
 const STORED_EVENT_BYTES = STORED_EVENT_WORDS * WORD_BYTES;
 const ID_WORDS = ID_BYTES / WORD_BYTES;
-const NUMBER_WORDS = NUMBER_BYTES / WORD_BYTES;
 
 /**
  * Bulk SQL that inserts or overwrites account rows. An account's id and handle never change, so it

@@ -24,8 +24,8 @@ import {
   transferOf,
 } from '../../../ledger/testing/records.ts';
 import { clearingId } from '../../../ledger/testing/slots.ts';
+import { TIMESTAMP_MAX } from '../../core/reads/source.ts';
 import { u64At } from '../../core/words.ts';
-import { TIMESTAMP_MAX } from '../read/stored-rows.ts';
 import { AgingUnit, KEPT, Replica } from '../testing/aging-unit.ts';
 import { verifyBooks } from '../verify/verify.ts';
 

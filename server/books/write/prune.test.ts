@@ -9,7 +9,7 @@ import { TransferStatus as S } from '../../../ledger/status.ts';
 import { unpackNotes } from '../../../ledger/testing/notes.ts';
 import { idWords, putWords, transferOf } from '../../../ledger/testing/records.ts';
 import { AccountHistory } from '../../core/reads/account-history.ts';
-import { TIMESTAMP_MAX } from '../read/stored-rows.ts';
+import { TIMESTAMP_MAX } from '../../core/reads/source.ts';
 import { SnapshotReader } from '../snapshot/reader.ts';
 import { SnapshotWriter } from '../snapshot/writer.ts';
 import { AgingUnit, KEPT, Replica } from '../testing/aging-unit.ts';
