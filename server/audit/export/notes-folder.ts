@@ -21,6 +21,7 @@ import {
 } from '../../../ledger/note.ts';
 import { toBigInt } from '../../../ledger/u128.ts';
 import { bytesOf, readSafeU64 } from '../../../ledger/words.ts';
+import { partitionPoint } from '../../books/file/search.ts';
 import { sequenceOfNote } from '../../core/books/notes.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import { asWords } from '../../core/words.ts';
@@ -184,13 +185,9 @@ export class NotesFolder {
         base.reach,
         'a note or hold of this bundle is among them, so leave out --notes',
       );
-    let [low, high] = [0, this.#marks.length];
-    while (high - low > 1) {
-      const middle = (low + high) >>> 1;
-      if (isBefore(this.#marks[middle]!)) low = middle;
-      else high = middle;
-    }
-    this.#runs.add(low);
+    const marks = this.#marks;
+    // A run ends at the next mark.
+    this.#runs.add(partitionPoint(marks.length - 1, (run) => isBefore(marks[run + 1]!)));
   }
 
   *#read(size: number): ReturnType<typeof entriesOf> {

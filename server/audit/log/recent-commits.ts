@@ -10,6 +10,7 @@ import {
   TransferRowWord,
 } from '../../../ledger/layout.ts';
 import { readU64 } from '../../../ledger/words.ts';
+import { partitionPoint } from '../../books/file/search.ts';
 import type { FeedCommit } from '../../books/storage/commit-feed.ts';
 
 /**
@@ -81,12 +82,6 @@ function restOf({ rows, requested, events }: FeedCommit, { row, event }: AuditCu
  * Returns the rows whose u64 at offset `keyWord` is greater than `key`. The rows must ascend by it.
  */
 function rowsAfter(rows: Uint32Array, rowWords: number, keyWord: number, key: bigint): Uint32Array {
-  let from = 0;
-  let end = rows.length / rowWords;
-  while (from < end) {
-    const middle = (from + end) >>> 1;
-    if (readU64(rows, middle * rowWords + keyWord) <= key) from = middle + 1;
-    else end = middle;
-  }
-  return rows.subarray(from * rowWords);
+  const isBefore = (row: number) => readU64(rows, row * rowWords + keyWord) <= key;
+  return rows.subarray(partitionPoint(rows.length / rowWords, isBefore) * rowWords);
 }

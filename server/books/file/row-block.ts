@@ -3,6 +3,7 @@ import { TRANSFER_ROW_WORDS, TransferRowWord, WORD_BYTES } from '../../../ledger
 import { wordsOf } from '../../../ledger/words.ts';
 import { crc32OfWords } from './crc32.ts';
 import { crcChange } from './row-crcs.ts';
+import { partitionPoint } from './search.ts';
 
 // Format of a block of transfer rows. Consecutive transfers share most words, so a block stores
 // each shared word once. There is no further compression, so that plain SQL can find each word
@@ -90,14 +91,10 @@ export class RowBlock {
   countBefore(timestamp: bigint): number {
     if (timestamp <= 0n) return 0;
     const [lo, hi] = [Number(timestamp & 0xffff_ffffn), Number(timestamp >> 32n)];
-    let from = 0;
-    for (let end = this.count; from < end; ) {
-      const middle = (from + end) >>> 1;
-      const rowHi = this.#word(middle, TIMESTAMP + 1);
-      if (rowHi < hi || (rowHi === hi && this.#word(middle, TIMESTAMP) < lo)) from = middle + 1;
-      else end = middle;
-    }
-    return from;
+    return partitionPoint(this.count, (row) => {
+      const rowHi = this.#word(row, TIMESTAMP + 1);
+      return rowHi < hi || (rowHi === hi && this.#word(row, TIMESTAMP) < lo);
+    });
   }
 
   copyRow(row: number, to: Uint32Array, at: number): void {

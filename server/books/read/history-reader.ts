@@ -1,4 +1,5 @@
-import { AccountFlag, AccountWord, HISTORY_EVERY } from '../../../ledger/layout.ts';
+import { hasFlag } from '../../../ledger/fields.ts';
+import { AccountFlag, HISTORY_EVERY } from '../../../ledger/layout.ts';
 import type { HistoryBalances } from '../../core/books/books.ts';
 import { TIMESTAMP_MAX } from '../../core/reads/source.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
@@ -31,7 +32,7 @@ export class HistoryReader {
       const account = probeAccount(this.#file, accountId);
       if (account === null) return null;
       const { handle, row } = account;
-      const everyRow = ((row[AccountWord.codeAndFlags]! >>> 16) & AccountFlag.history) !== 0;
+      const everyRow = hasFlag(row, 0, AccountFlag.history);
       const skip = everyRow ? rows : Math.ceil(rows / HISTORY_EVERY);
       const entry = this.#find(handle, from, TIMESTAMP_MAX, skip, false);
       return entry && timestampOf(HISTORY, entry, 0);

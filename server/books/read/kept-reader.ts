@@ -40,15 +40,11 @@ export class KeptReader extends Retention {
       const rows = filterRows(entries, KEPT_ID_WORDS, (at) => {
         return u64At(entries, at + 4) <= this.base.horizon.row && this.hasId(entries, at);
       });
-      yield* rows.length > 0
-        ? chunksOf(SnapshotTable.keptIds, rows)
-        : [empty(SnapshotTable.keptIds)];
+      yield* chunksOrEmpty(SnapshotTable.keptIds, rows);
     }
     for (const notes of this.notes()) {
       const rows = filterRows(notes, 1, (at) => this.hasNote(notes, at));
-      yield* rows.length > 0
-        ? chunksOf(SnapshotTable.keptNotes, rows)
-        : [empty(SnapshotTable.keptNotes)];
+      yield* chunksOrEmpty(SnapshotTable.keptNotes, rows);
     }
   }
 
@@ -90,6 +86,6 @@ export class KeptReader extends Retention {
   }
 }
 
-function empty(table: number): BooksChunk {
-  return { table, rows: new Uint32Array(0) };
+function chunksOrEmpty(table: number, rows: Uint32Array): Iterable<BooksChunk> {
+  return rows.length > 0 ? chunksOf(table, rows) : [{ table, rows: new Uint32Array(0) }];
 }

@@ -12,7 +12,7 @@ import { CheckedFile } from '../file/checked-file.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 import { addNumbers, openToWrite, prepareFile } from '../file/connection.ts';
 import { insertSingleRow } from '../testing/old-books.ts';
-import { BulkTransfers } from '../write/bulk-transfers.ts';
+import { appendTransfers } from '../write/bulk-transfers.ts';
 import { StoredRows } from './stored-rows.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'evenkeel-stored-'));
@@ -20,7 +20,6 @@ const path = join(folder, 'unit.sqlite');
 prepareFile(path, 1, 'c');
 const database = openToWrite(path);
 addNumbers(database);
-const writer = new BulkTransfers(database);
 const file = new CheckedFile(path);
 afterAll(() => {
   file.database.close();
@@ -55,7 +54,7 @@ function book(commits: readonly Commit[]): Uint32Array[] {
     });
     const all = concat(rows);
     if (form === 'whole') for (const row of rows) insertSingleRow(database, row);
-    else expect(writer.insert(all)).toBe(addSums(0, transfersSum(all)));
+    else expect(appendTransfers(database, all)).toBe(addSums(0, transfersSum(all)));
     return rows;
   });
 }
@@ -110,5 +109,5 @@ test('rows that would lie within a block of the books are refused', () => {
     TransferRowWord.rowTimestamp,
     first![TransferRowWord.rowTimestamp]! + 1,
   );
-  expect(() => writer.insert(between)).toThrow('does not follow those in the books');
+  expect(() => appendTransfers(database, between)).toThrow('does not follow those in the books');
 });

@@ -22,21 +22,12 @@ export interface LinkedHistory {
  */
 export function walkTransfers(history: LinkedHistory, query: AccountTransfersQuery): Uint32Array[] {
   if (query.newestRowTimestamp === 0n || query.limit <= 0) return [];
-  const rows = query.reversed ? newestFirst(history, query) : oldestFirst(history, query);
-  return rows;
+  return query.reversed ? newestFirst(history, query) : oldestFirst(history, query);
 }
 
 function newestFirst(history: LinkedHistory, query: AccountTransfersQuery): Uint32Array[] {
-  const rows: Uint32Array[] = [];
-  for (const row of walkBack(
-    history,
-    query,
-    startAtOrAfter(history, query, 0, query.toTimestamp),
-  )) {
-    rows.push(row);
-    if (rows.length === query.limit) break;
-  }
-  return rows;
+  const start = startAtOrAfter(history, query, 0, query.toTimestamp);
+  return walkBack(history, query, start).take(query.limit).toArray();
 }
 
 /**

@@ -1,4 +1,5 @@
 import { crc32 } from 'node:zlib';
+import { partitionPoint } from '../file/search.ts';
 import { HISTORY, type LsmIndex, type RunKey } from './entries.ts';
 
 /**
@@ -69,15 +70,10 @@ export class RunBlock {
 
   /** Returns the number of entries whose key is below `key`, or at most `key` if `orEqual`. */
   countBelow(key: RunKey, orEqual: boolean): number {
-    let from = 0;
-    let end = this.#count;
-    while (from < end) {
-      const middle = (from + end) >>> 1;
-      const order = this.#compare(middle, key);
-      if (order < 0 || (orEqual && order === 0)) from = middle + 1;
-      else end = middle;
-    }
-    return from;
+    return partitionPoint(this.#count, (entry) => {
+      const order = this.#compare(entry, key);
+      return order < 0 || (orEqual && order === 0);
+    });
   }
 
   /**

@@ -5,6 +5,7 @@ import { filterRows } from '../../core/books/row.ts';
 import type { CheckedTable } from '../file/checksums/table.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 import { chunks, slice } from '../file/columns.ts';
+import { partitionPoint } from '../file/search.ts';
 import { BLOCK_ENTRIES, packBlock, type RunBlock } from './block.ts';
 import { compare, HISTORY, IDS, type LsmIndex } from './entries.ts';
 import { inputSpans, type Run, type RunList, readList, spansOf, writeList } from './list.ts';
@@ -353,11 +354,6 @@ function seek(
   at: number,
   words: number,
 ): number {
-  let from = 0;
-  for (let end = entries.length / entryWords; from < end; ) {
-    const middle = (from + end) >>> 1;
-    if (compare(entries, middle * entryWords, key, at, words) < 0) from = middle + 1;
-    else end = middle;
-  }
-  return from * entryWords;
+  const isBefore = (entry: number) => compare(entries, entry * entryWords, key, at, words) < 0;
+  return partitionPoint(entries.length / entryWords, isBefore) * entryWords;
 }

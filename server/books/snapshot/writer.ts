@@ -4,8 +4,6 @@ import { invariant } from '../../../ledger/invariant.ts';
 import {
   CHANNEL_ROW_WORDS,
   ChannelRowWord,
-  SEAL_ROW_WORDS,
-  SealRowWord,
   TRANSFER_ROW_WORDS,
   TransferWord,
 } from '../../../ledger/layout.ts';
@@ -13,7 +11,7 @@ import { decodeBaseParts } from '../../core/books/base.ts';
 import { erasuresIn, hasUserErasure } from '../../core/books/notes.ts';
 import { type BooksChunk, type BooksState, SnapshotTable } from '../../core/books/snapshot.ts';
 import { SnapshotTotals, snapshotDiffers } from '../../core/books/snapshot-totals.ts';
-import { concat, u64At } from '../../core/words.ts';
+import { concat } from '../../core/words.ts';
 import { syncPath } from '../../system/files/sync-path.ts';
 import {
   BaseReader,
@@ -41,11 +39,11 @@ import { appendCrc } from '../file/with-crc.ts';
 import { NoteWriter, putErasedIndex } from '../notes/writer.ts';
 import { countAccounts, readLastRowTimestamp } from '../read/image-reader.ts';
 import { WRITE_SIZES, type WriteSizes } from '../runs/sizes.ts';
-import { BulkTables } from '../write/bulk.ts';
+import { BulkTables, insertSeals } from '../write/bulk.ts';
 import { BulkCrossings } from '../write/bulk-crossings.ts';
 import { BulkIndexes } from '../write/bulk-indexes.ts';
 import { BulkPending } from '../write/bulk-pending.ts';
-import { BulkTransfers, insertBlock } from '../write/bulk-transfers.ts';
+import { appendTransfers, insertBlock } from '../write/bulk-transfers.ts';
 import type { SnapshotTask } from './messages.ts';
 import { readState } from './reader.ts';
 import { CopiedRuns } from './runs.ts';
@@ -74,7 +72,6 @@ export class SnapshotWriter {
   readonly #sizes: WriteSizes;
   readonly #totals: SnapshotTotals;
   readonly #bulk: BulkTables;
-  readonly #rows: BulkTransfers;
   readonly #crossings: BulkCrossings;
   readonly #pending: BulkPending;
   readonly #notes: NoteWriter;
@@ -130,7 +127,6 @@ export class SnapshotWriter {
     this.#totals = new SnapshotTotals(this.#has);
     addNumbers(database);
     this.#bulk = new BulkTables(database);
-    this.#rows = new BulkTransfers(database);
     this.#crossings = new BulkCrossings(database);
     this.#pending = new BulkPending(database);
     this.#notes = new NoteWriter(database);
@@ -226,10 +222,10 @@ export class SnapshotWriter {
         this.#crossings.insertDecisions(rows);
         break;
       case SnapshotTable.channels:
-        this.#insertWithCrc('channel', rows, CHANNEL_ROW_WORDS, ChannelRowWord.otherUnit, null);
+        this.#insertChannels(rows);
         break;
       case SnapshotTable.seals:
-        this.#insertWithCrc('seal', rows, SEAL_ROW_WORDS, SealRowWord.epoch, SealRowWord.chunk);
+        insertSeals(this.#database, rows);
         break;
       case SnapshotTable.events:
         this.#bulk.insertEvents(rows);
@@ -302,7 +298,7 @@ export class SnapshotWriter {
     if (table === SnapshotTable.keptTransfers) indexKeptRows(database, rows, base.horizon);
     if (!base.isStart) return;
     if (table === SnapshotTable.keptTransfers) {
-      this.#rows.insert(rows);
+      appendTransfers(this.#database, rows);
       if (this.#indexes === null) indexBlockingRows(database, rows);
       else this.#indexes.insertKept(rows, base.horizon);
     }
@@ -381,46 +377,29 @@ export class SnapshotWriter {
     this.#transfers = [];
     this.#transferRows = 0;
     tablesOf(this.#database).atomically(() => {
-      this.#rows.insert(rows);
+      appendTransfers(this.#database, rows);
       if (this.#indexes === null) indexBlockingRows(this.#database, rows);
       else this.#indexes.insertTransfers(rows);
     });
   }
 
-  /**
-   * Inserts rows, each with a CRC-32. The key is the u32 at `unitWord`, followed by the u64 at
-   * `sequenceWord` unless that is null.
-   */
-  #insertWithCrc(
-    table: 'channel' | 'seal',
-    rows: Uint32Array,
-    rowWords: number,
-    unitWord: number,
-    sequenceWord: number | null,
-  ): void {
-    for (let at = 0; at < rows.length; at += rowWords) {
-      const key: (number | bigint)[] = [rows[at + unitWord]!];
-      if (sequenceWord !== null) key.push(u64At(rows, at + sequenceWord));
-      tableOf(this.#database, table).insert(
-        ...key,
-        appendCrc(rows.subarray(at, at + rowWords), rowWords),
-      );
+  #insertChannels(rows: Uint32Array): void {
+    for (let at = 0; at < rows.length; at += CHANNEL_ROW_WORDS) {
+      const row = appendCrc(rows.subarray(at, at + CHANNEL_ROW_WORDS), CHANNEL_ROW_WORDS);
+      tableOf(this.#database, 'channel').insert(row[ChannelRowWord.otherUnit]!, row);
     }
   }
 }
 
-/**
- * Copies a consistent state of the replica's current SQLite file `own` to `file`, and returns that
- * state.
- */
-async function backUp(own: string, file: string): Promise<BooksState> {
+/** Copies a consistent state of the replica's current SQLite file `own` to `file`. */
+async function backUp(own: string, file: string): Promise<void> {
   const source = new CheckedFile(own);
   try {
     // The open transaction keeps concurrent commits out of the copy.
     source.database.exec('BEGIN');
-    const state = readState(source);
+    // The first read starts it, and fails if the file's state is corrupt.
+    readState(source);
     await source.database.backup(file, { progress: () => BACKUP_PAGES });
-    return state;
   } finally {
     source.database.close();
   }

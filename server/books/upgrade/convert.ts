@@ -131,11 +131,7 @@ export function converting(open: (file: string) => Database): (file: string) => 
 function checkSpan(file: CheckedFile): void {
   const { first, next } = readSpan(file.database);
   const sql = 'SELECT next - first = ? AND first IN (?, next) FROM account_span';
-  if (
-    file.database
-      .prepare(sql)
-      .pluck()
-      .get(next - first, first) !== 1
-  )
+  const fits = file.database.prepare(sql).pluck();
+  if (fits.get(next - first, first) !== 1)
     throw file.corrupt('account_block', 'it has other entries than account_span names');
 }

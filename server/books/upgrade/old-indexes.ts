@@ -58,15 +58,10 @@ function moveIds(file: CheckedFile, runs: RunWriter): UpgradeSteps {
     table,
     key: 'id',
     columns: 'timestamp, burnt',
-    take: (rows) =>
-      append(
-        entriesOf(
-          file,
-          table,
-          IDS,
-          rows.filter(([, , burnt]) => burnt === 0n),
-        ),
-      ),
+    take(all) {
+      const rows = all.filter(([, , burnt]) => burnt === 0n);
+      append(entriesOf(file, table, IDS, rows));
+    },
   });
 }
 

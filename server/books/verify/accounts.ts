@@ -1,4 +1,5 @@
 import { SealedAccountWord } from '../../../ledger/audit-layout.ts';
+import { flagsOf, hasFlag } from '../../../ledger/fields.ts';
 import type { AccountHandle } from '../../../ledger/handle.ts';
 import {
   AccountFlag,
@@ -76,7 +77,7 @@ export class VerifiedAccounts {
     }
     this.#cells[cell] = handle + 1;
     this.#states.set(rows.subarray(at, at + 4), state + Word.id);
-    this.#states[state + Word.flags] = rows[at + AccountWord.codeAndFlags]! >>> 16;
+    this.#states[state + Word.flags] = flagsOf(rows, at);
     this.#count += 1;
   }
 
@@ -192,8 +193,7 @@ export class VerifiedAccounts {
     }
     const closing = this.#states[state + Word.closing]!;
     if (closing === Closing.unknown) return;
-    const flags = rows[at + AccountWord.codeAndFlags]! >>> 16;
-    const found = (flags & AccountFlag.closed) === 0 ? Closing.open : Closing.closed;
+    const found = hasFlag(rows, at, AccountFlag.closed) ? Closing.closed : Closing.open;
     if (found === closing) return;
     const text = (is: number): string => (is === Closing.open ? 'open' : 'closed');
     differ(TABLE, `${this.name(handle)} flags`, text(closing), text(found));

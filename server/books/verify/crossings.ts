@@ -1,4 +1,4 @@
-import { isChainMember } from '../../../ledger/crossing-kind.ts';
+import { crossingKindOf, isChainMember } from '../../../ledger/crossing-kind.ts';
 import {
   CHANNEL_ROW_WORDS,
   ChannelRowWord,
@@ -67,7 +67,7 @@ export class CrossingCheck {
   /** Accounts for one transfer row of any kind. Call it for every row, in order. */
   check(rows: Uint32Array, at: number): void {
     const rowKind = rowKindOf(rows, at);
-    const otherUnit = rows[at + TransferRowWord.kind]! >>> 16;
+    const otherUnit = otherUnitOf(rows, at);
     // A chain takes its own route through the units, so two of its units need not share a channel.
     if (otherUnit !== 0 && !isChained(rows, at)) this.#otherUnits.add(otherUnit);
     const endsPending =
@@ -133,7 +133,7 @@ export class CrossingCheck {
         channels.get(farUnit) ?? differ('channel', `other_unit ${farUnit}`, 'a channel', 'no row');
       const last = u64At(channel, ChannelRowWord.lastSequence);
       if (sequence > last) differ('opened', name, `a sequence up to ${last}`, sequence);
-      const kind = row[OpenRowWord.kindAndFlags]! & 0xffff;
+      const kind = crossingKindOf(row);
       // Chain members and earmarked transfers have no row until they are booked.
       if (isChainMember(kind) || kind === CrossingKind.earmarked) continue;
       const timestamp = u64At(row, OpenRowWord.record + TransferWord.timestamp);
@@ -161,7 +161,7 @@ export class CrossingCheck {
    */
   #checkEnd(opened: Uint32Array, name: string): void {
     const record = opened.subarray(OpenRowWord.record, OpenRowWord.record + RECORD_WORDS);
-    const isExpiry = (opened[OpenRowWord.kindAndFlags]! & 0xffff) === CrossingKind.expiry;
+    const isExpiry = crossingKindOf(opened) === CrossingKind.expiry;
     const { timestamp } = TransferWord;
     const [row] = this.#rows.rowsAt(record.slice(timestamp, timestamp + 2));
     const expected = `the end of a pending transfer in row ${u64At(record, timestamp)}`;

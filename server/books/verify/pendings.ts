@@ -1,17 +1,17 @@
+import { isPost } from '../../../ledger/fields.ts';
 import {
   PendingRowWord,
   PendingState,
   RECORD_WORDS,
   RowKind,
   TRANSFER_ROW_WORDS,
-  TransferFlag,
   TransferRowWord,
   TransferWord,
 } from '../../../ledger/layout.ts';
 import { equal } from '../../../ledger/u128.ts';
 import { NS_PER_SECOND } from '../../../proto/time.ts';
 import { isExpiry, isPendingTransfer, resolvesPending, rowKindOf } from '../../core/books/row.ts';
-import { u64At } from '../../core/words.ts';
+import { concat, u64At } from '../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { NUMBERS } from '../file/connection.ts';
 import { RowReader } from '../read/row-reader.ts';
@@ -73,11 +73,8 @@ export class PendingCheck {
   #findResolved(chunk: RowChunk): void {
     const { rows, resolves } = chunk;
     const offsets = offsetsOf(chunk, resolvesPending);
-    const ids = new Uint32Array(offsets.length * 4);
-    for (const [i, at] of offsets.entries()) {
-      const pendingId = at + TransferWord.pendingId;
-      ids.set(rows.subarray(pendingId, pendingId + 4), i * 4);
-    }
+    const { pendingId } = TransferWord;
+    const ids = concat(offsets.map((at) => rows.subarray(at + pendingId, at + pendingId + 4)));
     for (const [i, found] of this.#rows.lookUp(ids).entries()) {
       const at = offsets[i]!;
       if (found instanceof Uint32Array) resolves.set(at, found);
@@ -109,9 +106,7 @@ export class PendingCheck {
       const found = `${rowName(pending, 0)}, which is not pending`;
       differ('transfer_row', `${name} pending_id`, 'a pending transfer', found);
     }
-    const flags = rows[at + TransferWord.codeAndFlags]! >>> 16;
-    const isPost = (flags & TransferFlag.postPendingTransfer) !== 0;
-    this.#mustBe(pending, isPost ? PendingState.posted : PendingState.voided, rows, at);
+    this.#mustBe(pending, isPost(rows, at) ? PendingState.posted : PendingState.voided, rows, at);
     const accounts = TransferWord.debitAccountId;
     const word = firstUnequal(rows, at + accounts, pending, accounts, 8);
     if (word < 0) return;

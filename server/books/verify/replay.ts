@@ -1,4 +1,5 @@
 import { writeClearingId } from '../../../ledger/clearing-id.ts';
+import { hasFlag, isPending, isPost } from '../../../ledger/fields.ts';
 import type { AccountHandle } from '../../../ledger/handle.ts';
 import {
   RowKind,
@@ -94,7 +95,6 @@ export class BalanceReplay {
     credit: AccountHandle,
     resolved: Uint32Array | null,
   ): void {
-    const flags = rows[at + TransferWord.codeAndFlags]! >>> 16;
     const amount = at + TransferWord.amount;
     const move = (pending: boolean, sign: 1 | -1, words = rows, from = amount): void => {
       const column = pending ? BalanceAt.debitsPending : BalanceAt.debitsPosted;
@@ -113,12 +113,12 @@ export class BalanceReplay {
       case RowKind.creditSide:
         if (resolved !== null) {
           move(true, -1, resolved, TransferWord.amount);
-          if ((flags & TransferFlag.postPendingTransfer) !== 0) move(false, 1);
+          if (isPost(rows, at)) move(false, 1);
           else close(resolved, 0, false);
           break;
         }
         if (hadReservation(rows, at)) move(true, -1);
-        move((flags & TransferFlag.pending) !== 0, 1);
+        move(isPending(rows, at), 1);
         close(rows, at, true);
         break;
       case RowKind.reservation:
@@ -164,9 +164,8 @@ export class BalanceReplay {
     credit: AccountHandle | null,
     closed: boolean,
   ): void {
-    const flags = record[at + TransferWord.codeAndFlags]! >>> 16;
-    const closesDebit = (flags & TransferFlag.closingDebit) !== 0;
-    const closesCredit = (flags & TransferFlag.closingCredit) !== 0;
+    const closesDebit = hasFlag(record, at, TransferFlag.closingDebit);
+    const closesCredit = hasFlag(record, at, TransferFlag.closingCredit);
     if (closesDebit && debit !== null) this.#accounts.setClosed(debit, closed);
     if (closesCredit && credit !== null) this.#accounts.setClosed(credit, closed);
   }

@@ -1,13 +1,14 @@
+import { BALANCING, hasFlag, isPost, isVoid, RESOLVING } from '../../../ledger/fields.ts';
 import {
   RequestedRowWord,
   RowKind,
-  TransferFlag,
   TransferRowWord,
   TransferWord,
 } from '../../../ledger/layout.ts';
 import { isChained, isEarmarked, startedHere } from '../../../ledger/row-kind.ts';
 import { resolvesPending, rowKindOf } from '../../core/books/row.ts';
 import { addSums, requestedSum } from '../../core/books/sum.ts';
+import { concat } from '../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import { u64Of } from '../file/columns.ts';
 import { requestedAt } from '../file/requested-rows.ts';
@@ -17,11 +18,10 @@ import { differ, mustEqual } from './difference.ts';
 import { u128At } from './words.ts';
 
 const TABLE = 'requested_row';
-const ASKS_FOR_ANOTHER =
-  TransferFlag.balancingDebit |
-  TransferFlag.balancingCredit |
-  TransferFlag.postPendingTransfer |
-  TransferFlag.voidPendingTransfer;
+const COUNT_AFTER = `SELECT count(*) FROM ${TABLE} WHERE timestamp > ?`;
+const TIMESTAMPS_AFTER = `SELECT timestamp & 0xffffffff, timestamp >> 32 FROM ${TABLE}
+  WHERE timestamp > ? ORDER BY timestamp`;
+const ASKS_FOR_ANOTHER = BALANCING | RESOLVING;
 const ALL = 2n ** 128n - 1n;
 
 /**
@@ -46,11 +46,8 @@ export class RequestedCheck {
   check(chunk: RowChunk): void {
     const { rows } = chunk;
     const offsets = offsetsOf(chunk, mayDiffer);
-    const timestamps = new Uint32Array(offsets.length * 2);
-    for (const [i, at] of offsets.entries()) {
-      const timestamp = at + TransferRowWord.rowTimestamp;
-      timestamps.set(rows.subarray(timestamp, timestamp + 2), i * 2);
-    }
+    const time = TransferRowWord.rowTimestamp;
+    const timestamps = concat(offsets.map((at) => rows.subarray(at + time, at + time + 2)));
     for (const [i, row] of requestedAt(this.#file, timestamps).entries()) {
       if (row === null) continue;
       this.#found += 1;
@@ -60,9 +57,7 @@ export class RequestedCheck {
   }
 
   finish(metaCount: number): void {
-    const count = this.#file.database
-      .prepare('SELECT count(*) FROM requested_row WHERE timestamp > ?')
-      .pluck();
+    const count = this.#file.database.prepare(COUNT_AFTER).pluck();
     const after = checkedAfter(this.#file);
     const rows = this.#file.reading(TABLE, () => count.get(after) as number);
     if (rows !== this.#found) this.#findExtra(after);
@@ -75,11 +70,7 @@ export class RequestedCheck {
    * when the table has more rows than were matched.
    */
   #findExtra(after: bigint): void {
-    const all = this.#file.database
-      .prepare(
-        'SELECT timestamp & 0xffffffff, timestamp >> 32 FROM requested_row WHERE timestamp > ? ORDER BY timestamp',
-      )
-      .raw();
+    const all = this.#file.database.prepare(TIMESTAMPS_AFTER).raw();
     const found = this.#file.reading(TABLE, () => all.all(after)) as [number, number][];
     for (const [lo, hi] of found) {
       const timestamp = Uint32Array.of(lo, hi);
@@ -98,7 +89,6 @@ export class RequestedCheck {
  * otherwise to its row in the originating unit. For a chain member it belongs to both rows.
  */
 function mayDiffer(rows: Uint32Array, at: number): boolean {
-  const flags = rows[at + TransferWord.codeAndFlags]! >>> 16;
   const kind = rowKindOf(rows, at);
   const isFirst =
     kind === RowKind.both ||
@@ -106,7 +96,7 @@ function mayDiffer(rows: Uint32Array, at: number): boolean {
     (kind === RowKind.debitSide && resolvesPending(rows, at)) ||
     (isChained(rows, at) && !resolvesPending(rows, at)) ||
     (startedHere(rows, at) && isEarmarked(rows, at));
-  return isFirst && (flags & ASKS_FOR_ANOTHER) !== 0;
+  return isFirst && hasFlag(rows, at, ASKS_FOR_ANOTHER);
 }
 
 /**
@@ -115,9 +105,8 @@ function mayDiffer(rows: Uint32Array, at: number): boolean {
  */
 function checkAmount(rows: Uint32Array, at: number, requested: bigint): void {
   const name = `${rowName(rows, at)} amount`;
-  const flags = rows[at + TransferWord.codeAndFlags]! >>> 16;
   const booked = u128At(rows, at + TransferWord.amount);
-  if ((flags & TransferFlag.postPendingTransfer) !== 0) mustEqual(TABLE, name, ALL, requested);
-  else if ((flags & TransferFlag.voidPendingTransfer) !== 0) mustEqual(TABLE, name, 0n, requested);
+  if (isPost(rows, at)) mustEqual(TABLE, name, ALL, requested);
+  else if (isVoid(rows, at)) mustEqual(TABLE, name, 0n, requested);
   else if (requested <= booked) differ(TABLE, name, `more than ${booked}`, requested);
 }

@@ -55,11 +55,11 @@ export class BulkCrossings {
   }
 
   insertOpened(rows: Uint32Array): void {
-    this.#opened.insert(rows, BLOCK_ROWS_MAX);
+    this.#opened.insert(rows);
   }
 
   insertDecisions(rows: Uint32Array): void {
-    this.#decisions.insert(rows, BLOCK_ROWS_MAX);
+    this.#decisions.insert(rows);
   }
 
   dropClosed(rows: Uint32Array): void {
@@ -90,8 +90,8 @@ class BlockTable {
     this.#table = tableOf(database, table);
   }
 
-  insert(rows: Uint32Array, rowsMax: number): void {
-    for (const run of runsOf(rows, this.#layout, rowsMax)) {
+  insert(rows: Uint32Array): void {
+    for (const run of runsOf(rows, this.#layout, BLOCK_ROWS_MAX)) {
       this.#table.insert(run.unit, run.last, packDeltas(run.rows, this.#layout.words));
     }
   }
@@ -119,7 +119,7 @@ class BlockTable {
       kept.push(rows.subarray(0, before * words), rows.subarray(rows.length - after * words));
     }
     this.#table.delete([unit, first], [unit, through]);
-    for (const rows of kept) this.insert(rows, BLOCK_ROWS_MAX);
+    for (const rows of kept) this.insert(rows);
     return count;
   }
 }

@@ -1,5 +1,6 @@
 import type { Database, Statement } from 'better-sqlite3';
 import { PENDING_ROW_WORDS, PendingRowWord, PendingState } from '../../../ledger/layout.ts';
+import { filterRows } from '../../core/books/row.ts';
 import { u64At } from '../../core/words.ts';
 import { BooksDamage } from '../file/checksums/corruption-error.ts';
 import { tableOf } from '../file/checksums/tables.ts';
@@ -48,22 +49,10 @@ export class BulkPending {
    * That order is safe because a transfer is pending before it is resolved.
    */
   putPendings(rows: Uint32Array): void {
-    const booked = rows.slice();
-    const resolved = rows.slice();
-    let bookedEnd = 0;
-    let resolvedEnd = 0;
-    for (let at = 0; at < rows.length; at += PENDING_ROW_WORDS) {
-      const row = rows.subarray(at, at + PENDING_ROW_WORDS);
-      if (row[PendingRowWord.state] === PendingState.pending) {
-        booked.set(row, bookedEnd);
-        bookedEnd += PENDING_ROW_WORDS;
-      } else {
-        resolved.set(row, resolvedEnd);
-        resolvedEnd += PENDING_ROW_WORDS;
-      }
-    }
-    put(this.#book, booked.subarray(0, bookedEnd));
-    put(this.#resolve, resolved.subarray(0, resolvedEnd));
+    const isBooked = (at: number) => rows[at + PendingRowWord.state] === PendingState.pending;
+    const isResolved = (at: number) => !isBooked(at);
+    put(this.#book, filterRows(rows, PENDING_ROW_WORDS, isBooked));
+    put(this.#resolve, filterRows(rows, PENDING_ROW_WORDS, isResolved));
   }
 
   /**

@@ -13,29 +13,18 @@ const { rowTimestamp } = TransferRowWord;
 const packer = new BlockPacker();
 
 /**
- * Appends transfer rows to the table transfer_row, in blocks. The caller must roll back after an
- * error, because with OR FAIL SQLite keeps no journal to undo a single statement.
+ * Appends transfer rows to the table transfer_row, in blocks. They must ascend and be newer than
+ * all stored rows. Returns the sum of their CRC-32s. The caller must roll back after an error,
+ * because with OR FAIL SQLite keeps no journal to undo a single statement.
  */
-export class BulkTransfers {
-  readonly #database: Database;
-
-  constructor(database: Database) {
-    this.#database = database;
+export function appendTransfers(database: Database, rows: Uint32Array): number {
+  if (rows.length === 0) return 0;
+  // Overlapping blocks would hide each other's rows, although their keys differ.
+  const first = u64At(rows, rowTimestamp);
+  if (tableOf(database, 'transfer_row').rows({ start: [first], limit: 1 }).length > 0) {
+    throw new Error(`row ${first} does not follow those in the books`);
   }
-
-  /**
-   * Appends transfer rows, which must ascend and be newer than all stored rows. Returns the sum of
-   * their CRC-32s.
-   */
-  insert(rows: Uint32Array): number {
-    if (rows.length === 0) return 0;
-    // Overlapping blocks would hide each other's rows, although their keys differ.
-    const first = u64At(rows, rowTimestamp);
-    if (tableOf(this.#database, 'transfer_row').rows({ start: [first], limit: 1 }).length > 0) {
-      throw new Error(`row ${first} does not follow those in the books`);
-    }
-    return insertBlocks(this.#database, rows);
-  }
+  return insertBlocks(database, rows);
 }
 
 /**

@@ -5,20 +5,22 @@ import {
   AccountRowWord,
   EVENT_ROW_WORDS,
   EventRowWord,
+  SEAL_ROW_WORDS,
+  SealRowWord,
   WORD_BYTES,
 } from '../../../ledger/layout.ts';
 import { copyWords, WordBuffer } from '../../../ledger/words.ts';
 import { addSums } from '../../core/books/sum.ts';
-import { safeIntegerAt } from '../../core/words.ts';
+import { safeIntegerAt, u64At } from '../../core/words.ts';
 import { BooksDamage } from '../file/checksums/corruption-error.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 import {
   chunks,
   ID_BYTES,
   idAt,
+  idColumn,
   NUMBER_WORDS,
   numberAt,
-  putId,
   slice,
   u32Column,
   u64Column,
@@ -26,6 +28,7 @@ import {
 import { NUMBERS } from '../file/connection.ts';
 import { crc32OfWords } from '../file/crc32.ts';
 import { isAskedErasure } from '../file/note-tables.ts';
+import { appendCrc } from '../file/with-crc.ts';
 
 const ACCOUNT_BYTES = ACCOUNT_ROW_WORDS * WORD_BYTES;
 const STORED_EVENT_WORDS = EVENT_ROW_WORDS + 1;
@@ -67,12 +70,11 @@ export class BulkTables {
   putAccounts(rows: Uint32Array): void {
     const total = rows.length / ACCOUNT_ROW_WORDS;
     const handles = u32Column(rows, ACCOUNT_ROW_WORDS, AccountRowWord.handle);
-    const ids = new Uint32Array(total * ID_WORDS);
+    const ids = idColumn(rows, ACCOUNT_ROW_WORDS);
     const table = tableOf(this.#database, 'account_row');
     for (let row = 0; row < total; row++) {
       const at = row * ACCOUNT_ROW_WORDS;
       const rowid = rows[at + AccountRowWord.handle]! + 1;
-      putId(ids, row, rows, at);
       rows[at + AccountRowWord.handle] = crc32OfWords(rows, at, ACCOUNT_ROW_WORDS);
       table.trackWords(rowid, rows, at, ACCOUNT_ROW_WORDS);
     }
@@ -115,5 +117,14 @@ export class BulkTables {
       this.#events.run({ sequences, rows: some, count });
     }
     return sum;
+  }
+}
+
+/** Inserts the chunks of epoch seals, each with its CRC-32. */
+export function insertSeals(database: Database, rows: Uint32Array): void {
+  const seals = tableOf(database, 'seal');
+  for (let at = 0; at < rows.length; at += SEAL_ROW_WORDS) {
+    const row = appendCrc(rows.subarray(at, at + SEAL_ROW_WORDS), SEAL_ROW_WORDS);
+    seals.insert(row[SealRowWord.epoch]!, u64At(row, SealRowWord.chunk), row);
   }
 }

@@ -36,11 +36,11 @@ import { NoteWriter, putErasedIndex } from '../notes/writer.ts';
 import { countAccounts } from '../read/image-reader.ts';
 import { WRITE_SIZES, type WriteSizes } from '../runs/sizes.ts';
 import { BalanceBlocks } from './balance-blocks.ts';
-import { BulkTables } from './bulk.ts';
+import { BulkTables, insertSeals } from './bulk.ts';
 import { BulkCrossings } from './bulk-crossings.ts';
 import { BulkIndexes } from './bulk-indexes.ts';
 import { BulkPending } from './bulk-pending.ts';
-import { BulkTransfers } from './bulk-transfers.ts';
+import { appendTransfers } from './bulk-transfers.ts';
 import { pruneSteps } from './prune.ts';
 
 /**
@@ -66,7 +66,6 @@ export class BooksWriter {
   readonly #database: Database;
   readonly #wal: WalUpkeep;
   readonly #bulk: BulkTables;
-  readonly #rows: BulkTransfers;
   readonly #crossings: BulkCrossings;
   readonly #pending: BulkPending;
   readonly #notes: NoteWriter;
@@ -85,7 +84,6 @@ export class BooksWriter {
       this.#database = database;
       this.#wal = new WalUpkeep(database);
       this.#bulk = new BulkTables(database);
-      this.#rows = new BulkTransfers(database);
       this.#crossings = new BulkCrossings(database);
       this.#pending = new BulkPending(database);
       this.#notes = new NoteWriter(database);
@@ -187,7 +185,7 @@ export class BooksWriter {
     this.#balances ??= new BalanceBlocks(this.#database);
     this.#balances.put(batch.balances, stored);
     this.#bulk.putAccounts(batch.accounts);
-    const sum = this.#rows.insert(batch.transfers);
+    const sum = appendTransfers(this.#database, batch.transfers);
     const transferCount = meta.transferCount + batch.transfers.length / TRANSFER_ROW_WORDS;
     const indexes = new BulkIndexes(this.#database, this.#sizes, this.runsHeldBelow);
     indexes.insertTransfers(batch.transfers);
@@ -234,11 +232,8 @@ export class BooksWriter {
   }
 
   #writeSeals(rows: Uint32Array): void {
+    insertSeals(this.#database, rows);
     const seals = tableOf(this.#database, 'seal');
-    for (let at = 0; at < rows.length; at += SEAL_ROW_WORDS) {
-      const row = appendCrc(rows.subarray(at, at + SEAL_ROW_WORDS), SEAL_ROW_WORDS);
-      seals.insert(rows[at + SealRowWord.epoch]!, rows[at + SealRowWord.chunk]!, row);
-    }
     const firstKept = seals
       .rows()
       .filter(([, part]) => part === 0n)
@@ -256,11 +251,9 @@ export class BooksWriter {
     this.#crossings.insertOpened(opened);
     this.#crossings.insertDecisions(decisions);
     for (let at = 0; at < channels.length; at += CHANNEL_ROW_WORDS) {
-      const otherUnit = channels[at + ChannelRowWord.otherUnit]!;
-      tableOf(this.#database, 'channel').put(
-        otherUnit,
-        appendCrc(channels.subarray(at, at + CHANNEL_ROW_WORDS), CHANNEL_ROW_WORDS),
-      );
+      const row = appendCrc(channels.subarray(at, at + CHANNEL_ROW_WORDS), CHANNEL_ROW_WORDS);
+      const otherUnit = row[ChannelRowWord.otherUnit]!;
+      tableOf(this.#database, 'channel').put(otherUnit, row);
       const forgotten = u64At(channels, at + ChannelRowWord.forgottenThrough);
       added -= this.#crossings.dropDecisions(otherUnit, forgotten);
     }
