@@ -5,6 +5,7 @@ import { TransferFlag } from '../../../ledger/layout.ts';
 import type { Random } from '../../../ledger/testing/random.ts';
 import type { ExportedLogs } from '../export/cluster-logs.ts';
 import { entryOf } from '../export/period.ts';
+import { toJson } from '../export/unit-requests.ts';
 import { ENTRY_BYTES, ForgedLog, rowsOf, SECRET } from './forger.ts';
 import { MadeUpUnit, madeUpLogs, slotsOf } from './made-up-logs.ts';
 import { filesOf } from './small-bank.ts';
@@ -64,9 +65,7 @@ export class History {
     request: Partial<BundleRequest>,
     { older = 0, isArchived = false, isUpgrading = false } = {},
   ): Files | null {
-    const key = JSON.stringify([request, older, isArchived, isUpgrading], (_, one) =>
-      typeof one === 'bigint' ? `${one}` : one,
-    );
+    const key = toJson([request, older, isArchived, isUpgrading]);
     if (this.#bundles.has(key)) return this.#bundles.get(key)!;
     const logs = isArchived ? this.#archived : this.logs;
     const since = older === 0 ? [] : [this.checkpoint(older)];

@@ -5,6 +5,7 @@ import {
   TransferWord,
 } from '../../../ledger/layout.ts';
 import { rowKindOf } from '../../../ledger/row-kind.ts';
+import { toBigInt } from '../../../ledger/u128.ts';
 import { concat, u64At } from '../../core/words.ts';
 import type { BooksReader } from '../read/reader.ts';
 
@@ -21,8 +22,7 @@ export function answersOf(reader: BooksReader): Record<string, string> {
   const ids = reader.idsAfter(null, 99_999);
   const withUserData = (bits: 32 | 64 | 128, word: number) =>
     rows.slice(-60).map((row, i) => {
-      const words = row.subarray(word, word + bits / 32);
-      const value = words.reduceRight((high, low) => (high << 32n) | BigInt(low), 0n);
+      const value = toBigInt(row, word, bits / 32);
       if (value === 0n) return [];
       const source = { kind: 'userData', bits, value } as const;
       const found = reader.scan({ ...EVER, source, reversed: i % 2 === 0 });

@@ -1,10 +1,5 @@
-import type {
-  BooksBuild,
-  BooksChunk,
-  BooksState,
-  SnapshotCursor,
-  SnapshotOffer,
-} from '../../core/books/snapshot.ts';
+import { promisify } from 'node:util';
+import type { BooksBuild, SnapshotCursor } from '../../core/books/snapshot.ts';
 import type { SqliteBooks } from '../storage/sqlite-books.ts';
 
 /**
@@ -18,23 +13,21 @@ export async function copyBooks(
   done: (step: 'open' | 'kept' | 'moved') => void,
 ): Promise<number> {
   const build = target.build('own');
-  let has = await asked<BooksState | null>((opened) => build.open(opened));
+  let has = await promisify(build.open.bind(build))();
   done('open');
   for (let bytes = 0; ; ) {
     const reading = source.readSnapshot(has, partRows);
-    const { state, isPart } = (await asked<SnapshotOffer | null>((opened) =>
-      reading.open(opened),
-    ))!;
+    const { state, isPart } = (await promisify(reading.open.bind(reading))())!;
     bytes += await move(reading, build);
     reading.close();
     if (isPart) {
-      has = await asked<BooksState | null>((kept) => build.keep(state, kept));
+      has = await promisify(build.keep.bind(build))(state);
       done('kept');
       continue;
     }
     done('moved');
-    await settled((finished) => build.finish(state, finished));
-    await settled((installed) => build.install(installed));
+    await promisify(build.finish.bind(build))(state);
+    await promisify(build.install.bind(build))();
     return bytes;
   }
 }
@@ -44,20 +37,10 @@ async function move(reading: SnapshotCursor, build: BooksBuild): Promise<number>
   let bytes = 0;
   let writing = Promise.resolve();
   for (;;) {
-    const chunk = await asked<BooksChunk | null>((done) => reading.next(done));
+    const chunk = await promisify(reading.next.bind(reading))();
     await writing;
     if (chunk === null) return bytes;
     bytes += chunk.rows.byteLength;
-    writing = settled((done) => build.add(chunk, done));
+    writing = promisify(build.add.bind(build))(chunk);
   }
-}
-
-function asked<T>(call: (done: (error: Error | null, value: T) => void) => void): Promise<T> {
-  return new Promise((resolve, reject) =>
-    call((error, value) => (error === null ? resolve(value) : reject(error))),
-  );
-}
-
-function settled(call: (done: (error: Error | null) => void) => void): Promise<void> {
-  return asked<void>((done) => call((error) => done(error, undefined)));
 }

@@ -1,14 +1,16 @@
 import { hash } from 'node:crypto';
 import { ACCOUNT_ROW_WORDS, TransferRowWord } from '../../../ledger/layout.ts';
 import { noteEnd, referenceOf } from '../../../ledger/note.ts';
+import { toBigInt } from '../../../ledger/u128.ts';
 import { NOTE_KEY_WORDS } from '../../core/books/notes.ts';
 import { sideOf } from '../../core/books/row.ts';
+import { TIMESTAMP_MAX } from '../../core/reads/source.ts';
 import { concat, u64At } from '../../core/words.ts';
 import { AuditReader } from '../read/audit-reader.ts';
 import { BooksReader } from '../read/reader.ts';
 import { SnapshotReader } from '../snapshot/reader.ts';
 
-const EVER = { fromTimestamp: 0n, toTimestamp: 2n ** 63n - 1n, limit: 99_999, reversed: false };
+const EVER = { fromTimestamp: 0n, toTimestamp: TIMESTAMP_MAX, limit: 99_999, reversed: false };
 
 export type Questions = Record<string, (reader: BooksReader) => unknown>;
 
@@ -60,9 +62,7 @@ export function questionsAbout(file: string): Questions {
     'audit log': (reader) =>
       closing(new AuditReader(reader.file), (audit) => [
         audit.read(base, 4_096),
-        some.map((handle) =>
-          audit.handleOf(idOf(handle).reduceRight((id, word) => (id << 32n) | BigInt(word), 0n)),
-        ),
+        some.map((handle) => audit.handleOf(toBigInt(idOf(handle), 0))),
       ]),
     snapshot: (reader) =>
       closing(new SnapshotReader(reader.file, null, null), (copy) => [
