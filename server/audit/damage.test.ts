@@ -119,7 +119,7 @@ class Server {
       while (this.auditor.work());
       for (const { log, size, checkpointSize } of this.auditor.progress) {
         const note = notes[epoch]?.[log];
-        if (note && size > checkpointSize) orRefusal(() => `${this.auditor.notary.keep([note])}`);
+        if (note && size > checkpointSize) orRefusal(() => this.auditor.notary.keep([note]));
       }
     }
     return this;
@@ -172,7 +172,7 @@ function digestOf(parts: Iterable<BundlePart>): string {
   return hash('sha256', [...files.values()].map((file) => file.digest('hex')).join());
 }
 
-function orRefusal(work: () => string): string {
+function orRefusal<T>(work: () => T): T | string {
   try {
     return work();
   } catch (error) {

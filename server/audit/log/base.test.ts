@@ -45,7 +45,7 @@ it('a replica that was copied from pruned books has the log and seals of one wit
     const seals = [1, 2, 3].map((epoch) => store.sealOf(epoch)!);
     return {
       progress: follower.progress,
-      roots: [log.size, ...seals.map(({ leaf }) => leaf + 1)].map((size) => log.rootAt(size)),
+      roots: [log.size, ...seals.map(({ leaf }) => leaf + 1)].map((size) => store.rootAt(size)),
       seals: seals.slice(1),
       states: [...store.statesAt(3, seals[2]!.accounts)],
     };

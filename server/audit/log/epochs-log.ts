@@ -36,10 +36,6 @@ export class EpochsLog {
     return this.#first;
   }
 
-  rootAt(size: number): Uint8Array {
-    return this.#store.rootAt(size);
-  }
-
   /**
    * Appends the entry of the next epoch, or backfills the one before `first` if it matches its leaf
    * hash. Returns false for any other entry.

@@ -86,8 +86,8 @@ describe('the log of epochs', () => {
     const others = [serverIn('b', [ONE, null]), serverIn('b', [null, TWO])];
     const all = serverIn('c', [ONE, TWO]);
     expect([some.ask([...others, all]), none.ask([some, all])]).toEqual([3, 3]);
-    for (const { log, entries } of [all, some, none]) {
-      expect(log.rootAt(3)).toEqual(ROOT);
+    for (const { store, entries } of [all, some, none]) {
+      expect(store.rootAt(3)).toEqual(ROOT);
       expect(entries()).toEqual(ENTRIES);
     }
   });
@@ -98,7 +98,7 @@ describe('the log of epochs', () => {
     expect(server.ask(wrong)).toBe(0);
     expect(server.ask([serverIn('c', [null, TWO])])).toBe(0);
     expect(server.ask([serverIn('a', [null, TWO])])).toBe(3);
-    expect(server.log.rootAt(3)).toEqual(ROOT);
+    expect(server.store.rootAt(3)).toEqual(ROOT);
   });
 
   it('takes no head of a later seal for an epoch behind the horizon', () => {

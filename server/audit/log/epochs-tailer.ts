@@ -1,6 +1,6 @@
 import { epochEntry, epochOf, headsIn } from '../../../ledger/audit/epochs.ts';
 import type { TreeHead } from '../../../ledger/audit/tree.ts';
-import { closedOnError } from '../../books/file/closed-on-error.ts';
+import { closedOnError } from '../../books/file/closing.ts';
 import { epochsPhases } from './check.ts';
 import { type CheckerOptions, StoreChecker } from './checker.ts';
 import { assertIntact, type CorruptionReport, isStoreCorrupt } from './corruption.ts';

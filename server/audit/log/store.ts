@@ -13,7 +13,7 @@ import type { AuditCursor } from '../../../ledger/audit/source.ts';
 import { rootAt, type TreeHead } from '../../../ledger/audit/tree.ts';
 import { invariant } from '../../../ledger/invariant.ts';
 import { bytesOf, wordsOf } from '../../../ledger/words.ts';
-import { closedOnError } from '../../books/file/closed-on-error.ts';
+import { closedOnError } from '../../books/file/closing.ts';
 import { recoverWal } from '../../books/file/leftover-wal.ts';
 import { type PageUsage, pagesOf } from '../../books/file/pages.ts';
 import { EvenkeelError } from '../../core/error.ts';

@@ -78,15 +78,15 @@ class Bank {
   /** Follows the books to their end, and gives the size and the root of the log. */
   follow(): { size: number; root: string } {
     for (let slices = 0; this.follower.work(); slices += 1) expect(slices).toBeLessThan(100);
-    const log = this.follower.open?.log;
-    const root = log === undefined ? '' : Buffer.from(log.rootAt(log.size)).toString('hex');
+    const { log, store } = this.follower.open ?? {};
+    const root = log === undefined ? '' : Buffer.from(store!.rootAt(log.size)).toString('hex');
     return { size: log?.size ?? 0, root };
   }
 }
 
 function checkpoint({ follower }: Bank): void {
   const { store, log } = follower.open!;
-  const text = formatCheckpoint({ origin: 'log', size: log.size, root: log.rootAt(log.size) });
+  const text = formatCheckpoint({ origin: 'log', size: log.size, root: store.rootAt(log.size) });
   const note = `${text}\n— log AAAAAAAA\n`;
   store.transaction(() => store.addCheckpoint({ size: log.size, note }));
 }
@@ -166,7 +166,7 @@ describe('a store without most of its leaves', () => {
       { length: Math.floor((log.size - from) / 211) },
       (_, i) => log.size - i * 211,
     );
-    return sizes.map((size) => Buffer.from(log.rootAt(size)).toString('hex'));
+    return sizes.map((size) => Buffer.from(store.rootAt(size)).toString('hex'));
   };
   const tilesOfLeaves = ({ storeFile }: Bank): unknown[] => {
     const file = new Sqlite(storeFile, { readonly: true });
@@ -233,8 +233,8 @@ describe('a store without most of its leaves', () => {
     expect(rootsOf(bank, store.checkpointSize)).toHaveLength(4);
     const { sealedSize } = log;
     for (const size of [sealedSize, store.checkpointOver(sealedSize)!.size])
-      expect(log.rootAt(size)).toEqual(whole.follower.open!.log.rootAt(size));
-    expect(() => log.rootAt(1_000)).toThrow('disk I/O error');
+      expect(store.rootAt(size)).toEqual(whole.follower.open!.store.rootAt(size));
+    expect(() => store.rootAt(1_000)).toThrow('disk I/O error');
   });
 });
 

@@ -1,7 +1,7 @@
 import { AuditError } from '../../../ledger/audit/error.ts';
 import type { Hasher } from '../../../ledger/audit/hasher.ts';
 import { NS_PER_MS } from '../../../proto/time.ts';
-import { closedOnError } from '../../books/file/closed-on-error.ts';
+import { closedOnError } from '../../books/file/closing.ts';
 import type { FeedCommit } from '../../books/storage/commit-feed.ts';
 import type { BooksSource } from './base.ts';
 import { unitPhases } from './check.ts';

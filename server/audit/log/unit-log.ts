@@ -56,11 +56,6 @@ export class UnitLog {
     return this.#newestRow;
   }
 
-  /** Returns the Merkle root over the first `size` leaves, at most the log's size. */
-  rootAt(size: number): Uint8Array {
-    return this.#store.rootAt(size);
-  }
-
   /**
    * Appends at most `limit` more records from the books. Returns the number of transfers among
    * them, and whether there may be more. It stops at an epoch seal, which `continueSeal` must

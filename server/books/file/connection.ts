@@ -4,7 +4,7 @@ import Sqlite, { type Database } from 'better-sqlite3';
 import { EvenkeelError } from '../../core/error.ts';
 import { lockFile } from '../../system/files/lock-file.ts';
 import { syncPath } from '../../system/files/sync-path.ts';
-import { closedOnError } from './closed-on-error.ts';
+import { closedOnError, closing } from './closing.ts';
 import { isCorruption } from './corruption.ts';
 import { assertIdentity, createSchema, hasSchema, readMeta } from './schema.ts';
 
@@ -35,15 +35,12 @@ export function booksFile(folder: string, unit: number): string {
  * cluster. Returns true if it created the schema. Call it before the storage thread opens the file.
  */
 export function prepareFile(file: string, unit: number, clusterId: string): boolean {
-  const database = openToWrite(file);
-  let isNew: boolean;
-  try {
-    isNew = !hasSchema(database);
-    if (isNew) createSchema(database, unit, clusterId);
+  const isNew = closing(openToWrite(file), (database) => {
+    const isEmpty = !hasSchema(database);
+    if (isEmpty) createSchema(database, unit, clusterId);
     assertIdentity(readMeta(database), file, unit, clusterId);
-  } finally {
-    database.close();
-  }
+    return isEmpty;
+  });
   syncPath(dirname(file));
   return isNew;
 }

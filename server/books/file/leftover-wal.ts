@@ -12,7 +12,7 @@ import {
 import { dirname } from 'node:path';
 import Sqlite, { type Database } from 'better-sqlite3';
 import { syncPath } from '../../system/files/sync-path.ts';
-import { closedOnError } from './closed-on-error.ts';
+import { closedOnError } from './closing.ts';
 import { isLocked } from './connection.ts';
 
 const CHUNK_BYTES = 1 << 20;

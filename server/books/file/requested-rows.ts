@@ -1,6 +1,5 @@
 import type { Database } from 'better-sqlite3';
 import { REQUESTED_ROW_WORDS, RequestedRowWord, WORD_BYTES } from '../../../ledger/layout.ts';
-import { writeU64 } from '../../../ledger/words.ts';
 import { concat, u64At } from '../../core/words.ts';
 import type { CheckedFile } from './checked-file.ts';
 import { prepared } from './checksums/prepared.ts';
@@ -72,12 +71,8 @@ export function requestedAt(file: CheckedFile, timestamps: Uint32Array): (Uint32
 }
 
 function rowOf(file: CheckedFile, [timestamp, amount]: Columns): Uint32Array {
-  const stored = new Uint8Array(STORED_BYTES);
-  writeU64(
-    new Uint32Array(stored.buffer),
-    RequestedRowWord.timestamp,
-    BigInt.asUintN(64, timestamp),
-  );
+  const stored = Buffer.alloc(STORED_BYTES);
+  stored.writeBigInt64LE(timestamp, RequestedRowWord.timestamp * WORD_BYTES);
   const fits = amount.byteLength === STORED_BYTES - AMOUNT_AT;
   if (fits) stored.set(amount, AMOUNT_AT);
   const row = fits ? stripCrc(stored, REQUESTED_ROW_WORDS) : null;

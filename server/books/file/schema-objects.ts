@@ -1,4 +1,5 @@
 import Sqlite, { type Database } from 'better-sqlite3';
+import { closing } from './closing.ts';
 import { createSchema } from './schema.ts';
 
 let model: ReadonlyMap<string, string> | undefined;
@@ -13,13 +14,10 @@ export function modelObjects(): ReadonlyMap<string, string> {
 }
 
 export function withEmptyBooks<T>(use: (database: Database) => T): T {
-  const database = new Sqlite(':memory:');
-  try {
+  return closing(new Sqlite(':memory:'), (database) => {
     createSchema(database, 1, 'model');
     return use(database);
-  } finally {
-    database.close();
-  }
+  });
 }
 
 /**

@@ -4,6 +4,7 @@ import {
   TransferRowWord,
   WORD_BYTES,
 } from '../../../ledger/layout.ts';
+import { writeU64 } from '../../../ledger/words.ts';
 import { crc32OfWords } from './crc32.ts';
 import { COUNT_BYTE, RowBlock } from './row-block.ts';
 
@@ -35,7 +36,6 @@ function unpackRow(key: bigint, stored: Uint8Array): RowBlock | null {
   new Uint8Array(row.buffer).set(stored);
   if (crc32OfWords(row, 0, TransferRowWord.crc) !== row[TransferRowWord.crc]) return null;
   row[TransferRowWord.crc] = 0;
-  row[TransferRowWord.rowTimestamp] = Number(key & 0xffff_ffffn);
-  row[TransferRowWord.rowTimestamp + 1] = Number(key >> 32n);
+  writeU64(row, TransferRowWord.rowTimestamp, key);
   return RowBlock.ofOne(row);
 }

@@ -19,7 +19,7 @@ import { BaseReader } from '../file/base.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { prepared } from '../file/checksums/prepared.ts';
 import { tablesOf } from '../file/checksums/tables.ts';
-import { closedOnError } from '../file/closed-on-error.ts';
+import { closedOnError } from '../file/closing.ts';
 import { idWords } from '../file/columns.ts';
 import { openToRead } from '../file/connection.ts';
 import { requestedBetween } from '../file/requested-rows.ts';

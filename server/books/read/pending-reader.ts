@@ -4,6 +4,7 @@ import {
   TIMEOUT_ROW_WORDS,
   TimeoutRowWord,
 } from '../../../ledger/layout.ts';
+import { concat } from '../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
 import type { CheckedTable } from '../file/checksums/table.ts';
 import { tableOf } from '../file/checksums/tables.ts';
@@ -63,11 +64,7 @@ export class PendingReader {
   /** Yields the state rows of all pending transfers, resolved or not, in chunks of `chunkRows`. */
   *all(chunkRows: number): Generator<Uint32Array> {
     for (const all of this.#chunks(this.#all, chunkRows)) {
-      const chunk = new Uint32Array(all.length * PENDING_ROW_WORDS);
-      for (const [row, stored] of all.entries()) {
-        chunk.set(this.#check(stored), row * PENDING_ROW_WORDS);
-      }
-      yield chunk;
+      yield concat(all.map((stored) => this.#check(stored)));
     }
   }
 

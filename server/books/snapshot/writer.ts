@@ -93,12 +93,8 @@ export class SnapshotWriter {
   #has: BooksState;
   #hasErased = false;
 
-  static async begin({
-    file,
-    unit,
-    clusterId,
-    own,
-  }: SnapshotTask & { kind: 'build' }): Promise<SnapshotWriter> {
+  static async begin(task: SnapshotTask & { kind: 'build' }): Promise<SnapshotWriter> {
+    const { file, unit, clusterId, own } = task;
     let database = openToBuild(file);
     if (!hasSchema(database)) {
       if (own === null) createSchema(database, unit, clusterId);
@@ -216,10 +212,10 @@ export class SnapshotWriter {
         this.#indexes!.insertFailedId(rows);
         break;
       case SnapshotTable.opened:
-        this.#crossings.insertOpened(rows);
+        this.#crossings.opened.insert(rows);
         break;
       case SnapshotTable.decisions:
-        this.#crossings.insertDecisions(rows);
+        this.#crossings.decisions.insert(rows);
         break;
       case SnapshotTable.channels:
         this.#insertChannels(rows);

@@ -6,7 +6,8 @@ import { expect, onTestFinished } from 'vitest';
 import { WriteBatchMaker } from '../../core/books/books.fixture.ts';
 import { concat } from '../../core/words.ts';
 import { CheckedFile } from '../file/checked-file.ts';
-import { prepareFile } from '../file/connection.ts';
+import { closing } from '../file/closing.ts';
+import { openToRead, prepareFile } from '../file/connection.ts';
 import { readAccounts } from '../read/image-reader.ts';
 import { SnapshotReader } from '../snapshot/reader.ts';
 import { SnapshotWriter } from '../snapshot/writer.ts';
@@ -84,23 +85,13 @@ export class MadeBooks {
   }
 }
 
-function reading<T>(file: string, read: (opened: CheckedFile) => T): T {
-  const opened = new CheckedFile(file);
-  try {
-    return read(opened);
-  } finally {
-    opened.database.close();
-  }
-}
-
 export function rowsIn(file: string, sql: string): unknown[][] {
-  return reading(
-    file,
-    ({ database }) => database.prepare(sql).raw().safeIntegers().all() as unknown[][],
-  );
+  const rows = closing(openToRead(file), (books) => books.prepare(sql).raw().safeIntegers().all());
+  return rows as unknown[][];
 }
 
 /** Gives the ACCOUNT rows that a start would load. */
 export function accountsIn(file: string): Uint32Array {
-  return reading(file, (opened) => concat([...readAccounts(opened, () => {})]));
+  const opened = new CheckedFile(file);
+  return closing(opened.database, () => concat([...readAccounts(opened, () => {})]));
 }

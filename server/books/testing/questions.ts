@@ -6,6 +6,7 @@ import { NOTE_KEY_WORDS } from '../../core/books/notes.ts';
 import { sideOf } from '../../core/books/row.ts';
 import { TIMESTAMP_MAX } from '../../core/reads/source.ts';
 import { concat, u64At } from '../../core/words.ts';
+import { closing } from '../file/closing.ts';
 import { AuditReader } from '../read/audit-reader.ts';
 import { BooksReader } from '../read/reader.ts';
 import { SnapshotReader } from '../snapshot/reader.ts';
@@ -82,17 +83,6 @@ export function ask(file: string, questions: Questions): Record<string, string |
     }
   };
   return Object.fromEntries(Object.entries(questions).map(([name, one]) => [name, answerTo(one)]));
-}
-
-function closing<Reader extends { close(): void }>(
-  reader: Reader,
-  read: (reader: Reader) => unknown,
-): unknown {
-  try {
-    return read(reader);
-  } finally {
-    reader.close();
-  }
 }
 
 function asText(_key: string, value: unknown): unknown {

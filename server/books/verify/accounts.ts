@@ -8,11 +8,11 @@ import {
   BALANCES_WORDS,
   HISTORY_EVERY,
 } from '../../../ledger/layout.ts';
-import { equal } from '../../../ledger/u128.ts';
+import { equal, toBigInt } from '../../../ledger/u128.ts';
 import { u64At } from '../../core/words.ts';
 import { u64Of } from '../file/columns.ts';
 import { differ } from './difference.ts';
-import { firstUnequal, idText, u128At } from './words.ts';
+import { firstUnequal, idText } from './words.ts';
 
 /**
  * Size in words of the state that verification computes for each account from its transfer rows.
@@ -222,8 +222,8 @@ export function mustEqualBalances(
   const word = firstUnequal(expected, 0, found, foundAt, BALANCES_WORDS);
   if (word < 0) return;
   const column = word - (word % 4);
-  const is = u128At(found, foundAt + column);
-  differ(table, `${row} ${NAMES[column / 4]}`, u128At(expected, column), is);
+  const is = toBigInt(found, foundAt + column);
+  differ(table, `${row} ${NAMES[column / 4]}`, toBigInt(expected, column), is);
 }
 
 function hash(words: Uint32Array, at: number): number {

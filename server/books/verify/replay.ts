@@ -9,6 +9,7 @@ import {
   TransferWord,
 } from '../../../ledger/layout.ts';
 import { clearsCredit, clearsDebit, hadReservation } from '../../../ledger/row-kind.ts';
+import { toBigInt } from '../../../ledger/u128.ts';
 import { rowKindOf } from '../../core/books/row.ts';
 import { u64At } from '../../core/words.ts';
 import { BalanceAt, type VerifiedAccounts } from './accounts.ts';
@@ -16,7 +17,7 @@ import { type RowChunk, rowName } from './chunk.ts';
 import type { CrossingCheck } from './crossings.ts';
 import { differ } from './difference.ts';
 import type { HistoryCheck } from './history.ts';
-import { idText, u128At } from './words.ts';
+import { idText } from './words.ts';
 
 /**
  * Replays transfer rows in timestamp order to recompute the balances. It checks each row's links to
@@ -150,7 +151,7 @@ export class BalanceReplay {
     const balance = sign < 0 ? 'at least this much' : 'a balance that does not overflow';
     const name = `${rowName(rows, at)} amount`;
     const expected = `${balance} in word ${column} of ${this.#accounts.name(handle)}`;
-    differ('transfer_row', name, expected, u128At(words, from));
+    differ('transfer_row', name, expected, toBigInt(words, from));
   }
 
   /**

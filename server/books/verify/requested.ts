@@ -6,6 +6,7 @@ import {
   TransferWord,
 } from '../../../ledger/layout.ts';
 import { isChained, isEarmarked, startedHere } from '../../../ledger/row-kind.ts';
+import { toBigInt } from '../../../ledger/u128.ts';
 import { resolvesPending, rowKindOf } from '../../core/books/row.ts';
 import { addSums, requestedSum } from '../../core/books/sum.ts';
 import { concat } from '../../core/words.ts';
@@ -15,7 +16,6 @@ import { requestedAt } from '../file/requested-rows.ts';
 import { RowReader } from '../read/row-reader.ts';
 import { checkedAfter, offsetsOf, type RowChunk, rowName } from './chunk.ts';
 import { differ, mustEqual } from './difference.ts';
-import { u128At } from './words.ts';
 
 const TABLE = 'requested_row';
 const COUNT_AFTER = `SELECT count(*) FROM ${TABLE} WHERE timestamp > ?`;
@@ -52,7 +52,7 @@ export class RequestedCheck {
       if (row === null) continue;
       this.#found += 1;
       this.sum = addSums(this.sum, requestedSum(row));
-      checkAmount(rows, offsets[i]!, u128At(row, RequestedRowWord.amount));
+      checkAmount(rows, offsets[i]!, toBigInt(row, RequestedRowWord.amount));
     }
   }
 
@@ -105,7 +105,7 @@ function mayDiffer(rows: Uint32Array, at: number): boolean {
  */
 function checkAmount(rows: Uint32Array, at: number, requested: bigint): void {
   const name = `${rowName(rows, at)} amount`;
-  const booked = u128At(rows, at + TransferWord.amount);
+  const booked = toBigInt(rows, at + TransferWord.amount);
   if (isPost(rows, at)) mustEqual(TABLE, name, ALL, requested);
   else if (isVoid(rows, at)) mustEqual(TABLE, name, 0n, requested);
   else if (requested <= booked) differ(TABLE, name, `more than ${booked}`, requested);

@@ -8,6 +8,7 @@ import { BaseReader } from '../file/base.ts';
 import { CheckedFile } from '../file/checked-file.ts';
 import { BooksDamage } from '../file/checksums/corruption-error.ts';
 import { tablesOf } from '../file/checksums/tables.ts';
+import { closing } from '../file/closing.ts';
 import { isLocked, openToRead, PAGE_BYTES } from '../file/connection.ts';
 import { hasSchema, type Meta } from '../file/schema.ts';
 import { convertTemporarily, needsConversion, withTempFiles } from '../upgrade/convert.ts';
@@ -65,11 +66,7 @@ const CACHE_KIB = 64 * 1_024;
 export function verifyBooks(path: string, onProgress: OnProgress): VerifyResult {
   const opened = open(path);
   if (!(opened instanceof CheckedFile)) return { ...NOTHING_SEEN, file: path, difference: opened };
-  try {
-    return verifyFile(opened, onProgress);
-  } finally {
-    opened.database.close();
-  }
+  return closing(opened.database, () => verifyFile(opened, onProgress));
 }
 
 function open(path: string): CheckedFile | Difference {

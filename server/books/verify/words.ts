@@ -1,12 +1,8 @@
-export function u128At(words: Uint32Array, at: number): bigint {
-  let value = 0n;
-  for (let word = 3; word >= 0; word--) value = (value << 32n) | BigInt(words[at + word]!);
-  return value;
-}
+import { toBigInt } from '../../../ledger/u128.ts';
 
 /** Returns the 128-bit id at `at` as 32 hex digits, as the SQL views show it. */
 export function idText(words: Uint32Array, at: number): string {
-  return u128At(words, at).toString(16).padStart(32, '0');
+  return toBigInt(words, at).toString(16).padStart(32, '0');
 }
 
 /** Returns the index of the first of `count` words in which `a` and `b` differ, or -1. */

@@ -28,7 +28,7 @@ test('the table has the crossings that are open, in whatever runs they close', (
     ...countUp(3, 2n ** 33n + 2n, 1),
   ];
   const crossings = new BulkCrossings(database);
-  crossings.insertOpened(concat(open));
+  crossings.opened.insert(concat(open));
   expect(select.all()).toHaveLength(7);
   const random = new Random(1);
   while (open.length > 0) {

@@ -46,25 +46,17 @@ const DECISIONS: Layout = {
  * numbers. Each range is stored as delta-encoded blocks, keyed by their last row.
  */
 export class BulkCrossings {
-  readonly #opened: BlockTable;
-  readonly #decisions: BlockTable;
+  readonly opened: BlockTable;
+  readonly decisions: BlockTable;
 
   constructor(database: Database) {
-    this.#opened = new BlockTable(database, 'opened', OPENED);
-    this.#decisions = new BlockTable(database, 'decision', DECISIONS);
-  }
-
-  insertOpened(rows: Uint32Array): void {
-    this.#opened.insert(rows);
-  }
-
-  insertDecisions(rows: Uint32Array): void {
-    this.#decisions.insert(rows);
+    this.opened = new BlockTable(database, 'opened', OPENED);
+    this.decisions = new BlockTable(database, 'decision', DECISIONS);
   }
 
   dropClosed(rows: Uint32Array): void {
     for (const { unit, first, last } of runsOf(rows, CLOSED, Number.POSITIVE_INFINITY)) {
-      if (this.#opened.drop(unit, first, last) !== Number(last - first) + 1) {
+      if (this.opened.drop(unit, first, last) !== Number(last - first) + 1) {
         throw new Error('no such crossing is open');
       }
     }
@@ -75,7 +67,7 @@ export class BulkCrossings {
    * `through`. Returns their number.
    */
   dropDecisions(homeUnit: number, through: bigint): number {
-    return this.#decisions.drop(homeUnit, 0n, through);
+    return this.decisions.drop(homeUnit, 0n, through);
   }
 }
 

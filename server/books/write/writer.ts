@@ -248,8 +248,8 @@ export class BooksWriter {
   #writeCrossings({ opened, closed, decisions, channels }: WriteBatch): number {
     let added = decisions.length / DECISION_ROW_WORDS;
     this.#crossings.dropClosed(closed);
-    this.#crossings.insertOpened(opened);
-    this.#crossings.insertDecisions(decisions);
+    this.#crossings.opened.insert(opened);
+    this.#crossings.decisions.insert(decisions);
     for (let at = 0; at < channels.length; at += CHANNEL_ROW_WORDS) {
       const row = appendCrc(channels.subarray(at, at + CHANNEL_ROW_WORDS), CHANNEL_ROW_WORDS);
       const otherUnit = row[ChannelRowWord.otherUnit]!;

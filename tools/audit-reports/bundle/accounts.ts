@@ -2,8 +2,7 @@ import type { Balances } from '../../../client/index.ts';
 import { SEALED_ACCOUNT_WORDS, SealedAccountWord } from '../../../ledger/audit-layout.ts';
 import { highHalf } from '../../../ledger/fields.ts';
 import { isSpreadId } from '../../../ledger/spread.ts';
-import { equal } from '../../../ledger/u128.ts';
-import { u128At } from '../../../server/books/verify/words.ts';
+import { equal, toBigInt } from '../../../ledger/u128.ts';
 import { MisuseError } from '../../terminal/exit.ts';
 import type { Bundle, BundleUnit } from './bundle.ts';
 import { RowFile } from './row-file.ts';
@@ -67,7 +66,7 @@ export function* statesOf({
       if (was) isFrom = from!.next();
     }
     if (isFrom) {
-      const id = u128At(from!.words, from!.at + SealedAccountWord.id);
+      const id = toBigInt(from!.words, from!.at + SealedAccountWord.id);
       throw new MisuseError(`${statesTo} lacks account ${id}, which ${statesFrom} has`);
     }
   } finally {
@@ -80,7 +79,7 @@ function accountAt(from: RowFile | null, { words, at }: RowFile): BundleAccount 
   const codeAndUnit = words[at + SealedAccountWord.codeAndUnit]!;
   const isClearing = highHalf(codeAndUnit) !== 0;
   return {
-    id: isClearing ? 0n : u128At(words, at + SealedAccountWord.id),
+    id: isClearing ? 0n : toBigInt(words, at + SealedAccountWord.id),
     ledger: words[at + SealedAccountWord.ledger]!,
     code: isClearing ? 0 : codeAndUnit,
     opening: from === null ? ZERO_BALANCES : balancesAt(from),
@@ -91,10 +90,10 @@ function accountAt(from: RowFile | null, { words, at }: RowFile): BundleAccount 
 function balancesAt({ words, at }: { words: Uint32Array; at: number }): Balances {
   const balances = at + SealedAccountWord.balances;
   return {
-    debitsPending: u128At(words, balances),
-    debitsPosted: u128At(words, balances + 4),
-    creditsPending: u128At(words, balances + 8),
-    creditsPosted: u128At(words, balances + 12),
+    debitsPending: toBigInt(words, balances),
+    debitsPosted: toBigInt(words, balances + 4),
+    creditsPending: toBigInt(words, balances + 8),
+    creditsPosted: toBigInt(words, balances + 12),
   };
 }
 

@@ -4,9 +4,9 @@ import { REVERSAL_CODES } from '../../../bank/statements/transaction-code.ts';
 import { type Ledger, limitAccountId } from '../../../client/index.ts';
 import { codeOf } from '../../../ledger/fields.ts';
 import { RowKind, TransferWord, WORD_BYTES } from '../../../ledger/layout.ts';
+import { toBigInt } from '../../../ledger/u128.ts';
 import { isoScale } from '../../../proto/iso-4217.ts';
 import { isLimitId } from '../../../proto/statement.ts';
-import { u128At } from '../../../server/books/verify/words.ts';
 import { FailedError, MisuseError } from '../../terminal/exit.ts';
 import { formatId } from '../../terminal/parse.ts';
 import { accountsOf, type BundleAccount } from '../bundle/accounts.ts';
@@ -174,11 +174,11 @@ export async function indexPostings(
   ): PostingKind => {
     const span = spans.get(`${words[body + TransferWord.ledger]}/${unit}`);
     if (span !== undefined && booked > span.through) return 'after';
-    const other = u128At(
+    const other = toBigInt(
       words,
       body + (isCredit ? TransferWord.debitAccountId : TransferWord.creditAccountId),
     );
-    if (isLimitId(other) && other === limitAccountId(u128At(words, body + at))) return 'limit';
+    if (isLimitId(other) && other === limitAccountId(toBigInt(words, body + at))) return 'limit';
     return span !== undefined && booked <= span.after ? 'before' : 'entry';
   };
   const only = account === null ? null : idBytes(account);
@@ -187,10 +187,11 @@ export async function indexPostings(
     const { words, body, unit, entry } = leg;
     const id = Buffer.from(words.buffer, (body + at) * WORD_BYTES, ID_BYTES);
     if (only !== null && !only.equals(id)) return;
-    const minor = u128At(words, body + TransferWord.amount);
-    if (minor > MINOR_MAX) throw balanceMismatch(u128At(words, body + at));
+    const minor = toBigInt(words, body + TransferWord.amount);
+    if (minor > MINOR_MAX) throw balanceMismatch(toBigInt(words, body + at));
     const code = codeOf(words, body);
-    if (minor === 0n && REVERSAL_CODES.includes(code)) postings.reversals.add(u128At(words, body));
+    if (minor === 0n && REVERSAL_CODES.includes(code))
+      postings.reversals.add(toBigInt(words, body));
     if (minor > 0n) postings.add(id, { unit, entry, isCredit }, minor, kindOf(leg, at, isCredit));
   };
   let legs = 0;

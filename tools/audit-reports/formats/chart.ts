@@ -1,6 +1,6 @@
 import type { Ledger } from '../../../client/index.ts';
+import { toBigInt } from '../../../ledger/u128.ts';
 import { currencyCodeOf } from '../../../proto/currency.ts';
-import { u128At } from '../../../server/books/verify/words.ts';
 import { formatId } from '../../terminal/parse.ts';
 import { AccountCodes } from '../bundle/account-codes.ts';
 import type { BundleAccount } from '../bundle/accounts.ts';
@@ -43,7 +43,7 @@ export class JournalChart {
    */
   ofId(ledger: number, words: Uint32Array, at: number): string {
     const code = this.#codes.codeOf(words, at);
-    return code === null ? this.rest(ledger) : this.#account(ledger, code, u128At(words, at));
+    return code === null ? this.rest(ledger) : this.#account(ledger, code, toBigInt(words, at));
   }
 
   /**

@@ -1,8 +1,8 @@
 import { currencyOf, type Note } from '../../../client/index.ts';
 import { codeOf, flagsOf } from '../../../ledger/fields.ts';
 import { TransferFlag, TransferWord } from '../../../ledger/layout.ts';
+import { toBigInt } from '../../../ledger/u128.ts';
 import { readU64 } from '../../../ledger/words.ts';
-import { u128At } from '../../../server/books/verify/words.ts';
 import { csvText } from '../../terminal/csv.ts';
 import { type Bundle, ledgerOf } from '../bundle/bundle.ts';
 import { BundleNotes } from '../bundle/notes.ts';
@@ -69,10 +69,10 @@ function row(
   times: TimeFormatter,
 ): string {
   const { words, body } = leg;
-  const id = (at: number) => idText(u128At(words, body + at));
+  const id = (at: number) => idText(toBigInt(words, body + at));
   const ledger = ledgerOf(bundle, words[body + TransferWord.ledger]!);
   const flags = flagsOf(words, body);
-  const amount = u128At(words, body + TransferWord.amount);
+  const amount = toBigInt(words, body + TransferWord.amount);
   const cells = [
     id(TransferWord.id),
     kindOf(flags),

@@ -3,7 +3,7 @@ import type { Note } from '../../../client/index.ts';
 import { formatAmount } from '../../../client/index.ts';
 import { codeOf } from '../../../ledger/fields.ts';
 import { TransferWord } from '../../../ledger/layout.ts';
-import { u128At } from '../../../server/books/verify/words.ts';
+import { toBigInt } from '../../../ledger/u128.ts';
 import { formatId } from '../../terminal/parse.ts';
 import { validText } from '../../terminal/text.ts';
 import { accountsOf } from '../bundle/accounts.ts';
@@ -95,12 +95,12 @@ decimal-mark .
     const { words, body } = leg;
     const ledger = words[body + TransferWord.ledger]!;
     const code = codeOf(words, body);
-    const amount = u128At(words, body + TransferWord.amount);
+    const amount = toBigInt(words, body + TransferWord.amount);
     const account = (moves: boolean, at: number) =>
       moves ? this.#chart.ofId(ledger, words, body + at) : this.#chart.rest(ledger);
     const debit = account(movesDebit, TransferWord.debitAccountId);
     const credit = account(movesCredit, TransferWord.creditAccountId);
-    const header = `${this.#times.day(leg.booked)} (${code}) ${formatId(u128At(words, body))}`;
+    const header = `${this.#times.day(leg.booked)} (${code}) ${formatId(toBigInt(words, body))}`;
     const note = this.#notes.of(leg);
     return `\n${header}\n${note === null ? '' : noteComments(note)}${this.#posting(ledger, debit, amount)}${this.#posting(ledger, credit, -amount)}`;
   }
