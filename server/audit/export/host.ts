@@ -4,15 +4,18 @@ import type { Server } from '../../core/server/server.ts';
 import { holdersOf, placementOf, preferredLeader, zoneOfServer } from '../../core/topology.ts';
 import type { ServerConfig } from '../../system/config/config.ts';
 import { serversOf } from '../../system/config/servers.ts';
-import type { AuditCalls } from '../calls.ts';
 import type { Repairs } from '../thread/repairs.ts';
 import type { ExportHost } from './export-thread.ts';
+
+type Chunks = AsyncGenerator<BundlePart>;
 
 export interface HostOptions {
   readonly config: ServerConfig;
   readonly core: Pick<Server, 'units' | 'unit' | 'registry' | 'health' | 'version'>;
   readonly repairs: Repairs;
-  readonly calls: Pick<AuditCalls, 'exportUnit'>;
+  readonly calls: {
+    exportUnit(address: string, unit: number, request: Uint8Array, signal: AbortSignal): Chunks;
+  };
 }
 
 /**
@@ -39,7 +42,7 @@ export function hostOf(options: HostOptions): ExportHost & { close(): void } {
   const generations = new Map(core.units.map(({ unit }) => [unit, repairs.generationOf(unit)]));
   const isSilent = (id: number) =>
     !core.health.peers.some(({ server, heardMsAgo }) => server === id && heardMsAgo < SILENT_MS);
-  let call: { server: number; ending: AbortController; chunks: AsyncGenerator<BundlePart> };
+  let call: { server: number; ending: AbortController; chunks: Chunks };
   const close = () => call?.ending.abort();
   return {
     close,

@@ -65,7 +65,13 @@ function serverIn(zone: string, units: UnitStores, file = ':memory:') {
     follower.follow(units);
     return log.size;
   };
-  return { ...self, ask, log, entries: () => EPOCHS.map((epoch) => store.entries.of(epoch)) };
+  return {
+    ...self,
+    ask,
+    log,
+    store,
+    entries: () => EPOCHS.map((epoch) => store.entries.of(epoch)),
+  };
 }
 
 /** Makes a store as older releases left it: with the leaves of some entries, and no more. */

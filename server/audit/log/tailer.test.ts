@@ -161,7 +161,7 @@ describe("a unit's tailer", () => {
 
 describe('a store without most of its leaves', () => {
   const rootsOf = ({ follower }: Bank, from = 0): string[] => {
-    const { log } = follower.open!;
+    const { log, store } = follower.open!;
     const sizes = Array.from(
       { length: Math.floor((log.size - from) / 211) },
       (_, i) => log.size - i * 211,
