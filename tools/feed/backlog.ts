@@ -19,8 +19,8 @@ interface UnitBacklog {
   readonly unit: number;
   waiting: FedEvent[];
   /**
-   * A position after all buffered events, which is stored with them. The stream reports one when it
-   * has skipped rows.
+   * A stream position after all buffered events, to be stored with them. The server sends one when
+   * it has skipped records that yield no event for this feed.
    */
   passed?: TargetPosition | undefined;
   /**

@@ -8,9 +8,14 @@ export type FeedErrorCode =
    * have.
    */
   | 'other_cluster'
-  /** The target contains events that the cluster lost in a disaster promotion. */
+  /**
+   * The target contains events that the cluster lost in a forced failover after a disaster
+   * (promotion).
+   */
   | 'events_lost'
-  /** The next events are before the archive horizon, so the servers no longer have them. */
+  /**
+   * The events that the target needs next have been archived, so the servers no longer have them.
+   */
   | 'archived'
   /** The target or the servers' cursors have a format that this release doesn't know. */
   | 'other_release'

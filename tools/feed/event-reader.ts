@@ -129,8 +129,8 @@ export class EventReader {
       if (isFirst) throw new ClientError('unavailable', `no server sends anything of unit ${unit}`);
       return false;
     } catch (error) {
-      // A promoted cluster refuses the cursor of a lost event, which the target may not have stored
-      // either.
+      // After a forced failover, the new cluster refuses the cursor of an event that was lost.
+      // Check whether that has happened, because the target may not have stored that event either.
       if (error instanceof ClientError && error.code === 'failed_precondition') {
         await checkCluster(cluster, this.#options.clusterId, this.#stopping.signal);
       }

@@ -25,8 +25,8 @@ export interface FeedOptions {
    */
   readonly endsCaughtUp: boolean;
   /**
-   * Ids of predecessor clusters whose events, lost in a disaster promotion, the target may contain
-   * without stopping the feed.
+   * Ids of earlier clusters whose lost events the operator accepts. A forced failover (promotion)
+   * can lose events that the target already has, which otherwise stops the feed.
    */
   readonly acceptsLostOf?: readonly string[];
   readonly onEvent: (event: FeedNotice) => void;

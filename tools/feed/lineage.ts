@@ -10,8 +10,8 @@ export type FeedClient = Pick<EvenkeelClient, 'topology' | 'watchBatches'>;
 export const NEW_TARGET_ADVICE = 'give this cluster a new target, or the feed another --name';
 
 /**
- * The cluster that a feed reads, and the predecessor clusters that it replaced through disaster
- * promotions.
+ * The cluster that a feed reads, and the earlier clusters that it replaced in forced failovers
+ * after a disaster (promotions).
  */
 export interface Lineage {
   readonly clusterId: string;
@@ -27,8 +27,8 @@ export function lineageOf({ clusterId, promotion }: Topology): Lineage {
 }
 
 /**
- * Thrown when a disaster promotion has replaced the cluster while the feed was running. Events that
- * were read but not yet stored may no longer exist.
+ * Thrown when a forced failover (promotion) has replaced the cluster while the feed was running.
+ * Events that were read but not yet stored may no longer exist.
  */
 export class ClusterReplaced extends Error {
   readonly lineage: Lineage;
@@ -40,9 +40,9 @@ export class ClusterReplaced extends Error {
 }
 
 /**
- * Returns the positions from which a target resumes, moving any that lies beyond what a disaster
- * promotion kept back to the promotion's cut. Throws `events_lost` for such a position, unless its
- * cluster is in `accepted`.
+ * Returns the positions from which a feed's target resumes. A forced failover (promotion) may have
+ * lost events that the target has. Such a position is moved back to the last surviving point if the
+ * old cluster is in `accepted`; otherwise this throws `events_lost`.
  */
 export function resumePositions(
   positions: ReadonlyMap<number, TargetPosition>,
@@ -56,7 +56,8 @@ export function resumePositions(
   for (const [unit, { cursor }] of [...positions].sort(([a], [b]) => a - b)) {
     const lost = lostEventsOf(unit, cursor, formers);
     if (lost === null) continue;
-    // The cut need not be at an event, so timestamp 0 skips the check that the event exists.
+    // The last surviving point need not be at an event, so timestamp 0 skips the check that the
+    // event exists.
     kept.set(unit, { cursor: lost.cursor, timestamp: 0n });
     if (accepted.includes(lost.clusterId)) continue;
     lines.push(

@@ -1,7 +1,10 @@
 import { type Note, TransferFlag } from '../../client/index.ts';
 import type { FedEvent } from './target.ts';
 
-/** The text columns for a transfer's note. Each is null if the note doesn't have that field. */
+/**
+ * The text columns for a transfer's remittance information (note). Each is null if the note doesn't
+ * have that field.
+ */
 export const NOTE_TEXT_COLUMNS = [
   'note_reference',
   'note_text',
@@ -25,9 +28,9 @@ export interface NoteColumns extends Readonly<Record<NoteTextColumn, string | nu
 }
 
 /**
- * Returns the columns for an event's transfer note or note erasure, or null if it has neither. A
- * pending transfer's note is not repeated for its post, void or expiry, because an erasure names
- * only the pending transfer and would miss such a copy.
+ * Returns the columns for an event's remittance information (note) or its erasure, or null if it
+ * has neither. A pending transfer's note is not repeated for its post, void or expiry, because an
+ * erasure names only the pending transfer and would miss such a copy.
  */
 export function noteColumnsOf(event: FedEvent): NoteColumns | null {
   if (event.kind === 'note_erased') return columnsOf(event.transferTimestamp, { erased: true });

@@ -206,9 +206,10 @@ export function rowJson(row: EventRow, note: NoteColumns | null = null): string 
 const CURSOR_VERSION_MAX = 2;
 
 /**
- * Derives an event's sequence number from its cursor, which holds the timestamps of the unit's last
- * account and last booking, and a third number that erasures raise. Each event raises one of them
- * and lowers none, so their sum increases even where imports make event timestamps fall.
+ * Derives an event's per-unit sequence number from its cursor. The cursor holds the timestamps of
+ * the unit's last account and last booking, and a third number that rises when a remittance text is
+ * erased. Each event raises one of them and lowers none, so their sum increases even where imports
+ * make event timestamps fall.
  */
 function sequenceOf(cursor: Uint8Array): bigint {
   if (cursor[0]! > CURSOR_VERSION_MAX) {

@@ -1,7 +1,10 @@
 import type { LedgerEvent, NoteErasedEvent } from '../../client/index.ts';
 import { refuseForm } from './error.ts';
 
-/** An event that a feed delivers: a change to the ledger, or the erasure of a transfer note. */
+/**
+ * An event that a feed delivers: a change to the ledger, or the erasure of a transfer's remittance
+ * information (note).
+ */
 export type FedEvent = LedgerEvent | NoteErasedEvent;
 
 /** How far a feed has delivered one unit's events. */
@@ -27,8 +30,8 @@ export interface EventRun {
   readonly unit: number;
   readonly events: readonly FedEvent[];
   /**
-   * The position to store, if the stream has skipped rows after the last event. Always set if
-   * `events` is empty.
+   * The position to store, if it is beyond the last event because the server has skipped records
+   * that yield no event. Always set if `events` is empty.
    */
   readonly passed?: TargetPosition | undefined;
 }
@@ -41,8 +44,8 @@ export function endOf({ events, passed }: EventRun): TargetPosition {
 export interface FeedSource {
   readonly clusterId: string;
   /**
-   * Ids of the clusters that this one replaced through disaster promotions. It takes over their
-   * targets, which then store its id.
+   * Ids of the clusters that this one replaced in forced failovers after a disaster. It takes over
+   * their targets, which then store its id.
    */
   readonly formerIds?: readonly string[];
   /** The feed's name. Feeds with different names can share a database, broker or bucket. */
@@ -52,13 +55,16 @@ export interface FeedSource {
    * events.
    */
   readonly after: bigint;
-  /** Whether events include transfer notes and their erasures. The target records this setting. */
+  /**
+   * Whether events include the transfers' remittance information (notes) and its erasures. The
+   * target records this setting.
+   */
   readonly notes?: boolean;
 }
 
 /**
- * Throws `other_form` if a feed without transfer notes would continue in a target that has notes,
- * because it would miss their erasures.
+ * Throws `other_form` if a feed without `--notes` would continue in a target that has remittance
+ * information (notes), because it would miss the erasures of that personal data.
  */
 export function checkNotes(
   { notes }: Pick<FeedSource, 'notes'>,
@@ -72,7 +78,7 @@ export function checkNotes(
 
 /**
  * Whether `source` may continue in a target written by the cluster `storedId`: it is that cluster,
- * or a promoted successor of it.
+ * or has replaced it in a forced failover.
  */
 export function mayContinue({ clusterId, formerIds = [] }: FeedSource, storedId: string): boolean {
   return storedId === clusterId || formerIds.includes(storedId);

@@ -10,15 +10,15 @@ import { EvenkeelError } from '../../server/core/error.ts';
 import type { Survivor } from '../../server/core/promotion/survivor.ts';
 
 /**
- * How an operator overrides the arbiter (the tie-breaker between cities) in a disaster promotion:
- * by accepting that writes may be lost, or by not asking it at all.
+ * How an operator overrides the arbiter (the tie-breaker between cities) in a forced failover: by
+ * accepting that writes may be lost, or by not asking it at all.
  */
 export type ArbiterOverride = 'accept_loss' | 'ignore_arbiter';
 
 /**
- * Asks the arbiter (the bucket that decides which city may continue) whether this stopped server
- * may be promoted. Returns null if there is no arbiter, or it is ignored. Throws `arbiter_silent`,
- * `city_went_on_alone` and `superseded`.
+ * Asks the arbiter (the S3 bucket that decides which city may continue) whether this stopped server
+ * may found a new cluster. Returns null if there is no arbiter, or it is ignored. Throws
+ * `arbiter_silent`, `city_went_on_alone` and `superseded`.
  */
 export async function askArbiter(
   clusterId: string,
@@ -35,8 +35,8 @@ export async function askArbiter(
 }
 
 /**
- * Writes the record `promoted` to the arbiter's bucket, which fences the predecessor cluster for
- * good. Throws `arbiter_silent`, `city_went_on_alone` and `superseded`.
+ * Records a forced failover in the S3 bucket that breaks ties between cities (arbiter), which
+ * fences the old cluster for good. Throws `arbiter_silent`, `city_went_on_alone` and `superseded`.
  */
 export async function claimArbiter(
   clusterId: string,

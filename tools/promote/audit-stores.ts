@@ -1,6 +1,7 @@
-// Hands a promoted server's audit stores over to the successor cluster. Its audit logs begin with
-// the predecessor's, under new names and keys. So the stores keep their content, and the server
-// continues from their newest seals as after any restart.
+// Hands a surviving server's audit-log databases over to the new cluster in a forced failover
+// (promotion). The new audit logs begin with the old ones, under new names and keys. So the
+// databases keep their content, and the server continues from their newest balance snapshots as
+// after any restart.
 import { existsSync } from 'node:fs';
 import Sqlite, { type Database } from 'better-sqlite3';
 import { formatVerifierKey } from '../../ledger/audit/key.ts';
@@ -21,8 +22,8 @@ export function firstKeyOf(keys: AuditKeys, clusterId: string, log: number): str
 }
 
 /**
- * Throws `other_secret` if the server's audit stores were made with a different audit secret, and
- * thus with different salts.
+ * Throws `other_secret` if the server's audit-log databases were made with another secret than
+ * `keys`, from which their signing keys and salts are derived.
  */
 export function assertSecret(
   dataDir: string,
@@ -40,8 +41,9 @@ export function assertSecret(
 }
 
 /**
- * Returns the newest stored checkpoint, up to `epoch`, of the log of epochs (the audit log that
- * covers all units). Null if there is none, or its store is unreadable.
+ * Returns the newest stored checkpoint, up to snapshot number `epoch`, of the cluster-wide audit
+ * log, which has one entry for each snapshot of all units. Null if there is none, or its database
+ * is unreadable.
  */
 export function checkpointUpTo(dataDir: string, epoch: number): string | null {
   const sql = 'SELECT note FROM checkpoint WHERE size <= ? ORDER BY size DESC LIMIT 1';
@@ -50,24 +52,24 @@ export function checkpointUpTo(dataDir: string, epoch: number): string | null {
 }
 
 /**
- * What is needed to hand one audit log's store over to the successor cluster in a disaster
- * promotion.
+ * What is needed to hand one audit log's database over to the new cluster in a forced failover
+ * (promotion).
  */
 export interface StoreHandover {
   readonly formerClusterId: string;
   /** The successor cluster's first public key for this audit log. */
   readonly firstKey: string;
   /**
-   * How much the promotion keeps: the number of events in the unit's books or, for the log of
-   * epochs, the number of complete epochs.
+   * How much of this audit log survives the failover: the unit's number of events or, for the
+   * cluster-wide log, the number of snapshots that all units have completed.
    */
   readonly kept: number;
 }
 
 /**
- * Durably re-keys an audit log's store for the successor cluster, and moves the old checkpoints to
- * a separate table. Idempotent. A store that is corrupt, or has more than the promotion keeps, is
- * removed, and the server rebuilds it from the books.
+ * Durably re-keys an audit log's database for the new cluster after a forced failover, and moves
+ * the old checkpoints to a separate table. Idempotent. A database that is corrupt, or has more than
+ * survives the failover, is removed, and the server rebuilds it from the unit's data.
  */
 export function handOverStore(dataDir: string, log: number, handover: StoreHandover): void {
   const file = storeFile(dataDir, log);
@@ -88,7 +90,8 @@ function rekey(database: Database, log: number, handover: StoreHandover): boolea
   if (keyIn(database) === firstKey) return true;
   const value = (sql: string): unknown => database.prepare(sql).pluck().get();
   const newestSeal = (column: string) => `SELECT ${column} FROM seal ORDER BY epoch DESC LIMIT 1`;
-  // The store may be ahead of the books, if a power cut lost their last commits.
+  // The audit log may be ahead of the unit's database, if a power cut lost that database's last
+  // commits.
   const reached =
     log === EPOCHS_LOG ? new TileStore(database).leaves() : Number(value(newestSeal('event')) ?? 0);
   if (reached > kept) return false;

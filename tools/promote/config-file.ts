@@ -51,8 +51,8 @@ export function assertRewritable(file: string, { audit }: ServerConfig, keepConf
 }
 
 /**
- * Returns the path of the successor cluster's audit secret, beside the configuration. It is a new
- * file, because other servers on this machine may share the old one.
+ * Returns the path of the new cluster's secret for audit-log signing keys, beside the
+ * configuration. It is a new file, because other servers on this machine may share the old one.
  */
 export function secretFileOf(configFile: string, report: PromotionReport): string {
   return join(dirname(realpathSync(configFile)), secretNameOf(report));

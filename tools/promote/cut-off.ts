@@ -25,9 +25,10 @@ import { unpackNote } from './packed-note.ts';
 const READ_BYTES = 1 << 20;
 
 /**
- * Yields the lines of cut-off.jsonl, the requests that a disaster promotion drops: one line for
- * each account, transfer and note erasure in the log after each unit's `index`, and one array for
- * each log entry. The entries were never applied, so any request may have been refused.
+ * Yields the lines of cut-off.jsonl, the requests that a forced failover (promotion) drops: one
+ * line for each account, transfer and erasure of a remittance text in the Raft log after each
+ * unit's `index`, and one array for each log entry. The entries were never applied, so any request
+ * may have been refused.
  */
 export function* cutOffLines(
   log: Log,
@@ -66,8 +67,8 @@ function requestsIn(words: Uint32Array): object[] {
 }
 
 /**
- * Decodes logged transfers in the form that the client takes: with their notes, and without the
- * flag `noted`, which only a server may set.
+ * Decodes logged transfers in the form that the client takes: with their remittance information
+ * (note), and without the flag `noted`, which only a server may set.
  */
 function transfersAt(words: Uint32Array, offsets: readonly number[], subBatch: SubBatch): object[] {
   let next = notesOf(subBatch);

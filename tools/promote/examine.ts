@@ -21,7 +21,7 @@ import type { StoppedFolder } from './stopped-folder.ts';
 const LOG_ERROR_CODES = ['log_rotten', 'log_lost', 'books_ahead', 'books_behind'];
 const INSTEAD = "promote another server that holds all units, or run 'evenkeel restore'";
 
-/** The result of examining a stopped server for a disaster promotion. */
+/** The result of examining a stopped server before a forced failover to it (promotion). */
 export interface Examination {
   readonly findings: PromotionFindings;
   /**
@@ -34,8 +34,8 @@ export interface Examination {
 }
 
 /**
- * Works out what a disaster promotion of this stopped server would keep and lose, and throws if it
- * must be refused. Writes nothing.
+ * Works out what a forced failover (promotion) to this stopped server would keep and lose, and
+ * throws if it must be refused. Writes nothing.
  */
 export async function examineServer(
   config: ServerConfig,
@@ -55,8 +55,8 @@ export async function examineServer(
   const verdict = await askArbiter(clusterId, survivor, override);
   const says = verdict === null ? 'ignored' : verdict.isLossless ? 'both' : 'alone';
   onStep('checking that the other servers are down');
-  // Once the arbiter has recorded the promotion, the old cluster is fenced, and the only way on is
-  // to finish.
+  // Once the tie-breaker bucket (arbiter) has recorded the failover, the old cluster is fenced, and
+  // the only way on is to finish.
   if (verdict?.isClaimed !== true) await assertSilent(config, others);
   onStep('finding the cut');
   const cut = findCut(survivor);
@@ -101,8 +101,9 @@ export async function examineServer(
 }
 
 /**
- * Rewords a corruption error of the log or the books as a refusal to promote, because its usual
- * advice, to fetch the data from peers, no longer applies. Other errors are returned unchanged.
+ * Rewords a corruption error of the Raft log or a unit's database as a refusal to fail over to this
+ * server, because its usual advice, to fetch the data from peers, no longer applies. Other errors
+ * are returned unchanged.
  */
 export function asRefusal(error: unknown): unknown {
   const { code, message } = error as { code?: unknown; message: string };

@@ -54,8 +54,8 @@ import type { PromotionReport } from './report.ts';
 import { booksFileOf, identityIn, metaOf, StoppedFolder } from './stopped-folder.ts';
 
 /**
- * Names of the files in `former-cluster-ID/`, where a disaster promotion keeps the records of the
- * predecessor cluster.
+ * Names of the files in `former-cluster-ID/`, where a forced failover (promotion) keeps the records
+ * of the old cluster.
  */
 export const FormerFile = {
   report: 'report.json',
@@ -83,7 +83,7 @@ const SET_ASIDE = [
 ];
 const OWNER_ONLY = 0o600;
 
-/** The inputs for executing a disaster promotion's plan on a locked data folder. */
+/** The inputs for executing a forced failover (promotion) on a locked data folder. */
 export interface PromotionJob {
   readonly configFile: string;
   /**
@@ -100,33 +100,34 @@ export interface PromotionJob {
   readonly onStep: (step: string) => void;
 }
 
-/** What a promotion still needs from the predecessor cluster's log and books. */
+/** What a forced failover (promotion) still needs from the old cluster's Raft log and databases. */
 export interface FormerState {
   readonly log: Log;
   /**
-   * The final write batch of each unit whose SQLite books don't have it yet, which brings them to
-   * the promotion's cut.
+   * For each unit that still needs them, the changes to write to its SQLite database to bring it to
+   * the last log entry that the failover keeps.
    */
   readonly writeBatches: readonly WriteBatch[];
-  /** Closes the predecessor's log and books, which were opened for reading. */
+  /** Closes the old cluster's log and databases, which were opened for reading. */
   close(): void;
 }
 
 /**
- * Starts a disaster promotion by writing its plan to promotion.json. No server starts on the folder
- * while that file exists.
+ * Starts a forced failover (promotion) by writing its plan to promotion.json. No server starts on
+ * the folder while that file exists.
  */
 export function beginPromotion({ folder: { path }, plan, onStep }: PromotionJob): void {
   onStep('recording the promotion');
-  // A killed server may have left log entries only in the page cache, and the cut depends on them.
+  // A killed server may have left log entries only in the page cache, and the plan depends on them.
   const log = join(path, 'log');
   for (const name of [...readdirSync(log), '.']) syncPath(join(log, name));
   writeAtomicText(path, PROMOTION_FILE, `${JSON.stringify(plan, null, 2)}\n`, OWNER_ONLY);
 }
 
 /**
- * Executes or resumes a disaster promotion's plan, and finally deletes promotion.json. Without
- * `state`, the predecessor's log and books are read again if they are still needed.
+ * Executes or resumes the plan of a forced failover (promotion), and finally deletes
+ * promotion.json. Without `state`, the old cluster's log and databases are read again if they are
+ * still needed.
  */
 export async function finishPromotion(job: PromotionJob, state?: FormerState): Promise<void> {
   const { configFile, config, keepConfig, folder, plan, onStep } = job;
@@ -200,8 +201,9 @@ function leaveFormerCluster(job: PromotionJob, former: string, state: FormerStat
 }
 
 /**
- * When a promotion resumes, replays each unfinished unit to exactly the log index in the report.
- * Searching for the cut again would not work, because some books are already past it.
+ * When an interrupted failover resumes, replays each unfinished unit to exactly the log index in
+ * the report. Computing those indexes again would not work, because some units' databases are
+ * already past them.
  */
 function readFormerState(path: string, report: PromotionReport): FormerState {
   const identity = { ...identityIn(path), clusterId: report.formerClusterId };
@@ -261,7 +263,8 @@ function handOverBooks(
     }
   }
   onStep(`giving the books of unit ${unit} to the new cluster`);
-  // If the writer's last SQLite checkpoint failed silently, the write batch is still in the WAL.
+  // If the writer's last SQLite checkpoint failed silently, the changes just written are still in
+  // the WAL.
   recoverWal(file);
   const database = openToWrite(file);
   try {

@@ -20,18 +20,18 @@ import { confirmationOf, reportSchema, signReport } from './report.ts';
 
 const planSchema = z.strictObject({
   report: reportSchema,
-  /** The first log entry of the successor cluster's registry, encoded. */
+  /** The encoded first log entry of the new cluster's metadata Raft group. */
   succession: z.string(),
   /**
-   * The text of the successor cluster's audit secret file, or null if the predecessor had no
-   * secret.
+   * The text of the new cluster's secret file, from which audit-log keys are derived. Null if the
+   * old cluster had none.
    */
   secret: z.string().nullable(),
 });
 
 /**
- * The content of promotion.json: every decision and random value of a disaster promotion, so that a
- * resumed run reaches the same result.
+ * The content of promotion.json: every decision and random value of a forced failover (promotion),
+ * so that a resumed run reaches the same result.
  */
 export type PromotionPlan = z.output<typeof planSchema>;
 
@@ -43,7 +43,7 @@ export function makePlan(examined: Examination, reason: string): PromotionPlan {
   const saltKeys =
     keys && generations.map((_, i) => keys.saltKey(originOf(formerClusterId, i + 1)));
   const secret = saltKeys && successorSecret(saltKeys, generations);
-  // Sign with the key for audit bundles, of the generation that all units have reached.
+  // Sign with the key for audit exports, of the newest key rotation that all units have reached.
   const signer = (from: AuditKeys, id: string) =>
     from.logKey(bundleName(id), Math.min(...generations, from.generations - 1));
   const signers =

@@ -40,8 +40,9 @@ import { booksFileOf, identityIn, StoppedFolder, serverRunning } from './stopped
 export interface PromoteOptions {
   readonly configFile: string;
   /**
-   * Confirms the promotion; without it nothing is changed. `code` is the report's confirmation
-   * code. It may be omitted only if the arbiter says `both` (this server has every commit).
+   * Confirms the failover; without it nothing is changed. `code` is the confirmation code that a
+   * dry run prints. It may be omitted only if the tie-breaker between cities confirms that this
+   * server has every commit.
    */
   readonly confirm?: { readonly code?: string; readonly reason: string } | undefined;
   readonly override?: ArbiterOverride | undefined;
@@ -84,8 +85,9 @@ export type PromotionOutcome =
     };
 
 /**
- * Reports what a disaster promotion of a stopped server would do or, with `confirm`, carries it out
- * or resumes it. A refusal changes nothing.
+ * Forced failover (promotion): turns a stopped server into a new cluster of its own after a
+ * disaster. Without `confirm` it only reports what would be kept and lost; with it, it carries that
+ * out or resumes it. A refusal changes nothing.
  */
 export async function promote(options: PromoteOptions): Promise<PromotionOutcome> {
   const { configFile, confirm } = options;
@@ -203,8 +205,8 @@ function assertPromotable(path: string, config: ServerConfig, identity: LogIdent
 }
 
 /**
- * Throws unless there is enough disk space to convert books of an earlier release, which a
- * promotion does on the way.
+ * Throws unless there is enough disk space to convert the units' databases from an earlier
+ * release's format, which a failover does on the way.
  */
 function assertSpaceToConvert(path: string, { units }: PromotionFindings): void {
   const files = units.map(({ unit }) => booksFileOf(path, unit));

@@ -13,8 +13,8 @@ const digits = z.string().regex(/^\d{1,39}$/);
 const count = z.int().min(0);
 
 /**
- * What a disaster promotion finds in the surviving server's files. It is deterministic, so its hash
- * can serve as the confirmation code.
+ * What a forced failover (promotion) finds in the surviving server's files. It is deterministic, so
+ * its hash can serve as the operator's confirmation code.
  */
 const findingsSchema = z.object({
   formerClusterId: clusterId,
@@ -48,8 +48,9 @@ const findingsSchema = z.object({
       /** The digest of the unit's state machine at log index `index`. */
       digest: z.string(),
       /**
-       * Timestamp of the last transfer row that is kept. With `accounts`, the number of accounts
-       * kept, it locates the cut even for imports, which have timestamps of their own.
+       * Timestamp of the last booked transfer that is kept. With `accounts`, the number of accounts
+       * kept, it shows where the kept data ends even for imports, which have timestamps of their
+       * own.
        */
       lastRowTimestamp: digits,
       accounts: count,
@@ -78,13 +79,13 @@ const findingsSchema = z.object({
     }),
   ),
   /**
-   * Whether the cluster has an audit secret. Without one the report is unsigned, and old servers
-   * that return can't be told to stop.
+   * Whether the cluster has a secret for audit-log signing keys. Without one the report is
+   * unsigned, and old servers that return can't be told to stop.
    */
   hasSecret: z.boolean(),
   /**
-   * The surviving server's newest signed checkpoint of the predecessor's log of epochs (its
-   * top-level audit log), or null.
+   * The surviving server's newest signed checkpoint of the old cluster's cluster-wide audit log, or
+   * null.
    */
   formerCheckpoint: z.string().nullable(),
 });
@@ -104,15 +105,15 @@ const unsignedSchema = findingsSchema.extend({
 
 export const reportSchema = unsignedSchema.extend({
   /**
-   * Signature lines in C2SP signed-note format, by the audit-bundle keys of the predecessor and the
-   * successor cluster.
+   * Signature lines in C2SP signed-note format, by the keys with which the old and the new cluster
+   * sign audit exports.
    */
   signatures: z.array(z.string()),
 });
 
 export type PromotionFindings = z.output<typeof findingsSchema>;
 export type UnsignedReport = z.output<typeof unsignedSchema>;
-/** The signed record of one disaster promotion (report.json). */
+/** The signed record (report.json) of one forced failover after a disaster. */
 export type PromotionReport = z.output<typeof reportSchema>;
 
 /** Returns the code with which an operator confirms a promotion: a short hash of its findings. */

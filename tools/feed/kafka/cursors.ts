@@ -13,8 +13,8 @@ export const CURSORS_KEY = 'evenkeel-feed';
  */
 const VERSION = 1;
 /**
- * Format version of a topic that contains transfer notes. Older releases, which would miss the
- * notes' erasures, refuse it.
+ * Format version of a topic that contains remittance information (notes). Older releases, which
+ * would miss its erasures, refuse it.
  */
 const VERSION_NOTES = 2;
 

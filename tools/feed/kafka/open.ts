@@ -127,10 +127,10 @@ async function takeOver(
 }
 
 /**
- * Returns the writer's state as reads can confirm it. While its own last write hangs without a
- * marker, no read gets past that write and the stored cursors may still name the previous feed, so
- * it is treated as not having taken over. No later feed can have taken over, because it would have
- * ended that write.
+ * Returns the feed process's fencing state, adjusted to what a read of the cursor topic can
+ * confirm. If its own last write hangs without a commit marker, no read gets past it, and the
+ * stored cursors may still name the previous feed. The process then counts as not having taken
+ * over, instead of as superseded: a later feed would have ended that write.
  */
 async function asVisible(
   topics: TopicAdmin,

@@ -113,7 +113,8 @@ export const FILE_COLUMNS: readonly FileColumn[] = [
 ];
 
 /**
- * Extra Parquet columns of a feed with `--notes`. They are null in a row without a transfer note.
+ * Extra Parquet columns for remittance information, in a feed with `--notes`. They are null in a
+ * row that has none.
  */
 export const NOTE_ELEMENTS: readonly (SchemaElement & { readonly name: keyof NoteColumns })[] = [
   { name: 'note_timestamp', repetition_type: 'OPTIONAL', type: 'INT64' },

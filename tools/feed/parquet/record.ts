@@ -8,8 +8,8 @@ import type { FeedSource, TargetPosition } from '../target.ts';
  */
 const FORMAT = 1;
 /**
- * Format version of files with columns for transfer notes. Older releases, which would miss the
- * notes' erasures, refuse it.
+ * Format version of files with columns for remittance information (notes). Older releases, which
+ * would miss its erasures, refuse it.
  */
 const FORMAT_NOTES = 2;
 

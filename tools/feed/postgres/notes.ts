@@ -3,9 +3,9 @@ import { noteColumnsOf } from '../note-columns.ts';
 import type { EventRun } from '../target.ts';
 
 /**
- * Returns the SQL that upserts transfer notes, given as `notesJson` in the parameter numbered
- * `parameter`. An erasure leaves a tombstone row, because the other unit's side of the transfer may
- * have been read before the erasure and be written after it.
+ * Returns the SQL that upserts transfers' remittance information (notes), given as a JSON array in
+ * the parameter numbered `parameter`. An erasure leaves a tombstone row, because the other unit's
+ * side of the transfer may have been read before the erasure and be written after it.
  */
 export function notesStatement(schema: string, parameter: number): string {
   return `
@@ -23,8 +23,9 @@ export function notesStatement(schema: string, parameter: number): string {
 }
 
 /**
- * Returns the transfer notes in `runs` as a JSON array. Each note appears once, because one
- * statement may change a row only once, and is erased if any of its occurrences is.
+ * Returns the remittance information (notes) of the transfers in `runs` as a JSON array. Each note
+ * appears once, because one statement may change a row only once, and is erased if any of its
+ * occurrences is.
  */
 export function notesJson(runs: readonly EventRun[]): string {
   const notes = new Map<

@@ -8,8 +8,8 @@ import { COLUMNS, type ColumnType } from '../row.ts';
  */
 export const FORMAT = 1;
 /**
- * Format version of a schema that also has the table `notes`. Older releases, which would miss the
- * notes' erasures, refuse it.
+ * Format version of a schema that also has the table `notes`, for remittance information. Older
+ * releases, which would miss its erasures, refuse it.
  */
 export const FORMAT_NOTES = 2;
 
@@ -58,8 +58,8 @@ const TABLES: Readonly<Record<string, readonly ColumnDef[]>> = {
 };
 
 /**
- * Columns of the table of transfer notes. `timestamp` is the transfer's own, which both rows of a
- * transfer between units share.
+ * Columns of the table of remittance information (notes). `timestamp` is the transfer's own, which
+ * both rows of a transfer between units share.
  */
 const NOTES: readonly ColumnDef[] = [
   ['id', SQL_TYPES.id, NOT_NULL],
