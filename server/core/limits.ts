@@ -19,54 +19,61 @@ export const QUEUED_BYTES_MAX = 32 << 20;
  */
 export const DIRTY_BYTES_MAX = 64 << 20;
 /**
- * Backpressure threshold: with this many bytes not yet written back to the books, a leader proposes
+ * Backpressure threshold: with this many applied bytes not yet written to SQLite, a leader proposes
  * no new entry, so that it need not stop applying at DIRTY_BYTES_MAX.
  */
 export const DIRTY_BYTES_SLOW = 32 << 20;
 /**
- * Size of dirty (only in memory) state that triggers a write-back to the unit's books. A write-back
- * stores a busy account only once, so large ones cost less per transfer. Larger ones than this save
- * little, and block the logic thread for longer than a full batch does.
+ * Bytes of applied changes in memory that trigger writing them to the unit's SQLite database. Each
+ * write stores a busy account only once, so large writes cost less per transfer. Larger ones than
+ * this save little, and block the logic thread for longer than a full request does.
  */
 export const WRITE_BACK_BYTES = 8 << 20;
 /**
- * Usual interval between write-backs of a unit's dirty state to its books, unless WRITE_BACK_BYTES
- * is reached first.
+ * Usual interval at which a unit writes its applied changes from memory to SQLite, unless
+ * WRITE_BACK_BYTES is reached first.
  */
 export const WRITE_BACK_AGE_MS = 500;
 /**
- * A unit that dirties this many bytes while its write-back is postponed counts as busy, and
- * postpones it again by up to WRITE_BACK_AGE_MS. Batching pays, because a few hundred rows with
- * scattered ids or user data already make each commit rewrite whole indexes.
+ * A unit that applies this many bytes of changes while it postpones writing them to SQLite counts
+ * as busy, and postpones the write again by up to WRITE_BACK_AGE_MS. Batching pays, because a few
+ * hundred rows with scattered ids or user data already make each commit rewrite whole indexes.
  */
 export const WRITE_BACK_BUSY_BYTES = 64 << 10;
-/** Maximum number of times in a row that a busy unit postpones a write-back. */
+/**
+ * Maximum number of times in a row that a busy unit postpones writing its applied changes from
+ * memory to SQLite.
+ */
 export const WRITE_BACK_DELAYS_MAX = 3;
 /**
- * Dirty bytes from which a due write-back is postponed for the first time. The threshold is low
- * because a small SQLite commit costs nearly as much as a large one.
+ * A unit with at least this many bytes of unwritten changes postpones its periodic write to SQLite
+ * once, to batch more. The threshold is low because a small SQLite commit costs nearly as much as a
+ * large one.
  */
 export const WRITE_BACK_STEADY_BYTES = 2 << 10;
 /**
- * Minimum interval, per unit, between the rounds in which a remote-city server asks all leaders for
- * their commit indexes. Its write-backs wait for such a round, so that it can be promoted after a
- * disaster (promotion/hold.ts).
+ * A server in a remote city polls all leaders for their commit indexes before it writes applied
+ * entries to SQLite, so that it can restore a consistent state of all units after a disaster
+ * (promotion/hold.ts). The minimum interval between its polls is this value times the number of
+ * units.
  */
 export const HOLD_ROUND_MS_PER_UNIT = 5;
 /**
- * Minimum interval between a remote-city server's polls of the leaders' commit indexes while no
- * write-back waits for one (promotion/hold.ts).
+ * Minimum interval between a remote-city server's polls of the leaders' commit indexes while none
+ * of its writes to SQLite waits for one. The polls let it restore a consistent state of all units
+ * after a disaster (promotion/hold.ts).
  */
 export const HOLD_IDLE_ROUND_MS = 250;
 /**
- * Extra interval between a remote-city server's polls of the leaders' commit indexes while no
- * peer's log grows. Polling never stops, because a late ack can commit an entry that was written
- * earlier.
+ * Extra interval between a remote-city server's polls of the leaders' commit indexes (for disaster
+ * recovery) while no peer's log grows. Polling never stops, because a late ack can commit an entry
+ * that was written earlier.
  */
 export const HOLD_STILL_ROUND_MS = 5_000;
 /**
- * If a remote-city server has completed no poll of the leaders' commit indexes for this long, a
- * held write-back proceeds anyway once DIRTY_BYTES_SLOW are dirty.
+ * For disaster recovery, a remote-city server delays its writes to SQLite until it has polled all
+ * leaders' commit indexes. If no poll has completed for this long, it writes anyway once
+ * DIRTY_BYTES_SLOW are unwritten.
  */
 export const HOLD_STALL_MS = 5_000;
 /**
@@ -76,9 +83,10 @@ export const HOLD_STALL_MS = 5_000;
 export const GATEWAY_BYTES_MAX = 64 << 20;
 export const GATEWAY_REQUESTS_MAX = 65_536;
 /**
- * Gateway backlog, in bytes, above which single transfers are coalesced only with others between
- * the same two units. A coalesced request keeps all its memory until its last result, so a unit
- * that is down would otherwise tie up the memory of other units' transfers.
+ * A gateway sends independent single transfers as one request. Above this backlog, in bytes, it
+ * combines only transfers between the same two units. A combined request keeps all its memory until
+ * its last result, so a unit that is down would otherwise tie up the memory of other units'
+ * transfers.
  */
 export const GATEWAY_MIXING_BYTES_MAX = GATEWAY_BYTES_MAX / 4;
 /**
@@ -145,11 +153,15 @@ export const PARTS_BESIDE_SMALL_BYTES = 128 << 10;
  */
 export const PART_PAUSE_MS_MAX = 40;
 /**
- * Maximum number of open cross-unit transfers (crossings) in one sub-batch to the deciding unit,
- * except that chains are never split. It keeps the sub-batch well under ENTRY_BYTES_FULL.
+ * Maximum number of cross-unit transfers in one message that asks the other unit to commit or
+ * refuse them, except that linked transfers are never split. It keeps the message well under the
+ * size of a full log entry.
  */
 export const DECIDE_ITEMS_MAX = 4_096;
-/** Maximum number of sub-batches of cross-unit transfers in flight to one deciding (far) unit. */
+/**
+ * Maximum number of unanswered messages in which a unit asks one other unit to commit or refuse
+ * cross-unit transfers.
+ */
 export const DECIDES_IN_FLIGHT_MAX = 8;
 /**
  * Maximum number of pending transfers that one log entry expires. The rest wait for the next entry.
@@ -161,20 +173,24 @@ export const EXPIRE_ITEMS_MAX = 256;
  */
 export const LEDGERS_MAX = 4_096;
 /**
- * Maximum memory of a unit's filter of existing transfer ids, which saves look-ups in the books.
- * The filter is built only once ids arrive that don't ascend with time.
+ * Maximum memory of a unit's filter of existing transfer ids, which saves look-ups in SQLite. The
+ * filter is built only once ids arrive that don't ascend with time.
  */
 export const ID_FILTER_BYTES_MAX = 64 << 20;
 /**
- * Number of ids per window in which a unit counts its look-ups in the books, to decide whether to
- * build its id filter.
+ * Number of transfer ids per window in which a unit counts its duplicate checks in SQLite, to
+ * decide whether to build an in-memory filter of existing ids.
  */
 export const ID_FILTER_WINDOW_IDS = 65_536;
-/** Number of ids that a unit loads from its books into its id filter at a time. */
+/**
+ * Number of transfer ids that a unit loads from SQLite at a time, while it builds its in-memory
+ * filter of existing ids.
+ */
 export const ID_FILTER_SLICE_IDS = 2_048;
 /**
- * Minimum interval between loads of ids into a unit's id filter. Loading in every event-loop
- * iteration would double the latency of all requests meanwhile.
+ * Minimum interval between loads of transfer ids from SQLite, while a unit builds its in-memory
+ * filter of existing ids. Loading in every event-loop iteration would double the latency of all
+ * requests meanwhile.
  */
 export const ID_FILTER_SLICE_MS = 20;
 /** Maximum number of ids in one look-up request, and of rows in one page of a query. */
@@ -208,8 +224,8 @@ export const JOURNAL_BYTES_MAX = 32 << 20;
  */
 export const REPORT_BYTES_MAX = 3 << 20;
 /**
- * Maximum number of rows that a unit rolls back to show accounts as of a consistent cut. If more
- * rows are newer than the cut, the read restarts with a newer cut.
+ * Maximum number of recent postings that a unit undoes, in a read's result, to show its accounts as
+ * of a consistent snapshot of all units. With more, the read restarts with a newer snapshot.
  */
 export const NEWER_ROWS_MAX = 200_000;
 
@@ -217,8 +233,8 @@ export const NEWER_ROWS_MAX = 200_000;
 export const CROSSINGS_LISTED_MAX = 1_000;
 
 /**
- * Maximum size of one response with a unit's epoch seal (balance snapshot): 256 KiB. A longer seal
- * is fetched in chunks.
+ * Maximum size of one response with the balances that a unit recorded at a cluster-wide snapshot
+ * (seal): 256 KiB. More is fetched in chunks.
  */
 export const SEAL_ANSWER_WORDS_MAX = 65_536;
 
@@ -238,18 +254,18 @@ export const READ_SCAN_ACCOUNTS_MAX = 16_384;
  */
 export const READ_HISTORY_ROWS_MAX = 512;
 /**
- * Maximum number of rows in a page or look-up that includes transfer notes, which keeps the
- * response below 4 MiB.
+ * Maximum number of transfers in a page or look-up that includes their remittance information
+ * (notes), which keeps the response below 4 MiB.
  */
 export const NOTED_ROWS_MAX = 2_000;
 /**
- * Maximum number of transfer notes that are requested from a unit at a time, or examined in one
- * search by reference.
+ * Maximum number of notes (transfers' remittance information) that are requested from a unit at a
+ * time, or examined in one search by payment reference.
  */
 export const NOTE_KEYS_MAX = 512;
 /**
- * Maximum bytes of one request's transfers and packed notes, so that the request fits in a log
- * entry.
+ * Maximum bytes of one request's transfers and their remittance information (notes), so that the
+ * request fits in a log entry.
  */
 export const NOTED_REQUEST_BYTES_MAX = 1 << 20;
 /**
@@ -257,7 +273,7 @@ export const NOTED_REQUEST_BYTES_MAX = 1 << 20;
  * rights filter rows out.
  */
 export const SCOPED_PAGES_MAX = 64;
-/** Maximum number of transfers whose notes one call erases. */
+/** Maximum number of transfers whose remittance information one call erases. */
 export const ERASED_IDS_MAX = 256;
 /**
  * Minimum number of rows requested from each unit for a page that merges many units. A unit is
@@ -317,64 +333,68 @@ export const REFUSED_MS_MIN = 5;
 /** Maximum backoff of a request that a unit's server has refused. */
 export const REFUSED_MS_MAX = 100;
 /**
- * Initial exponential backoff of an event whose result depends on an undecided cross-unit transfer.
+ * Initial backoff before the gateway retries a transfer whose result depends on whether an
+ * in-flight cross-unit transfer commits or aborts.
  */
 export const IN_FLIGHT_MS_MIN = 5;
 /**
- * Upper bound of the exponential backoff of an event whose result depends on an undecided
- * cross-unit transfer.
+ * Maximum backoff before the gateway retries a transfer whose result depends on whether an
+ * in-flight cross-unit transfer commits or aborts.
  */
 export const IN_FLIGHT_MS_MAX = 100;
 /**
- * Minimum pause before a blocked event is retried, as a fraction of the time that its request has
- * already waited. Each retry costs a log entry.
+ * Minimum pause before the gateway retries a transfer that is blocked by an in-flight cross-unit
+ * transfer, as a fraction of the time that its request has already waited. Each retry costs a log
+ * entry.
  */
 export const IN_FLIGHT_WAITED_SHARE = 0.1;
 /**
- * Time without progress after which a request fails as unavailable, if its events wait for
- * undecided cross-unit transfers.
+ * Time without progress after which a request fails as unavailable, if it waits for in-flight
+ * cross-unit transfers to commit or abort.
  */
 export const UNDECIDED_MS_MAX = 10_000;
 /**
- * Maximum number of consecutive rounds in which a chain is resent without backoff, because its last
- * attempt showed what to try next.
+ * Maximum number of consecutive rounds in which the gateway resends a chain of linked transfers
+ * without backoff, because the last response showed what to try next, such as a corrected amount.
  */
 export const PROMPT_ROUNDS_MAX = 32;
 /**
- * Number of attempts with a corrected amount, per balancing transfer of a chain, that count as
- * progress and so need no backoff.
+ * A balancing transfer moves only what a balance allows, so in a chain of linked transfers over
+ * several units its amount is guessed and then corrected. This many corrections per such transfer
+ * count as progress, and need no backoff.
  */
 export const ATTEMPTS_PER_GUESS = 4;
 /**
- * Minimum number of a request's unfinished transfers and chains that the gateway sends in one
- * round, even when the request's send budget is spent.
+ * Minimum number of a request's unfinished transfers, or chains of linked transfers, that the
+ * gateway sends in one retry round, even when the request has used up its retry budget.
  */
 export const ROUND_SIZE_MIN = 64;
 /**
- * Sends that a request's budget gains for each of its transfers or chains at the start, and again
- * for each result. It bounds the cost of retries.
+ * Retry budget of a request in the gateway: it earns this many sends for each of its transfers (or
+ * chains of linked transfers) at the start, and again for each result.
  */
 export const ROUND_SENDS_PER_RESULT = 4;
 /**
- * Maximum number of accounts on which a unit's leader grants priority to a waiting request at one
- * time.
+ * Maximum number of contended accounts that a unit's leader reserves at one time, each for its
+ * oldest waiting request, to prevent starvation.
  */
 export const PRIORITIES_MAX = 256;
 /**
- * Maximum retry pause of an event that waits for an undecided cross-unit transfer and may be
- * granted account priority. It applies until the request has waited PRIORITY_STALLED_MS.
+ * Maximum retry pause of a transfer that waits for a contended account, which the leader may
+ * reserve for it meanwhile. It applies until the request has waited PRIORITY_STALLED_MS.
  */
 export const PRIORITY_PAUSE_MS_MAX = 10;
 /**
- * Minimum duration of a request's priority on a contended account. Within the bounds, priority
- * lasts as long as the request has already waited.
+ * Minimum time for which a contended account is reserved for its oldest waiting request. Within the
+ * bounds, the reservation lasts as long as the request has already waited.
  */
 export const PRIORITY_MS_MIN = 250;
-/** Maximum duration of a request's priority on a contended account. */
+/** Maximum time for which a contended account is reserved for its oldest waiting request. */
 export const PRIORITY_MS_MAX = 5_000;
 /**
- * No request gets priority on an account with a cross-unit transfer that has been open for this
- * long. A unit is probably down, and requests that wait for it must not block others.
+ * A contended account is not reserved for its oldest waiting request if a cross-unit transfer on it
+ * has been in flight for this long. A unit is probably down, and requests that wait for it must not
+ * block others.
  */
 export const PRIORITY_STALLED_MS = 2_000;
 
@@ -397,13 +417,13 @@ export const ZONES_MAX = 32;
 export const CITY_CHARS_MAX = 64;
 export const LEADER_WEIGHT_MAX = 100;
 /**
- * Maximum number of voters in the cluster registry's Raft group. More would make each change wait
- * for more servers.
+ * Maximum number of voters in the cluster's metadata Raft group (registry). More would make each
+ * change wait for more servers.
  */
 export const REGISTRY_VOTERS_MAX = 5;
 /**
- * Number of recent layout-change requests that the cluster registry remembers, so that a retry is
- * idempotent.
+ * Number of recent requests to change replica placement or the commit rule that the cluster's
+ * metadata remembers, so that a retry is idempotent.
  */
 export const LAYOUT_REQUESTS_KEPT = 1_024;
 /**
@@ -412,13 +432,13 @@ export const LAYOUT_REQUESTS_KEPT = 1_024;
  */
 export const HAND_OVER_MS_MAX = 2_000;
 /**
- * Interval at which a server asks a unit's leader for its members, to learn when it may delete a
- * replica that the cluster registry has moved elsewhere.
+ * Interval at which a server whose replica has been reassigned to another server asks the unit's
+ * leader for its Raft membership, to learn when it may delete the replica.
  */
 export const DEPARTURE_ASK_MS = 250;
 /**
  * Maximum number of consecutive leader hints (redirects) that a request follows, before it falls
- * back to the cluster registry's list of the unit's servers.
+ * back to the unit's servers as listed in the cluster's metadata.
  */
 export const HINTS_IN_A_ROW_MAX = 2;
 /**
@@ -427,13 +447,13 @@ export const HINTS_IN_A_ROW_MAX = 2;
  */
 export const CAUGHT_UP_ENTRIES = 64;
 /**
- * Interval at which a leader compares its Raft membership with the members that the cluster
- * registry wants.
+ * Interval at which a leader compares its Raft membership with the members that the cluster's
+ * metadata assigns to its unit.
  */
 export const MEMBERS_STEP_MS = 100;
 /**
  * Time for which a leader may leave a feasible membership change undone, before a follower assumes
- * that the leader's copy of the cluster registry is stale, and takes over. Each further follower
+ * that the leader's copy of the cluster's metadata is stale, and takes over. Each further follower
  * waits one such period longer.
  */
 export const LEADER_UNAWARE_MS = 5_000;
@@ -451,8 +471,8 @@ export const ARBITER_ALONE_MS = 2_000;
  */
 export const ARBITER_STEADY_MS = 30_000;
 /**
- * Interval at which the cluster registry's leader reads the arbiter (tie-breaker bucket), and so
- * does every server while something is amiss.
+ * Interval at which the leader of the cluster's metadata group reads the arbiter (the tie-breaker
+ * bucket between two cities), as does every server while something is amiss.
  */
 export const ARBITER_READ_MS = 1_000;
 /**
@@ -507,7 +527,10 @@ export const ISOLATED_MS = 300;
  * Each uses a thread.
  */
 export const SNAPSHOTS_AT_ONCE_MAX = 4;
-/** The default of `limits.snapshotBytesPerSecond`. */
+/**
+ * Default rate limit for sending, and for receiving, Raft snapshots
+ * (`limits.snapshotBytesPerSecond`).
+ */
 export const SNAPSHOT_BYTES_PER_SECOND = 128 << 20;
 /**
  * Burst allowance of the snapshot rate limit: how far a transfer may run ahead of it. A throttled
@@ -515,12 +538,13 @@ export const SNAPSHOT_BYTES_PER_SECOND = 128 << 20;
  */
 export const SNAPSHOT_BURST_MS = 100;
 /**
- * Upper bound of the exponential backoff between failed repairs of corrupt books. Jitter makes a
- * pause up to twice as long.
+ * Upper bound of the exponential backoff between failed attempts to replace a corrupt SQLite
+ * database with a peer's snapshot. Jitter makes a pause up to twice as long.
  */
 export const REPAIR_AGAIN_MS_MAX = 1_800_000;
 /**
- * Backoff from which a repair of corrupt books that makes no progress deletes its partial snapshot.
+ * Once the backoff between fruitless attempts to replace a corrupt database with a peer's snapshot
+ * reaches this value, the partly received snapshot is deleted.
  */
 export const REPAIR_STUCK_MS = 40_000;
 /**
@@ -547,9 +571,9 @@ export const SNAPSHOT_REFUSED_MS = 5_000;
  */
 export const SNAPSHOT_PART_ROWS = 1_048_576;
 /**
- * Timeout for sending the whole rest of a snapshot in one final part, which a receiver requests if
- * new rows are booked as fast as its parts arrive. The source's Raft log and SQLite WAL grow
- * meanwhile.
+ * A snapshot is normally sent in resumable parts. If new transfers are booked as fast as the parts
+ * arrive, the receiver requests all the rest at once, which has this timeout. The source's Raft log
+ * and SQLite WAL grow meanwhile.
  */
 export const SNAPSHOT_WHOLE_MS_MAX = 900_000;
 /**
@@ -615,20 +639,23 @@ export const LOG_CLEAN_MS = 25;
 export const LOG_CLEAN_BYTES = 256 << 10;
 
 /**
- * Minimum interval between the rounds in which a server removes erased transfer notes from its
- * files.
+ * Minimum interval between the rounds in which a server physically removes erased remittance
+ * information from its files.
  */
 export const ERASURE_ROUND_MS = 20_000;
 /**
- * Delay before a round of removing erased transfer notes, so that the other units and replicas can
- * apply the same erasure first.
+ * Delay before a server physically removes erased remittance information from its files, so that
+ * the other units and replicas can apply the same erasure first.
  */
 export const ERASURE_WAIT_MS = 3_000;
-/** Interval at which the progress of removing erased transfer notes is checked. */
+/**
+ * Interval at which a server checks its progress in physically removing erased remittance
+ * information from its files.
+ */
 export const ERASURE_STEP_MS = 500;
 /**
- * Total bytes of entries that the units keep in the log while it is purged of erased notes. It is
- * small because a purge rewrites every entry that is kept.
+ * Total bytes of entries that the units keep in the write-ahead log while it is purged of erased
+ * remittance information. It is small because a purge rewrites every entry that is kept.
  */
 export const LOG_PURGE_KEEP_BYTES = 16 << 20;
 
@@ -653,18 +680,18 @@ export const RECOVERIES_LOG_MS = 10_000;
 /** Maximum length of a caller's name, with its prefix, in UTF-16 code units. */
 export const NAME_CHARS_MAX = 261;
 /**
- * Maximum number of access grants in a cluster. It decides the outcome of registry entries, so
+ * Maximum number of access grants in a cluster. Replicas enforce it when they apply a log entry, so
  * changing it needs a new kind of entry, or two releases would compute different rights.
  */
 export const GRANTS_MAX = 8_192;
 /**
- * Maximum number of access grants of one caller name. Changing it needs a new kind of registry
- * entry, or two releases would compute different rights.
+ * Maximum number of access grants of one caller name. Changing it needs a new kind of log entry, or
+ * two releases would compute different rights.
  */
 export const GRANTS_PER_NAME_MAX = 256;
 /**
- * Maximum number of code ranges in one access grant. Changing it needs a new kind of registry
- * entry, or two releases would compute different rights.
+ * Maximum number of code ranges to which one access grant can be restricted. Changing it needs a
+ * new kind of log entry, or two releases would compute different rights.
  */
 export const CODE_RANGES_MAX = 32;
 /** Maximum number of one caller's requests that wait for a second person's approval (four eyes). */
@@ -678,8 +705,8 @@ export const APPROVAL_WAIT_MS = 86_400_000;
 export const ACCESS_OUTCOMES_KEPT = 1_024;
 
 /**
- * Default minimum age, in days, of the archive horizon, so that last month's statements can still
- * be read.
+ * Default minimum age, in days, of transfers that may be archived and deleted, so that last month's
+ * statements can still be read.
  */
 export const HORIZON_DAYS_MIN = 35;
 
@@ -701,5 +728,8 @@ export const COMPARE_AGAIN_MS = 100;
  */
 export const COMPARE_ENTRIES = 4_096;
 
-/** Maximum number of full replicas (keepers) that a cluster may name. */
+/**
+ * Maximum number of servers that may be designated to hold a replica of every unit, for disaster
+ * recovery.
+ */
 export const KEEPERS_MAX = 2;

@@ -7,8 +7,8 @@ import type { ServerId } from '../../consensus/types.ts';
 import { SLOT_COUNT } from '../../ledger/layout.ts';
 
 /**
- * The cluster's zones, servers, ledgers and unit placements, as the registry (unit 0) replicates
- * them. Each list is sorted by its items' first field.
+ * The cluster's zones, servers, ledgers and unit placements, as its metadata Raft group (unit 0)
+ * replicates them. Each list is sorted by its items' first field.
  */
 export interface Topology {
   readonly zones: readonly Zone[];
@@ -28,7 +28,10 @@ export interface Topology {
    * REPLICAS_BY_DEFAULT.
    */
   readonly copies?: number;
-  /** Unit placements and commit rule. Absent until the layout is first changed. */
+  /**
+   * Which servers hold each unit, and which failure a commit must survive. Absent until either is
+   * first changed.
+   */
   readonly layout?: Layout;
 }
 
@@ -61,12 +64,16 @@ export interface ArbiterSetting {
    * environment.
    */
   readonly url: string;
-  /** The primary city, which may keep committing alone. At most one server is in another city. */
+  /**
+   * The primary city, which may keep committing alone when the other city is unreachable. At most
+   * one server is in another city.
+   */
   readonly city: string;
   readonly generation: number;
   /**
-   * A pending change: the layout's next commit rule and arbiter (none without `url`). It takes
-   * effect once no waiver (permission to commit in one city) of this arbiter can be used any more.
+   * A pending change of the configuration: the failure that commits must survive next, and the next
+   * arbiter's bucket (none without `url`). It takes effect once no permission that this arbiter
+   * gave to commit in one city can be used any more.
    */
   readonly next?: { readonly survives: Survives; readonly url?: string };
 }
@@ -74,16 +81,17 @@ export interface ArbiterSetting {
 const RECORDS_PER_GENERATION = 2 ** 28;
 
 /**
- * Returns the number of a waiver (permission to commit in one city), by which a Raft membership
- * refers to the arbiter's record that grants it.
+ * Returns the fencing token (waiver) that lets a Raft group commit in one city alone. It combines
+ * the version of the arbiter's configuration (`generation`) with the number of the record in its
+ * bucket that gave the permission.
  */
 export function waiverOf(generation: number, record: number): number {
   return generation * RECORDS_PER_GENERATION + record;
 }
 
 /**
- * Returns the generation of the arbiter setting under which a waiver (permission to commit in one
- * city) was granted.
+ * Returns the version (generation) of the arbiter's configuration that is encoded in a waiver: the
+ * fencing token that lets a Raft group commit in one city alone.
  */
 export function generationOf(waiver: number): number {
   return Math.floor(waiver / RECORDS_PER_GENERATION);

@@ -67,7 +67,10 @@ export interface ArbiterOptions {
   readonly setting: ArbiterSetting;
   readonly host: ArbiterHost;
   readonly registry: Pick<RegistryUnit, 'group' | 'revise'>;
-  /** This server's Raft groups, including the registry's. The list is mutated in place. */
+  /**
+   * This server's Raft groups, including the cluster's metadata group. The list is mutated in
+   * place.
+   */
   readonly groups: readonly Group[];
   readonly router: Router;
   readonly siteOf: SiteOf;
@@ -100,8 +103,8 @@ export class Arbiter implements ArbiterView {
   problem: string | null = null;
   aloneMs = 0;
   /**
-   * The commit rule that the registry's leader should put into its Raft membership, or null for no
-   * change.
+   * The quorum rule (whether commits need both cities) that the leader of the cluster's metadata
+   * group should put into its Raft membership, or null for no change.
    */
   rule: CommitRule | null = null;
   readonly #options: ArbiterOptions;
@@ -128,8 +131,8 @@ export class Arbiter implements ArbiterView {
   #dueMs = 0;
   #sentMs = Number.NEGATIVE_INFINITY;
   /**
-   * Time since which the server in the other city has been healthy and no new `alone` record has
-   * appeared.
+   * Time since which the server in the second city has been healthy, with no new permission to
+   * commit without it. After a steady period, commits wait for that server again.
    */
   #fitSinceMs = Number.NEGATIVE_INFINITY;
 
@@ -143,8 +146,8 @@ export class Arbiter implements ArbiterView {
   }
 
   /**
-   * Advances the protocol. Call it in every event-loop iteration, with a topology whose arbiter is
-   * of this generation.
+   * Advances the tie-breaker protocol. Call it in every event-loop iteration, with a topology that
+   * still has the arbiter configuration for which this instance was made.
    */
   step(nowMs: number, topology: Topology): void {
     this.#nowMs = nowMs;
@@ -174,16 +177,16 @@ export class Arbiter implements ArbiterView {
   }
 
   /**
-   * The newest record's waiver number: the fencing token under which Raft groups suspend, or
-   * restore, the rule that commits need two cities.
+   * The fencing token of the newest record in the arbiter's bucket. Raft groups suspend or restore
+   * the rule that commits need two cities under this number.
    */
   get #waiver(): number {
     return waiverOf(this.generation, this.newest?.number ?? 0);
   }
 
   /**
-   * The first waiver number of the next generation. Committing it fences off all records of this
-   * arbiter.
+   * The lowest fencing token of the arbiter's next configuration. A Raft group that commits it can
+   * no longer use any record of this one as permission to commit in one city.
    */
   get #floor(): number {
     return waiverOf(this.generation + 1, 0);
@@ -204,8 +207,9 @@ export class Arbiter implements ArbiterView {
   }
 
   /**
-   * Whether a new `alone` record is needed: a Raft group that this server leads is blocked by the
-   * `far` server, could commit within its own city, and has no usable waiver of the two-city rule.
+   * Whether to ask the arbiter for permission to commit in one city: a Raft group that this server
+   * leads is blocked by `far` (the second city's server), has a quorum in its own city, and has no
+   * such permission that it can use.
    */
   #isHeldUp(far: ServerId): boolean {
     const { self, setting, groups, registry, siteOf, silentMs, isHeard } = this.#options;
@@ -255,9 +259,10 @@ export class Arbiter implements ArbiterView {
   }
 
   /**
-   * Completes the removal or change of the arbiter, once all Raft groups have fenced off its
-   * records. It first appends `alone`, so that the last record doesn't say `both` for ever. Safety
-   * doesn't depend on that, so it is skipped if the bucket is failing.
+   * Completes the removal or replacement of the arbiter, once no Raft group can use its records any
+   * more. It first appends an `alone` record, so that the bucket doesn't claim for ever that the
+   * second city has every commit. Safety doesn't depend on that, so it is skipped if the bucket is
+   * failing.
    */
   #leave(topology: Topology, far: ServerId): void {
     if (!this.#haveAllCommitted(topology, ({ waiver }) => waiver === this.#floor)) return;

@@ -2,14 +2,20 @@ import type { Membership, ServerId } from '../../../consensus/types.ts';
 import type { Topology } from '../topology.ts';
 import { type ArbiterRecord, ArbiterRecords, type Bucket, type RecordCallback } from './records.ts';
 
-/** What the arbiter's newest record means for the disaster promotion of one server. */
+/**
+ * Whether a surviving server can found a new cluster without losing commits (promotion), according
+ * to the newest record in the arbiter's tie-breaker bucket.
+ */
 export interface PromotionVerdict {
   /**
-   * Whether this server has every commit. If so, the first city can commit nothing more while this
-   * server is stopped.
+   * Whether the surviving server has every commit. If so, the other city can commit nothing more
+   * while this server is stopped.
    */
   readonly isLossless: boolean;
-  /** Whether the newest record already promotes this server. */
+  /**
+   * Whether the arbiter's newest record already names this server as the one that continues as a
+   * new cluster.
+   */
   readonly isClaimed: boolean;
   readonly newest: ArbiterRecord | null;
 }
@@ -17,7 +23,8 @@ export interface PromotionVerdict {
 export type VerdictCallback = (error: Error | null, verdict: PromotionVerdict | null) => void;
 
 /**
- * The server that is to be promoted after the loss of a city. Its topology must have an arbiter.
+ * The surviving server that is to found a new cluster after the loss of a city. Its topology must
+ * have an arbiter (tie-breaker bucket).
  */
 interface Claimant {
   readonly self: ServerId;
@@ -26,14 +33,14 @@ interface Claimant {
 }
 
 /**
- * Maximum number of attempts to create the `promoted` record while other writers keep winning the
- * race.
+ * Maximum number of attempts to record a failover in the arbiter's bucket while other writers keep
+ * winning the race for the next record.
  */
 const CLAIMS_MAX = 8;
 
 /**
- * Reads the arbiter's newest record, and reports whether promoting the claimant would lose commits.
- * Writes nothing.
+ * Reads the arbiter's bucket, and reports whether a failover to the surviving server (`claimant`)
+ * would lose commits. Writes nothing.
  */
 export function readVerdict(
   bucket: Bucket,
@@ -48,9 +55,9 @@ export function readVerdict(
 }
 
 /**
- * Creates the arbiter's `promoted` record for the claimant, unless acknowledged writes may be lost
- * and `acceptsLoss` is false. The server must be stopped. After an error the record may or may not
- * exist; a repeated call finds out.
+ * Records in the arbiter's bucket that the surviving server (`claimant`) continues as a new
+ * cluster, unless acknowledged writes may be lost and `acceptsLoss` is false. The server must be
+ * stopped. After an error the record may or may not exist; a repeated call finds out.
  */
 export function claimPromotion(
   bucket: Bucket,

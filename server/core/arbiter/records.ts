@@ -20,8 +20,8 @@ export interface Bucket {
 
 export interface ArbiterHost extends Bucket {
   /**
-   * Called when the arbiter records a disaster promotion. Every server except the promoted one must
-   * then stop.
+   * Called when the arbiter's bucket says that a surviving server has founded a new cluster after a
+   * disaster. Every other server must then stop.
    */
   promoted(record: ArbiterRecord): void;
 }
@@ -74,9 +74,9 @@ export class ArbiterRecords {
   }
 
   /**
-   * Finds the newest record, starting at the record whose number a Raft membership stores in
-   * `waiver`. That record is known to say `alone`, so it need not be read, and earlier ones may
-   * have been deleted.
+   * Finds the newest record in the bucket. `waiver`, the fencing token in a Raft membership,
+   * encodes the number of the record at which to start. That record is known to say `alone`, so it
+   * need not be read, and earlier ones may have been deleted.
    */
   findFromWaiver(waiver: number, done: RecordCallback): void {
     const number = waiver - waiverOf(this.#generation, 0);

@@ -1,8 +1,8 @@
 /**
- * The base of a unit's books: the newest archive horizon behind which rows may be deleted. It
- * summarizes the deleted rows by their counts and checksums, the audit-log parts that
- * ledger/audit/base.ts computes, and the count and checksum of the older rows that are kept. Every
- * replica computes the same base for a horizon.
+ * Archiving deletes a unit's rows up to some time (the horizon), and a summary (the base) replaces
+ * them. It has their counts and checksums, the audit-log data that ledger/audit/base.ts computes,
+ * and the count and checksum of the older rows that are kept. Every replica computes the same base
+ * for a horizon.
  */
 import { crc32 } from 'node:zlib';
 import {
@@ -31,21 +31,23 @@ const COUNTS = [
 ] as const;
 
 /**
- * Summary of a unit's books up to an archive horizon, which stands in for the deleted rows. The row
- * counts and checksums are as of the horizon's epoch seal.
+ * The summary that replaces a unit's archived and deleted rows. Its counts and checksums are as of
+ * `horizon`, the cluster-wide snapshot up to which transfers are archived.
  */
 export interface BooksBase extends Readonly<Record<(typeof COUNTS)[number], number>> {
   readonly horizon: Horizon;
   /**
-   * Timestamp from which all transfer notes are kept, because some of their transfers were still in
-   * flight at the horizon's seal. It applies if the horizon has no REMOTE_NOTES keep rule.
+   * Timestamp from which archiving keeps all remittance information (notes), because some of those
+   * transfers were still in flight at the archive cut-off. It applies if the cut-off has no
+   * REMOTE_NOTES rule, which keeps notes of transfers in other units.
    */
   readonly notesFrom: bigint;
 }
 
 export const BASE_WORDS = HORIZON_WORDS + 2 + 2 * COUNTS.length;
 /**
- * Size of a kept id, whose transfer row was archived: 4 words of id, then 2 of the row's timestamp.
+ * Size of the entry that keeps an archived transfer's id from being reused: 4 words of id, then 2
+ * of the time of booking.
  */
 export const KEPT_ID_WORDS = 6;
 const PART_HEAD_WORDS = 5;
@@ -65,8 +67,8 @@ export function decodeBase(words: Uint32Array): BooksBase {
 }
 
 /**
- * Returns the log index of the seal at the archive horizon. No later entry has booked anything that
- * is archived.
+ * Returns the Raft log index at which the unit recorded the snapshot up to which it is archived. No
+ * later entry has booked anything that is archived.
  */
 export function sealIndexOf(stored: StoredBase): number {
   return readSafeU64(baseContentOf(stored, baseImageOf(stored)), SealWord.index);
@@ -97,14 +99,17 @@ export function* decodeBaseParts(rows: Uint32Array): Generator<BasePart> {
   }
 }
 
-/** Count and order-independent checksum of the rows that are kept behind the archive horizon. */
+/**
+ * Count and order-independent checksum of the rows that are old enough to be archived, but are
+ * exempt from deletion.
+ */
 export class KeptTotals {
   keptCount = 0;
   keptSum = 0;
 
   /**
-   * Adds rows of `rowWords` words each. Pass 1 for variable-length transfer notes: only their
-   * headers are summed, because their content may be erased.
+   * Adds rows of `rowWords` words each. Pass 1 for variable-length remittance information (notes):
+   * only their headers are summed, because their content may be erased.
    */
   add(rows: Uint32Array, rowWords: number): void {
     for (let at = 0; at < rows.length; at = rowWords === 1 ? noteEnd(rows, at) : at + rowWords) {

@@ -1,4 +1,7 @@
-/** The storage contract for a replica's books. README.md in this folder explains the design. */
+/**
+ * The storage contract for a replica's database (books). README.md in this folder explains the
+ * design.
+ */
 
 import type { LookUpResult } from '../../../ledger/ids/look-up.ts';
 import type { BooksImage, WriteBatch } from '../../../ledger/write-batch.ts';
@@ -9,11 +12,11 @@ import type { BooksBuild, BooksState, SnapshotCursor, SnapshotForm } from './sna
  * The durable state of one replica of a unit: its accounts and transfers as of one log index. A
  * commit atomically stores whole log entries and that index. Every implementation must pass
  * books.conformance.ts.
- *
  * Writes complete by callback, and reads are synchronous. A failed read throws, because an id could
- * be booked twice if the failure looked like "not found". Reads may or may not return rows behind
- * the archive horizon, and a pending transfer among those has an arbitrary resolved state. So
- * callers must filter by the state machine's horizon, which is never older than the books'.
+ * be booked twice if the failure looked like "not found". Archived rows are deleted in the
+ * background, so reads may or may not return them, and a pending transfer among them has an
+ * arbitrary resolved state. Callers must therefore filter by the state machine's archive cut-off
+ * (horizon), which is never older than the stored one.
  */
 export interface Books {
   /**
@@ -43,71 +46,75 @@ export interface Books {
   index(): number;
   /**
    * Looks up transfers by id (4 words each). Returns for each id, in order:
-   * - the transfer's row (TRANSFER_ROW_WORDS), with its PendingState, as in all reads;
-   * - 'burnt' for a failed id (a tombstone);
-   * - 'archived' if archiving has deleted the row;
-   * - null if the id is unknown. Only ids that the archive horizon has retired may be forgotten.
+   * - the stored transfer (TRANSFER_ROW_WORDS), with its PendingState, as in all reads;
+   * - 'burnt' if a transfer with this id has failed, so that the id can never succeed;
+   * - 'archived' if archiving has deleted the transfer;
+   * - null if the id is unknown. An id may be forgotten only if it is too old for new transfers to
+   *   use.
    * A read error is thrown, and never reported as null.
    */
   lookUp(ids: Uint32Array): LookUp[];
   /**
-   * Looks up transfer rows of any kind by row timestamp (2 words each). Returns the row or null for
-   * each, in order.
+   * Looks up stored transfers by their unique time of booking in this unit (2 words each). Returns
+   * the row or null for each, in order.
    */
   rowsAt(timestamps: Uint32Array): (Uint32Array | null)[];
   /**
-   * Returns up to `limit` rows of an account, of all kinds, by row timestamp. It follows the links
-   * between the account's rows. Of the rows behind the archive horizon it returns only those that a
-   * keep rule retains for this account.
+   * Returns up to `limit` postings of an account by time of booking, following the link from each
+   * to the previous one. Of the archived period it returns only those that a retention rule keeps
+   * for this account.
    */
   accountTransfers(query: AccountTransfersQuery): Uint32Array[];
   /**
-   * Returns up to `limit` rows of all kinds, by row timestamp. While archiving deletes rows, a scan
-   * that reaches behind the horizon may also return rows that don't match `query.source`.
+   * Returns up to `limit` stored transfers of all kinds, by time of booking. While archiving
+   * deletes rows, a scan that reaches into the archived period may also return rows that don't
+   * match `query.source`.
    */
   scan(query: ScanQuery): Uint32Array[];
   /**
    * Returns the newest record at or before `timestamp` in the account's sparse balance history, or
-   * null. `handle` is the account's number within the unit (AccountRowWord). The balances at the
-   * archive horizon count as a record, and `timestamp` must not be before it.
+   * null. `handle` is the account's number within the unit. The balances at the archive cut-off
+   * count as a record, and `timestamp` must not be before it.
    */
   balancesAt(handle: number, timestamp: bigint): HistoryBalances | null;
   /**
-   * Returns for each row timestamp (2 words each) the amount that was requested (4 words) if the
-   * row booked a different amount, and null otherwise.
+   * Returns for each transfer, given by its time of booking (2 words each), the amount that was
+   * requested (4 words) if a different amount was booked, and null otherwise.
    */
   requestedAt(timestamps: Uint32Array): (Uint32Array | null)[];
   /**
-   * Looks up transfer notes by their transfer's id and timestamp (NOTE_KEY_WORDS each). Returns for
-   * each key, in order, the newest packed note (note.ts) or null. An erased note has only its
+   * Looks up remittance information (notes) by transfer id and timestamp (NOTE_KEY_WORDS each).
+   * Returns for each key, in order, the newest encoded note or null. An erased note has only its
    * header.
    */
   notesAt(keys: Uint32Array): (Uint32Array | null)[];
   /**
-   * Returns a page of the keys of transfer notes with a given reference, by timestamp. The work per
-   * call is bounded.
+   * Searches the transfers' remittance information (notes) for a payment reference. Returns a page
+   * of transfer ids with timestamps, in time order. The work per call is bounded.
    */
   notesWithReference(query: ReferenceQuery): ReferencePage;
   /**
-   * Returns the first `limit` packed transfer notes whose event sequence is in (`after`,
-   * `through`]. A note that has since been erased has only its header.
+   * Returns the first `limit` encoded notes (transfers' remittance information) whose event
+   * sequence number is in (`after`, `through`]. A note that has since been erased has only its
+   * header.
    */
   notesBetween(after: number, through: number, limit: number): Uint32Array;
   /**
-   * Returns the first `limit` EVENT rows after `sequence` that record a user-requested erasure of a
-   * transfer note.
+   * Returns the first `limit` stored events after number `sequence` that record a user-requested
+   * erasure of a transfer's remittance information.
    */
   erasuresAfter(sequence: number, limit: number): Uint32Array[];
   /**
-   * Log index after which the books contain no user-requested erasure of a transfer note. 0 if they
-   * contain none.
+   * Log index after which no stored entry erases a transfer's remittance information at a user's
+   * request. 0 if none does.
    */
   readonly erasedIndex: number;
   /** Log index up to which the deletion of archived rows is complete. Initially 0. */
   readonly archivedIndex: number;
   /**
-   * Physically removes overwritten and deleted data from the books' current files, asynchronously.
-   * `isDone` is false if a reader still needs the old state; the caller then retries.
+   * Physically removes overwritten and deleted data from the current database files,
+   * asynchronously. `isDone` is false if a reader still needs the old state; the caller then
+   * retries.
    */
   scrub(done: (error: Error | null, isDone: boolean) => void): void;
   /**
@@ -118,9 +125,9 @@ export interface Books {
   /** Whether another program has locked the books, and a commit has been waiting for some time. */
   readonly isLocked: boolean;
   /**
-   * Starts reading a snapshot for a replica that already has the rows of `have`, or none if that is
-   * null. If more than `partRows` immutable rows are missing, it reads only the next part of them;
-   * null disables parts.
+   * Starts reading a Raft snapshot for a replica that already has the rows that `have` describes,
+   * or none if that is null. If more than `partRows` immutable rows are missing, it reads only the
+   * next batch of them; with null it reads everything at once.
    */
   readSnapshot(
     have: BooksState | null,
@@ -143,9 +150,9 @@ export interface Books {
   /** Sets `corruption`, which then persists across restarts until the books are replaced. */
   recordCorruption(corruption: string): void;
   /**
-   * Starts building a new generation of the books from a snapshot, or resumes a partial one. A new
-   * build starts from the current books' rows (`own`) or empty (`nothing`). Only one build exists
-   * at a time.
+   * Starts building a replacement database from a Raft snapshot, or resumes a partial one. A new
+   * build starts from the current database's rows (`own`) or empty (`nothing`). Only one build
+   * exists at a time.
    */
   build(from: 'own' | 'nothing'): BooksBuild;
   /** Whether a partly received snapshot is stored beside the current books. */
@@ -155,7 +162,9 @@ export interface Books {
 
 export type LookUp = LookUpResult;
 
-/** Selects the transfer rows that `Books.scan` returns, by row timestamp. */
+/**
+ * Selects the stored transfers that `Books.scan` returns, by their time of booking in this unit.
+ */
 export interface ScanQuery {
   readonly source:
     | { readonly kind: 'all' }
@@ -182,8 +191,8 @@ export interface HistoryBalances {
 
 export interface AccountTransfersQuery {
   /**
-   * Timestamp of the account's row from which the links are followed back; newer rows are left out.
-   * 0 if the account has no rows.
+   * Time of booking of the newest posting to consider. Each posting links to the account's previous
+   * one, and the query follows those links from here. 0 if the account has no postings.
    */
   readonly newestRowTimestamp: bigint;
   /** The account's id, as 4 words. */

@@ -22,8 +22,8 @@ import {
 import { SnapshotTotals } from './snapshot-totals.ts';
 
 /**
- * Input of `computeBase`: books that have adopted an archive horizon, but have not yet summarized
- * the rows behind it.
+ * Input for computing the summary (base) that replaces a unit's archived rows. `horizon` is the new
+ * time up to which they are archived.
  */
 export interface BaseSource {
   readonly horizon: Horizon;
@@ -32,16 +32,16 @@ export interface BaseSource {
   readonly source: AuditSource;
   readonly saltKey: Uint8Array;
   readonly hasher: Hasher;
-  /** Returns the immutable rows between the previous archive horizon and the new one. */
+  /** Returns the immutable rows between the previous archive cut-off and the new one. */
   rows(extent: BaseExtent): Iterable<BooksChunk>;
-  /** Returns the rows behind the new archive horizon that are not to be deleted. */
+  /** Returns the rows from before the new archive cut-off that are exempt from deletion. */
   kept(extent: BaseExtent): Iterable<BooksChunk>;
 }
 
 /**
- * Computes the base (the summary of archived rows) for a new horizon, as chunks to store: the audit
- * log's parts, the newly kept rows, and last the chunk that activates the base. Throws
- * `audit_differs` if the rows don't match the horizon's backup.
+ * Computes the summary (base) that replaces a unit's rows up to a new archive cut-off, as chunks to
+ * store: the audit log's summary, the rows newly exempt from deletion, and last the chunk that
+ * activates it. Throws `audit_differs` if the rows don't match the backup that holds the archive.
  */
 export function* computeBase(books: BaseSource): Generator<BooksChunk> {
   const { horizon, previous } = books;
@@ -92,9 +92,10 @@ export function* partChunks<T>(groups: Iterator<BasePart[], T>): Generator<Books
 }
 
 /**
- * Returns the timestamp of the oldest cross-unit transfer that began in this unit and is open at
- * the seal, or 2^63 - 1. Chains from other units don't count: their notes are stored there, and
- * they may be older than notes that are already deleted.
+ * Returns the timestamp of the oldest cross-unit transfer that this unit started and that is in
+ * flight in a balance snapshot (`content`), or 2^63 - 1. Archiving keeps remittance information
+ * from then on. Transfers started by other units don't count: theirs is stored there, and they may
+ * be older than what is already deleted.
  */
 function oldestOpen(content: Uint32Array): bigint {
   const { opened } = readSeal(content);

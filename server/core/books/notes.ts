@@ -1,5 +1,6 @@
 /**
- * Rules for storing transfer notes (ledger/note.ts) that all implementations of the books share.
+ * Rules for storing transfers' remittance information (notes, ledger/note.ts) that all
+ * implementations of `Books` share.
  */
 import { RECORD_KIND } from '../../../ledger/audit-layout.ts';
 import { EVENT_ROW_WORDS, EventRowWord } from '../../../ledger/layout.ts';
@@ -13,11 +14,12 @@ import {
 import { concat, safeIntegerAt, u64At } from '../words.ts';
 
 /**
- * Size of a transfer note's key: its transfer's id and timestamp, which are the note's first words.
+ * Size of the key of a transfer's remittance information (note): the transfer's id and timestamp,
+ * which are the note's first words.
  */
 export const NOTE_KEY_WORDS = NoteWord.ledger;
 
-/** A search for transfer notes by their payment reference. */
+/** A search of the transfers' remittance information (notes) for a payment reference. */
 export interface ReferenceQuery {
   /** The payment reference to search for, in UTF-8. Never empty. */
   readonly reference: Uint8Array;
@@ -32,8 +34,8 @@ export interface ReferenceQuery {
 
 export interface ReferencePage {
   /**
-   * The keys of the notes found, NOTE_KEY_WORDS each. A page may be short or empty although the
-   * search is not complete.
+   * The id and timestamp of each transfer found, NOTE_KEY_WORDS each. A page may be short or empty
+   * although the search is not complete.
    */
   readonly keys: Uint32Array;
   /**
@@ -44,8 +46,9 @@ export interface ReferencePage {
 }
 
 /**
- * Sorts note keys and cuts them to one page. `found` must contain, in any order, all matching keys
- * before `next` (the timestamp at which the search stopped), and may contain later ones.
+ * Sorts the results of a search by payment reference (transfer ids with timestamps), and cuts them
+ * to one page. `found` must contain, in any order, all matches before `next` (the timestamp at
+ * which the search stopped), and may contain later ones.
  */
 export function pageOfKeys(
   found: Uint32Array,
@@ -69,7 +72,10 @@ export function sequenceOfNote(notes: Uint32Array, at: number): number {
   return safeIntegerAt(notes, at + NoteWord.sequence);
 }
 
-/** Returns the note erasures among EVENT rows, packed as in `WriteBatch.notes`. */
+/**
+ * Returns those stored events that erase a transfer's remittance information (note), each encoded
+ * as a note header of the form `erasure`.
+ */
 export function erasuresIn(events: Uint32Array): Uint32Array {
   const erasures: Uint32Array[] = [];
   for (let at = 0; at < events.length; at += EVENT_ROW_WORDS) {
@@ -86,8 +92,8 @@ export function erasuresIn(events: Uint32Array): Uint32Array {
 }
 
 /**
- * Whether any of the EVENT rows is a note erasure that a user requested, rather than the automatic
- * one for a transfer that was not booked.
+ * Whether any of the stored events erases a transfer's remittance information at a user's request,
+ * rather than automatically because the transfer was not booked.
  */
 export function hasUserErasure(events: Uint32Array): boolean {
   for (let at = 0; at < events.length; at += EVENT_ROW_WORDS) {

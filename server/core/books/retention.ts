@@ -6,7 +6,10 @@ import type { Books } from './books.ts';
 import { sequenceOfNote } from './notes.ts';
 import { isPendingTransfer } from './row.ts';
 
-/** The bounds of what an archive horizon covers. */
+/**
+ * The bounds of what is archived: transfers up to `horizon`, the first `eventCount` events, and
+ * remittance information before `notesFrom`.
+ */
 export type BaseExtent = Pick<BooksBase, 'horizon' | 'eventCount' | 'notesFrom'>;
 
 interface PendingRows {
@@ -14,8 +17,8 @@ interface PendingRows {
 }
 
 /**
- * Decides which ids, rows and notes behind an archive horizon are kept. The results don't depend on
- * how much has already been deleted, or on what was booked since.
+ * Decides which ids, transfers and remittance information (notes) archiving must not delete. The
+ * results don't depend on how much has already been deleted, or on what was booked since.
  */
 export class Retention {
   readonly base: BaseExtent;
@@ -43,9 +46,9 @@ export class Retention {
   }
 
   /**
-   * Whether a transfer note is kept. It is kept as long as its transfer's row. Notes are deleted
-   * before rows, so a note without a row belongs to a transfer that is in other units, in flight or
-   * refused.
+   * Whether archiving keeps a transfer's remittance information (note). It is kept as long as the
+   * stored transfer. Notes are deleted first, so a note without a stored transfer belongs to one
+   * that is in other units, in flight or refused.
    */
   hasNote(notes: Uint32Array, at: number): boolean {
     const timestamp = u64At(notes, at + NoteWord.timestamp);

@@ -16,10 +16,10 @@ import { addSums, burntSum, eventsSum, historySum, requestedSum, transfersSum } 
 type RowsField = 'transferCount' | 'requestedCount' | 'eventCount' | 'rowSum' | 'lastRowTimestamp';
 
 /**
- * Verifies a snapshot while it is received, by counting its rows and summing their CRC-32s. If rows
- * are lost or corrupt, or the receiver's existing rows differ from the source's, a total differs in
- * the end. Transfer notes may be erased, so they are not summed but checked against the hashes in
- * their events.
+ * Verifies a Raft snapshot while it is received, by counting its rows and summing their CRC-32s. If
+ * rows are lost or corrupt, or the receiver's existing rows differ from the source's, a total
+ * differs in the end. Remittance information may be erased, so it is not summed but checked against
+ * stored hashes.
  */
 export class SnapshotTotals {
   #transferCount: number;
@@ -30,12 +30,15 @@ export class SnapshotTotals {
   #decisionCount = 0;
   #eventCount: number;
   #lastRowTimestamp: bigint;
-  /** Bodies of note events whose note has not arrived yet, by event sequence. */
+  /**
+   * Expected headers of the remittance information (notes) that received events have announced and
+   * that has not arrived yet, by event sequence number.
+   */
   readonly #owedNotes = new Map<number, Uint32Array>();
   #kept = new KeptTotals();
   /**
-   * The base (summary of archived rows) that has been received, or null. `isStart` means that the
-   * receiver had no rows before, so it needs the rows that are kept behind the archive horizon.
+   * The received summary that replaces the source's archived rows, or null. `isStart` means that
+   * the receiver had no rows before, so it also needs the old rows that are exempt from archiving.
    */
   base: (BooksBase & { readonly isStart: boolean }) | null = null;
 
@@ -114,7 +117,10 @@ export class SnapshotTotals {
     this.#rowSum = addSums(this.#rowSum, sum);
   }
 
-  /** The totals of the immutable rows. Throws `copy_differs` if a note or a kept row is missing. */
+  /**
+   * The totals of the immutable rows received. Throws `copy_differs` if remittance information, or
+   * an old row that is exempt from archiving, is missing.
+   */
   get rows(): Pick<BooksState, RowsField> {
     this.#assertComplete();
     return {

@@ -15,7 +15,9 @@ import { noteEnd } from '../../../ledger/note.ts';
 import { BASE_WORDS, KEPT_ID_WORDS } from './base.ts';
 import type { RowSums } from './sum.ts';
 
-/** Summary of a unit's books at one log index: counts, checksums and metadata, without the rows. */
+/**
+ * Summary of a unit's database at one log index: counts, checksums and metadata, without the rows.
+ */
 export interface BooksState extends RowSums {
   readonly unit: number;
   readonly index: number;
@@ -34,11 +36,11 @@ export interface BooksState extends RowSums {
   readonly keyGeneration: number;
   readonly membership: Uint8Array | null;
   readonly slots: Uint16Array | null;
-  /** The unit's encoded archive horizon, if it has one. */
+  /** The encoded cut-off up to which the unit's transfers are archived, if there is one. */
   readonly horizon?: Uint32Array | undefined;
   /**
-   * Epoch of the archive horizon behind which these books may already delete rows, if any. It can
-   * differ between replicas.
+   * Number of the cluster-wide snapshot up to which this replica may already delete archived rows,
+   * if any. It can differ between replicas.
    */
   readonly baseEpoch?: number | undefined;
   /**
@@ -91,8 +93,8 @@ export const SnapshotTable = {
   keptNotes: 18,
   transferBlocks: 19,
   /**
-   * Marker: an empty chunk that opens each part whose rows come without balance history and must
-   * not be indexed, because the source's indexes follow later.
+   * Marker: an empty chunk which says that the following rows come without balance history and must
+   * not be indexed, because the source's indexes are sent later.
    */
   withoutRuns: 20,
   runList: 21,
@@ -113,7 +115,9 @@ export const SNAPSHOT_ROW_WORDS: Readonly<Record<number, number>> = {
   [SnapshotTable.channels]: CHANNEL_ROW_WORDS,
   [SnapshotTable.seals]: SEAL_ROW_WORDS,
   [SnapshotTable.events]: EVENT_ROW_WORDS,
-  /** Transfer notes vary in length (note.ts). A chunk contains only whole notes. */
+  /**
+   * Transfers' remittance information (notes) varies in length. A chunk contains only whole notes.
+   */
   [SnapshotTable.notes]: 1,
   [SnapshotTable.base]: BASE_WORDS,
   [SnapshotTable.baseParts]: 1,
@@ -143,23 +147,24 @@ export interface SnapshotOffer {
    * everything from one consistent state.
    */
   readonly isPart: boolean;
-  /** If this part includes the indexes: it has all sorted runs numbered below this value. */
+  /**
+   * If the data includes the LSM indexes: it has all their sorted runs that are numbered below this
+   * value.
+   */
   readonly runsBelow?: number;
 }
 
 /**
- * Reads a snapshot of a unit's books while they are being written. Make one call at a time. Each
- * `done` is called asynchronously, with an error if the books can't be read.
- *
- * - Transfers, requested amounts, balance history and events are immutable, so only those beyond
- *   the receiver's `lastRowTimestamp` or `eventCount` are returned.
- * - All other tables are returned whole, from one consistent state, but not in an intermediate
- *   part.
- * - A transfer note follows its event, without content if it has been erased. The receiver applies
- *   each erasure among the events to the notes that it has.
- * - If the source has a newer archive base (base.ts) than the receiver, the base comes first, with
- *   everything that is kept behind it, and rows start after it. The receiver must then have all
- *   rows up to the base, or none.
+ * Reads a Raft snapshot of a unit's database while that is being written. Make one call at a time.
+ * Each `done` is called asynchronously, with an error if the database can't be read.
+ * - Transfers, requested amounts, balance history and events are immutable, so only those that the
+ *   receiver is missing are returned. If they are many, only the next batch is.
+ * - With the last batch, all other tables are returned whole, from one consistent state.
+ * - A transfer's remittance information follows its event, without content if it has been erased.
+ *   The receiver applies each erasure among the events to what it already has.
+ * - If the source has archived more than the receiver, the summary of its archived rows (base.ts)
+ *   comes first, with all that is exempt from deletion, and rows start after it. The receiver must
+ *   then have all rows up to that point, or none.
  */
 export interface SnapshotCursor {
   /** Opens the snapshot and reports what it will contain. Call it first. */
@@ -171,9 +176,9 @@ export interface SnapshotCursor {
 }
 
 /**
- * Whether a snapshot's next transfer is an intermediate part, because the receiver is missing more
- * than `partRows` immutable rows. Such a part holds no read transaction open, and the receiver
- * keeps it durably. `partRows` is null if the receiver wants everything at once.
+ * Whether only a batch (part) of a snapshot's immutable rows is sent next, because the receiver is
+ * missing more than `partRows` of them. Such a part holds no read transaction open, and the
+ * receiver stores it durably. `partRows` is null if the receiver wants everything at once.
  */
 export function isPartNext(
   have: BooksState | null,
@@ -187,9 +192,9 @@ export function isPartNext(
 }
 
 /**
- * Builds a new generation of a unit's books from a snapshot, beside the current one. Nothing takes
- * effect before `install`: a crash leaves the old generation, and the saved parts of the new one.
- * Make one call at a time; each `done` is called asynchronously.
+ * Builds a replacement for a unit's database from a Raft snapshot, beside the current one. Nothing
+ * takes effect before `install`: a crash leaves the old database, and what was saved of the new
+ * one. Make one call at a time; each `done` is called asynchronously.
  */
 export interface BooksBuild {
   /** Approximate size of the new books on disk so far. */
@@ -199,9 +204,9 @@ export interface BooksBuild {
   /** Adds a chunk, and takes ownership of its buffer. */
   add(chunk: BooksChunk, done: (error: Error | null) => void): void;
   /**
-   * Makes an intermediate part durable once all its chunks are added, and reports what the new
-   * books now have. `state` is what the sender announced for the part. Only a source at that index
-   * or later can continue the build.
+   * Makes one batch of the snapshot's rows durable, so that the transfer can resume from it, and
+   * reports what the new database now has. `state` is what the sender announced for the batch. Only
+   * a source at that index or later can continue the build.
    */
   keep(state: BooksState, done: (error: Error | null, has: BooksState | null) => void): void;
   /**

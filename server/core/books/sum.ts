@@ -20,13 +20,13 @@ const FAILED_ID_CRC_WORDS = FailedIdRowWord.timestamp + 2;
 
 /**
  * Sums of the CRC-32s of a unit's immutable rows. They don't depend on how the rows were split into
- * write batches. So a replica that receives only the newest rows can verify that its older ones
- * match the source's too.
+ * SQLite transactions. So a replica that receives only the newest rows can verify that its older
+ * ones match the source's too.
  */
 export interface RowSums {
   /** Sum of the CRC-32s of all transfers, requested amounts, balance history and events. */
   readonly rowSum: number;
-  /** Sum of the CRC-32s of all failed ids (tombstones). */
+  /** Sum of the CRC-32s of the stored ids of failed transfers, which can never be used again. */
   readonly burntSum: number;
 }
 

@@ -30,8 +30,8 @@ import { sequenceOfNote } from './notes.ts';
 const TIMESTAMP_HI_END = 0x8000_0000;
 
 /**
- * Throws if the write batch is malformed. Every implementation of the books calls this before it
- * changes anything, and checks the batch's log index itself.
+ * Throws if the changes to be stored in one transaction are malformed. Every implementation of
+ * `Books` calls this before it changes anything, and checks the batch's log index itself.
  */
 export function assertWriteBatch(batch: WriteBatch, unit: number): void {
   check(
@@ -101,8 +101,8 @@ function assertAscending(
 }
 
 /**
- * Throws unless the batch's transfer notes and erasures are complete, in order, and match its
- * events.
+ * Throws unless the batch's remittance information (notes) and its erasures are complete, in order,
+ * and match the batch's events.
  */
 function assertNotes(batch: WriteBatch): void {
   const { notes, events } = batch;
@@ -178,7 +178,10 @@ function tablesOf(batch: WriteBatch): [name: string, words: Uint32Array, rowWord
   ];
 }
 
-/** Returns the size of a write batch in bytes, which is used to limit the write-back backlog. */
+/**
+ * Returns the size in bytes of the changes for one SQLite transaction, which is used to limit the
+ * backlog of unwritten changes.
+ */
 export function writeBackBytes(batch: WriteBatch): number {
   const inTables = tablesOf(batch).reduce((bytes, [, words]) => bytes + words.byteLength, 0);
   return inTables + batch.notes.byteLength + (batch.slots?.byteLength ?? 0);

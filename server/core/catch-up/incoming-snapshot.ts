@@ -49,15 +49,16 @@ export interface SnapshotProgress {
 }
 
 /**
- * The phases of receiving a snapshot:
- * - building: the new books are prepared, with the rows that the replica already has.
- * - yielding: a repair has all intermediate parts, and waits until another server leads the unit.
+ * The phases of receiving a snapshot, which comes in parts. A repair fetches one to replace a
+ * corrupt database.
+ * - building: the new database is prepared, with the rows that the replica already has.
+ * - yielding: a repair has all but the final part, and waits until another server leads the unit.
  * - opening: a part has been requested from a source.
  * - copying: chunks are arriving.
  * - keeping: a complete part is being made durable, before the next is requested.
  * - finishing: the final part has arrived and is being verified.
- * - ready: the books are installed once a leader offers a snapshot, or, in a repair, the log
- *   reaches their index.
+ * - ready: the database is installed once a leader offers a snapshot, or, in a repair, the log
+ *   reaches its index.
  */
 type Phase =
   | 'building'
@@ -70,8 +71,8 @@ type Phase =
   | 'ended';
 
 /**
- * Maximum size of a snapshot's final part, in ordinary parts, when those don't catch up with new
- * bookings.
+ * If new transfers are booked as fast as a snapshot's parts arrive, the receiver requests all the
+ * rest at once, provided that it is at most this many parts.
  */
 const PARTS_AT_ONCE_MAX = 64;
 
@@ -134,8 +135,8 @@ export class IncomingSnapshot {
   }
 
   /**
-   * Whether a repair needs another server to lead the unit, because the local state machine must
-   * pause for the final part.
+   * Whether this server must not lead the unit, because it is replacing its corrupt database: the
+   * snapshot's final part must come from a leader, while the local state machine pauses.
    */
   get mustFollow(): boolean {
     if (this.#offer !== null) return false;
@@ -242,9 +243,10 @@ export class IncomingSnapshot {
   }
 
   /**
-   * Chooses a source and requests the next part. Intermediate parts may come from any replica, but
-   * the final part must come from the leader: a follower may have a state that a deposed leader has
-   * never seen, and that leader would then count on entries that it doesn't have.
+   * Chooses a source and requests the snapshot's next part. Earlier parts may come from any
+   * replica, but the final part must come from the leader: a follower may have a state that a
+   * deposed leader has never seen, and that leader would then count on entries that it doesn't
+   * have.
    */
   #ask(): void {
     const [offer, leader] = [this.#offer, this.#leader];

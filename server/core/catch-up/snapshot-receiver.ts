@@ -33,8 +33,9 @@ interface ReceiveState {
   /** Whether the next attempt must start empty, instead of from the replica's existing rows. */
   isFromNothing: boolean;
   /**
-   * The replica's last log index and `erasedIndex` when its snapshot was interrupted. Null if no
-   * partial snapshot is waiting.
+   * The replica's last log index, and the index of its last erasure of remittance information, when
+   * its snapshot was interrupted. If either grows, the partial snapshot may be deleted. Null if
+   * there is none.
    */
   interrupted: { readonly last: number; readonly erased: number } | null;
   /** For each leader that has refused a snapshot, the time before which it is not asked again. */
@@ -166,8 +167,9 @@ export class SnapshotReceiver {
   }
 
   /**
-   * Whether the disk has space to build new books beside the old ones. If no other transfer is
-   * running, a lagging replica or a resumed repair may try in any case.
+   * Whether the disk has space to build a new database beside the old one. If no other snapshot is
+   * being received, a lagging replica (`offer` is set) or one with a partial snapshot may try in
+   * any case.
    */
   #fits(unit: ReceivingUnit, offer: Snapshot | null): boolean {
     if (this.#incoming.size === 0 && (offer !== null || unit.books.hasBuild)) return true;
@@ -209,8 +211,8 @@ function positionOf({ lastLogIndex, books }: ReceivingUnit): ReceiveState['inter
 
 /**
  * Whether an interrupted snapshot should be deleted: the replica's log is growing again and its
- * books are intact, so it only wastes space; or it may contain a transfer note that has since been
- * erased.
+ * database is intact, so it only wastes space; or it may contain remittance information that has
+ * since been erased.
  */
 function isUnneeded(
   { lastLogIndex, books }: ReceivingUnit,

@@ -63,7 +63,10 @@ export class SnapshotTransfers {
     if (this.#receiver.isReceiving(unit.unit)) this.#sender.forget(unit.unit);
   }
 
-  /** Whether a repair of corrupt books needs this server to give up leadership. */
+  /**
+   * Whether this server must give up leadership, so that it can replace a corrupt database with a
+   * snapshot from the next leader.
+   */
   get mustFollow(): boolean {
     return this.#receiver.mustFollow;
   }

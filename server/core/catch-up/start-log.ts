@@ -62,8 +62,9 @@ export function isBooksBehind(error: unknown): error is EvenkeelError {
 }
 
 /**
- * Does the startup check of `startLog` for a unit whose books are unusable, so that it runs on its
- * log alone. Rethrows `cause` if there is no log either.
+ * Prepares the Raft log at startup for a unit whose database is unusable, so that it runs on its
+ * log alone: cancels any unfinished snapshot installation. Rethrows `cause` if there is no log
+ * either.
  */
 export function startLogAlone(log: Log, unit: number, cause: Error): void {
   if (log.wasEmpty) throw cause;
