@@ -11,8 +11,9 @@ const PAGE_MASK = PAGE_STATES - 1;
 const UNIT_SHIFT = 16;
 
 /**
- * Copies one account state. It has the length of a transfer record, so it reuses that unrolled
- * copy, which is 3 times as fast as a loop.
+ * Copies one account's packed state (id, balances, posting count, hash chain head). A state is 32
+ * words like a transfer record, so this reuses that unrolled copy, which is 3 times as fast as a
+ * loop.
  */
 export const copyState: typeof SEALED_ACCOUNT_WORDS extends typeof RECORD_WORDS
   ? typeof copyRecord

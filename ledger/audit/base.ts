@@ -1,11 +1,11 @@
 /**
- * The base of an audit log is what remains of it once the records before the archive horizon are
- * deleted: the states of all accounts at the horizon's seal, and enough hashes to prove any seal
- * and any tile of leaves. The books store it in chunks, so that a new replica can start its audit
- * log there.
+ * When old audit records are archived and deleted, a summary (the base) replaces them. Archiving
+ * always ends at a balance snapshot (seal), called the horizon. The base has the states of all
+ * accounts at that snapshot, and enough hashes to prove any snapshot and any tile of 256 leaves.
+ * The unit's database stores it in chunks, so that a new replica can start its audit log there.
  *
- * `makeBase` replays the records since the previous base, and must arrive at the horizon's root,
- * which was taken from the backup. So nothing is deleted that differs from the backup.
+ * `makeBase` replays the records since the previous base, and must arrive at the horizon's Merkle
+ * root, which was taken from the backup. So nothing is deleted that differs from the backup.
  */
 import {
   AUDIT_RECORD_WORDS,
@@ -24,30 +24,35 @@ import type { AuditImage, SealState } from './seal-state.ts';
 import type { AuditCursor, AuditSource } from './source.ts';
 
 /**
- * The kinds of chunk in an audit log's base (what is kept of archived records). The numbers are
- * stored. Chunks stored under epoch 0 are shared with all later bases.
+ * The kinds of chunk in the summary that replaces an audit log's archived records (base). The
+ * numbers are stored. A chunk is keyed by the snapshot number (epoch) at which archiving ends, or
+ * by 0 if all later summaries share it.
  */
 export const BasePartKind = {
   /**
-   * The states of PART_STATES accounts, from account `number * PART_STATES`. Stored under the
-   * archive horizon's epoch.
+   * The states of PART_STATES accounts at the point where archiving ends, from account `number *
+   * PART_STATES`. Keyed by that point's snapshot number.
    */
   states: 1,
   /**
-   * A chunk of the content (totals and open cross-unit transfers) of the archive horizon's seal.
-   * Stored under the horizon's epoch.
+   * A chunk of the totals and in-flight cross-unit transfers at the point where archiving ends.
+   * Keyed by that point's snapshot number.
    */
   content: 2,
-  /** One epoch seal, as `readBaseSeal` decodes it. The chunk's number is the seal's epoch. */
+  /**
+   * The audit record of one archived balance snapshot (seal), with its position in the audit log.
+   * The chunk's number is the snapshot number.
+   */
   seal: 3,
   /**
-   * The log entry of the slot map: its leaf index (u64), record and content. The chunk's number is
-   * 0.
+   * The audit log entry with the map from hash slots to units: its leaf index (u64), its record and
+   * the map. The chunk's number is 0.
    */
   slots: 4,
   /**
-   * A tile (up to 256 hashes) of the Merkle tree, of level `kind - tile`. All tiles above level 0
-   * are kept, and those tiles of leaves that contain a seal or the slot map.
+   * A tile (up to 256 hashes) of the audit log's Merkle tree. A tile of level n has the kind `tile
+   * + n`. Of level 0, only tiles that contain a balance snapshot or the map from hash slots to
+   * units are kept. Of higher levels, all are.
    */
   tile: 16,
 } as const;
@@ -59,8 +64,8 @@ export const BasePartKind = {
 export const PART_STATES = 64;
 
 /**
- * One stored chunk of an audit log's base (what is kept of archived records), keyed by kind, epoch
- * and number.
+ * One stored chunk of the summary that replaces an audit log's archived records (base). Keyed by
+ * kind, snapshot number (epoch) and chunk number.
  */
 export interface BasePart {
   readonly kind: number;
@@ -69,25 +74,29 @@ export interface BasePart {
   readonly words: Uint32Array;
 }
 
-/** Returns the words of a stored chunk of the audit log's base, or null if it is missing. */
+/**
+ * Reads one stored chunk of the summary that replaces an audit log's archived records (base).
+ * Returns null if it is missing.
+ */
 export type ReadBasePart = (kind: number, epoch: number, number: number) => Uint32Array | null;
 
 export interface BaseSeal extends Pick<SealState, 'epoch' | 'leaf' | 'accountCount' | 'record'> {
   readonly cursor: AuditCursor;
   /**
-   * The generation of the log's signing key at this seal. It starts at 0 and rises with each key
-   * rotation.
+   * How often the audit log's signing key had been rotated when this balance snapshot (seal) was
+   * recorded.
    */
   readonly generation: number;
 }
 
-/**
- * Access to an audit log's base (what is kept of archived records). `epoch` is the archive
- * horizon's. `sealEpoch` may be later, because a unit that skips epochs has one seal for all of
- * them.
- */
+/** Access to the stored summary that replaces an audit log's archived records (base). */
 export interface StoredBase {
   readonly epoch: number;
+  /**
+   * The number under which the unit recorded its balances for the cluster-wide snapshot at which
+   * archiving ends (`epoch`). It may be greater, because a unit that has missed snapshots records
+   * once for all of them.
+   */
   readonly sealEpoch: number;
   readonly read: ReadBasePart;
 }
@@ -113,8 +122,8 @@ export function readBaseSeal(words: Uint32Array): BaseSeal {
 }
 
 /**
- * Returns the state from which an audit log resumes at the archive horizon. Throws `audit_damaged`
- * if a chunk of the base is missing.
+ * Returns the state from which an audit log resumes just after its archived records, read from the
+ * summary that replaces them (base). Throws `audit_damaged` if a chunk is missing.
  */
 export function baseImageOf({ epoch, sealEpoch, read }: StoredBase): AuditImage & BaseSeal {
   const seal = readBaseSeal(need(read, BasePartKind.seal, 0, sealEpoch));
@@ -132,8 +141,9 @@ export function baseContentOf({ epoch, read }: StoredBase, { record }: BaseSeal)
 }
 
 /**
- * Yields all chunks of a stored base. Tiles may contain hashes beyond its seal. Throws
- * `audit_damaged` if a chunk is missing.
+ * Yields all chunks of the summary that replaces an audit log's archived records (base). Its tiles
+ * of Merkle hashes may include hashes of later records. Throws `audit_damaged` if a chunk is
+ * missing.
  */
 export function* basePartsOf(base: StoredBase): Generator<BasePart> {
   const part = (kind: number, epoch: number, number: number): BasePart => {
@@ -164,10 +174,11 @@ export function* basePartsOf(base: StoredBase): Generator<BasePart> {
 }
 
 /**
- * Builds the audit log's base for a new archive horizon by replaying the records since the
- * `previous` base. Yields its chunks (possibly none) after every few thousand records, and returns
- * its seal. Chunks may replace stored ones before the new base is in force. Throws `audit_differs`
- * if the records don't lead to the horizon's root.
+ * Builds the summary (base) that replaces an audit log's records up to a new archiving point
+ * (`horizon`), by replaying the records since the `previous` summary. Yields chunks to store
+ * (possibly none) after every few thousand records, and returns the balance snapshot (seal) at that
+ * point. Chunks may overwrite stored ones before the new summary is in force. Throws
+ * `audit_differs` if the records don't lead to `horizon.root`.
  */
 export function* makeBase(
   { saltKey, hasher, source }: { saltKey: Uint8Array; hasher: Hasher; source: AuditSource },
@@ -248,8 +259,9 @@ interface Tile {
 }
 
 /**
- * A hash store for building a base. Keeps only the last tile of each level, and collects the
- * finished tiles that the base must store.
+ * A store of Merkle hashes, used while building the summary that replaces archived audit records
+ * (base). Keeps only the last tile (256 hashes) of each level, and collects the finished tiles that
+ * the summary needs.
  */
 class BaseTiles implements HashStore {
   readonly #read: ReadBasePart;
@@ -290,8 +302,8 @@ class BaseTiles implements HashStore {
     if (last?.number === number) return last;
     if (last !== undefined) this.#full.push(...this.#partsOf(level, last));
     const words = new Uint32Array((TILE_HASHES * HASH_BYTES) / 4);
-    // The log only grows, so only the first tile accessed on a level can come from the previous
-    // base.
+    // The log only grows, so only the first tile accessed on a level can already be stored by the
+    // previous archiving run.
     const stored = last === undefined ? this.#read(BasePartKind.tile + level, 0, number) : null;
     words.set(stored ?? []);
     this.#levels[level] = { number, words, hashes: (stored?.byteLength ?? 0) / HASH_BYTES };

@@ -8,8 +8,8 @@ import { NodePages } from './node-pages.ts';
 const BLOCK = 4;
 const BLOCK_SHIFT = 2;
 /**
- * Blocks of nodes that are hashed in one batch, because the SIMD hasher is fast only with many
- * messages.
+ * How many groups of BLOCK sibling nodes are hashed in one batch, because the SIMD hasher is fast
+ * only with many messages.
  */
 const ROW_BLOCKS = 64;
 export const ROW_NODES = ROW_BLOCKS * BLOCK;
@@ -24,11 +24,13 @@ export interface NodeRow {
   /** Index in `words` of the buffer's first node. */
   readonly start: number;
   /**
-   * Selects `count` leaves of one block, starting at leaf `first`, for the buffer's nodes from
-   * `index` on.
+   * Loads the data of `count` consecutive leaves (at most BLOCK), starting at the tree's leaf
+   * `first`. `writeLeaves` then hashes them into the buffer's nodes from `index` on.
    */
   pickLeaves(first: number, count: number, index: number): void;
-  /** Computes the nodes of all `count` selected leaves into the buffer. */
+  /**
+   * Hashes the `count` leaves that `pickLeaves` has loaded, and writes their nodes to the buffer.
+   */
   writeLeaves(count: number): void;
   /**
    * Replaces each pair of adjacent nodes by its parent. The parents are written to the start of the
@@ -93,8 +95,9 @@ export class ChangingTree {
   }
 
   /**
-   * Recomputes the nodes of `level` for the given blocks of the level below, which has `below`
-   * nodes. Only the last block can be short, so no pair spans two blocks.
+   * Recomputes the nodes of `level` whose indexes are in `blocks`. Each is the root over a block of
+   * BLOCK nodes of the level below, which has `below` nodes. Only the last block can be short, so
+   * no pair spans two blocks.
    */
   #rehash(level: number, below: number, blocks: readonly number[]): void {
     const { words, start, nodeWords } = this.#row;
@@ -121,8 +124,8 @@ export class ChangingTree {
   }
 
   /**
-   * Reduces each block in the scratch buffer to its root. A node without a sibling moves up
-   * unchanged.
+   * Reduces each group of BLOCK nodes among the scratch buffer's first `count` to its Merkle root.
+   * A node without a sibling moves up unchanged.
    */
   #joinBlocks(count: number): void {
     const { words, start, nodeWords } = this.#row;

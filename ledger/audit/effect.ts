@@ -11,7 +11,8 @@ export const Effect = {
   takesPending: 1 << 1,
   addsPosted: 1 << 2,
   /**
-   * The debit account is in another unit, so the clearing account for that unit is debited instead.
+   * The debit account is in another unit, so the local clearing account that represents that unit
+   * is debited instead.
    */
   clearsDebit: 1 << 3,
   clearsCredit: 1 << 4,

@@ -5,8 +5,9 @@ const HEADER_BYTES = 16;
 const HEAD_BYTES = 8 + HASH_BYTES;
 
 /**
- * Encodes an entry of the log of epochs, which ties all units' audit logs together. `heads` has,
- * from unit 1 on, each log's size and root up to and including its seal of `epoch`.
+ * Encodes an entry of the cluster-wide audit log, which has one entry for each snapshot of all
+ * units. `epoch` is the snapshot's number. `heads` has, from unit 1 on, the size and Merkle root of
+ * each unit's own audit log at that snapshot.
  */
 export function epochEntry(epoch: number, heads: readonly TreeHead[]): Uint8Array {
   const entry = Buffer.alloc(HEADER_BYTES + heads.length * HEAD_BYTES);
@@ -27,8 +28,8 @@ export function epochOf(entry: Uint8Array): number {
 }
 
 /**
- * Decodes an entry of the log of epochs into the size and root of each unit's audit log, from unit
- * 1 on.
+ * Decodes an entry of the cluster-wide audit log, which has one for each snapshot of all units.
+ * Returns the size and Merkle root of each unit's own audit log at that snapshot, from unit 1 on.
  */
 export function headsIn(entry: Uint8Array): TreeHead[] {
   const bytes = Buffer.from(entry.buffer, entry.byteOffset, entry.length);

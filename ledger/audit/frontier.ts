@@ -21,8 +21,8 @@ export class Frontier {
   #size: number;
 
   /**
-   * Resumes from a log of `size` leaves, with the `subtrees` that `frontierAt` returns for that
-   * size.
+   * Resumes from a log of `size` leaves. `subtrees` has the roots of the complete subtrees that
+   * cover those leaves, largest first.
    */
   constructor(hasher: Hasher, saltKey: Uint8Array, size = 0, subtrees: readonly Uint8Array[] = []) {
     this.#hasher = hasher;

@@ -29,7 +29,10 @@ const SHA256 = 2;
 
 const RECORD_BYTES = ENTRY_BYTES - SALT_BYTES;
 const PAIR_BYTES = 2 * HASH_BYTES;
-/** Address of the buffer in which the current messages are assembled. */
+/**
+ * Address in the WebAssembly memory of the buffer in which two-part messages are concatenated
+ * before they are hashed.
+ */
 const MESSAGES = SHA256_BYTES;
 /**
  * Bytes at the start of the WebAssembly memory that the generated code uses for its tables and
@@ -45,8 +48,9 @@ export const LinkWord = { head: 0, added: 1 } as const;
 export const LINK_WORDS = 2;
 
 /**
- * Returns the WebAssembly binary of the hasher. All functions except the first 2 implement the
- * `Hasher` methods of the same name, and take the prefix in the highest byte.
+ * Returns the WebAssembly binary of the SIMD SHA-256 hasher. The 2 `rounds` functions are internal.
+ * The others implement the `Hasher` methods of the same name, and expect the byte that precedes
+ * each message in the top 8 bits of their first argument.
  */
 export function hasherModule(lanes: Lanes): Uint8Array<ArrayBuffer> {
   return moduleOf({
@@ -77,8 +81,9 @@ function hashEntries(lanes: Lanes): Procedure {
 }
 
 /**
- * Generates the function that extends hash chains. Each step has slots for `lanes` links, of which
- * the first `used` are computed.
+ * Generates the WebAssembly function that appends hashes to several hash chains in parallel. Each
+ * loop iteration has `lanes` slots for (chain head, added hash) pairs, of which it processes the
+ * first `used`.
  */
 function link(lanes: Lanes, used: number): Procedure {
   const [prefix, links, left] = [0, 1, 2];

@@ -86,17 +86,19 @@ export class Hasher {
   }
 
   /**
-   * Extends hash chains. Address `links` has `steps` groups of links (`LinkWord`), one link per
-   * SIMD lane. Each link replaces its head by SHA-256 of `prefix`, the head and the added hash. A
-   * link sees the results of earlier steps, but not of its own step.
+   * Appends hashes to hash chains, in parallel. Address `links` has `steps` groups of links, one
+   * link per SIMD lane. A link is the address of a chain's head and of a hash to add, and replaces
+   * the head by SHA-256(`prefix`, head, added hash). A link sees the results of earlier groups, but
+   * not of its own.
    */
   link(prefix: number, links: number, steps: number): void {
     if (steps > 0) this.#run.link(prefix << 24, links, steps);
   }
 
   /**
-   * Extends hash chains like `link`, but computes only the first link of each step, in two thirds
-   * of the time.
+   * Appends hashes to hash chains one at a time: of each of the `steps` groups at address `links`,
+   * computes only the first (chain head, added hash) pair. Takes two thirds of the time of `link`,
+   * which computes whole groups with SIMD.
    */
   linkSingly(prefix: number, links: number, steps: number): void {
     if (steps > 0) this.#run.linkSingly(prefix << 24, links, steps);

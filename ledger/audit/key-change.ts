@@ -9,8 +9,9 @@ function keyChangeText({ name, publicKey }: SignerKey, generation: number): stri
 }
 
 /**
- * Builds the body (KEYS_WORDS) of the key rotation record: the generation, the public key of
- * `next`, and a signature by `previous`. Both keys have their log's name.
+ * Builds the body of the audit record for a rotation of the log's signing key: the new key's number
+ * (`generation`), the public key of `next`, and a signature by `previous`. Both keys are named
+ * after the log.
  */
 export function keyChange(generation: number, next: SignerKey, previous: SignerKey): Uint32Array {
   const words = new Uint32Array(KEYS_WORDS);

@@ -90,7 +90,7 @@ function hexId(id: number): string {
   return id.toString(16).padStart(8, '0');
 }
 
-/** One signature of a signed note. */
+/** One signature line of a signed text in the C2SP signed-note format. */
 export interface NoteSignature {
   readonly name: string;
   readonly keyId: number;

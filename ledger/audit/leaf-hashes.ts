@@ -19,7 +19,10 @@ export const LEAF_HASHES_END = SALTS + TILE_HASHES * ENTRY_BYTES;
 export class LeafHashes {
   readonly #hasher: Hasher;
   readonly #store: HashStore;
-  /** The leaf hashes of the current tile. They are kept until the next tile begins. */
+  /**
+   * The leaf hashes of the tile (group of 256 leaves) that is being filled. They are kept until the
+   * next tile begins.
+   */
   readonly #tile = new Uint32Array(TILE_HASHES * HASH_WORDS);
   readonly #tileBytes = bytesOf(this.#tile);
   #size: number;
@@ -37,14 +40,14 @@ export class LeafHashes {
     return this.#size;
   }
 
-  /** The number of leaves that still fit into the current tile. */
+  /** The number of leaves that still fit into the current tile (group of 256 leaves). */
   get free(): number {
     return TILE_HASHES - (this.#size % TILE_HASHES);
   }
 
   /**
    * Appends `count` records from index `first`, with their salts. They must fit into the current
-   * tile. Returns their leaf hashes, which are valid until the next call.
+   * tile (group of 256 leaves). Returns their leaf hashes, which are valid until the next call.
    */
   add(records: Uint32Array, first: number, count: number, salts: Uint8Array): Uint32Array {
     const { words, bytes } = this.#hasher;

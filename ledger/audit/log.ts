@@ -34,8 +34,8 @@ export interface AuditLogOptions {
   /** The 32-byte AES key from which the leaves' salts are derived. */
   readonly saltKey: Uint8Array;
   /**
-   * Storage for the tree's hashes. Any hashes after the seal from which the log resumes are written
-   * again.
+   * Storage for the Merkle tree's hashes. When the log resumes from a saved state, any hashes
+   * stored after that point are written again.
    */
   readonly hashes: HashStore;
   /** The SHA-256 hasher, which all logs of a thread can share. */
@@ -43,8 +43,8 @@ export interface AuditLogOptions {
 }
 
 /**
- * Progress of an unfinished epoch seal (balance snapshot): how many accounts have changed, and how
- * many of them are hashed so far.
+ * Progress of hashing a snapshot of the unit's balances (seal) into the audit log: how many
+ * accounts have changed since the previous snapshot, and how many of them are hashed so far.
  */
 export interface SealProgress {
   readonly timestamp: bigint;
@@ -55,9 +55,15 @@ export interface SealProgress {
 interface OpenSeal {
   readonly record: Uint32Array;
   readonly content: Uint32Array;
-  /** Numbers of the accounts that have changed since the previous seal, ascending. */
+  /**
+   * Numbers of the accounts that have changed since the previous balance snapshot (seal),
+   * ascending.
+   */
   readonly changed: Uint32Array;
-  /** How many of the `changed` accounts have been hashed into the state trees. */
+  /**
+   * How many of the `changed` accounts have been rehashed into the Merkle trees of account
+   * balances.
+   */
   hashed: number;
 }
 
@@ -67,7 +73,7 @@ const CHUNK_STATES = 4_096;
 /**
  * The tamper-evident log of one unit: a Merkle tree of its records, plus the account states that
  * replaying them yields. It depends only on the records and the salt key, so all replicas compute
- * the same tree, also after resuming from a stored seal.
+ * the same tree, also after resuming from a stored balance snapshot.
  */
 export class AuditLog {
   readonly #saltKey: Uint8Array;
@@ -77,14 +83,18 @@ export class AuditLog {
   readonly #states: AccountStates;
   readonly #postings: Postings;
   readonly #trees: StateTrees;
-  /** Leaf index of the last seal plus 1, or 0 if there is no seal yet. */
+  /**
+   * The log's size just after its latest balance snapshot (seal), or 0 if there is none yet. The
+   * next snapshot's record stores it as a back pointer.
+   */
   #sealBefore = 0;
   #open: OpenSeal | null = null;
   #cursor: AuditCursor = { row: 0n, event: 0 };
 
   /**
-   * Resumes from `image`, or starts an empty log if it is null. Throws `audit_differs` if the
-   * image's account states don't match the roots in its seal.
+   * Resumes from the saved state `image`, or starts an empty log if it is null. Throws
+   * `audit_differs` if the saved account states don't match the Merkle roots that were saved with
+   * them.
    */
   constructor({ saltKey, hashes, hasher }: AuditLogOptions, image: AuditImage | null) {
     this.#saltKey = saltKey;
@@ -106,7 +116,7 @@ export class AuditLog {
     return this.#states.count;
   }
 
-  /** The position in the unit's books from which the next batch of records must be read. */
+  /** The position in the unit's database from which the next batch of records must be read. */
   get cursor(): AuditCursor {
     return this.#cursor;
   }
@@ -117,7 +127,8 @@ export class AuditLog {
   }
 
   /**
-   * Returns a copy of the states of at most `count` accounts, starting at account number `first`.
+   * Returns a copy of the packed states (balances and hash chain head) of at most `count` accounts,
+   * from the unit's `first` in order of creation.
    */
   statesFrom(first: number, count: number): Uint32Array {
     const length = Math.min(count, this.#states.count - first);
@@ -130,9 +141,9 @@ export class AuditLog {
   }
 
   /**
-   * Appends the next records. If the last one is an epoch seal, completes and returns it; otherwise
-   * returns null. Throws `audit_differs` if the seal's totals contradict the records before it,
-   * after which the log is unusable.
+   * Appends the next records. If the last one is a balance snapshot (seal), computes its Merkle
+   * roots and returns it; otherwise returns null. Throws `audit_differs` if the snapshot's totals
+   * contradict the records before it, after which the log is unusable.
    */
   append(batch: AuditBatch): SealState | null {
     this.addUpToSeal(batch);
@@ -140,8 +151,8 @@ export class AuditLog {
   }
 
   /**
-   * Appends the next records, but leaves an epoch seal at their end unfinished. `finishSeal` must
-   * then be called before any further record is added.
+   * Appends the next records. If the last one is a balance snapshot (seal), which is slow to hash,
+   * it is left unfinished, and `finishSeal` must be called before any further record is added.
    */
   addUpToSeal({ records, contents, cursor }: AuditBatch): void {
     invariant(this.#open === null, 'records follow a seal that is not finished');
@@ -156,7 +167,10 @@ export class AuditLog {
     this.#open = { record, content, changed: this.#states.takeChanged(), hashed: 0 };
   }
 
-  /** Progress of the epoch seal that `addUpToSeal` left unfinished, or null if there is none. */
+  /**
+   * How far the changed accounts of the unfinished balance snapshot (seal) are hashed, or null if
+   * no snapshot is unfinished.
+   */
   get openSeal(): SealProgress | null {
     if (this.#open === null) return null;
     const { record, changed, hashed } = this.#open;
@@ -165,8 +179,8 @@ export class AuditLog {
   }
 
   /**
-   * Hashes up to `count` more changed accounts of the unfinished seal, to spread the work of
-   * `finishSeal` over several calls.
+   * Hashes up to `count` more changed accounts of the unfinished balance snapshot (seal), to spread
+   * that work over several calls.
    */
   hashAccounts(count: number): void {
     const open = this.#open;
@@ -177,8 +191,8 @@ export class AuditLog {
   }
 
   /**
-   * Completes the unfinished epoch seal and appends its leaf. Throws `audit_differs` if its totals
-   * contradict the records before it.
+   * Hashes the remaining accounts of the unfinished balance snapshot (seal), and appends its record
+   * to the log. Throws `audit_differs` if its totals contradict the records before it.
    */
   finishSeal(): SealState {
     this.hashAccounts(this.#states.count);
@@ -241,8 +255,8 @@ export class AuditLog {
   }
 
   /**
-   * Throws `audit_differs` unless the totals that the ledger's state machine put into the seal
-   * equal those replayed from the records.
+   * Throws `audit_differs` unless the totals that the ledger's state machine recorded in a balance
+   * snapshot (seal) equal those replayed from the audit records.
    */
   #check(record: Uint32Array, content: Uint32Array, groups: readonly AccountGroup[]): void {
     const replayed = new Uint32Array(groups.length * TOTAL_ROW_WORDS);

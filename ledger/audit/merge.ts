@@ -23,15 +23,16 @@ import { copyRecord, readSafeU64, readU64 } from '../words.ts';
 import type { AuditBatch, AuditCursor } from './source.ts';
 
 /**
- * Input of `mergeRecords`: the rows that the books have after a cursor. They must cover at least
- * the next `limit` audit records, or all records up to the next seal.
+ * Rows read from the unit's database, to be merged into the audit log's next records. They must
+ * cover at least as many records as are requested, or all records up to the next balance snapshot
+ * (seal).
  */
 export interface BookedAfter {
-  /** Packed TRANSFER rows, ascending by row timestamp. */
+  /** Packed stored transfers, ascending by the time of booking in this unit. */
   readonly rows: Uint32Array;
   /**
-   * Packed REQUESTED rows, ascending by timestamp: the requested amounts of those transfers in
-   * `rows` that booked a different amount.
+   * Packed rows, ascending by timestamp, with the originally requested amounts of those transfers
+   * in `rows` that booked a different amount.
    */
   readonly requested: Uint32Array;
   /**
@@ -47,9 +48,10 @@ const ROW_WORDS: typeof AUDIT_RECORD_WORDS = TRANSFER_ROW_WORDS;
 const ZERO = new Uint32Array(4);
 
 /**
- * Merges transfer rows and events into the audit log's next records: at most `limit`, ending at the
- * first seal. An event follows the transfer row whose timestamp it has. The records are written
- * into `buffer` if it is given, which must have space for `limit` of them.
+ * Merges stored transfers and other events, such as new accounts, into the audit log's next
+ * records: at most `limit`, ending at the first balance snapshot (seal). An event has the timestamp
+ * of the last transfer before it, and follows that transfer. The records are written into `buffer`
+ * if it is given, which must have space for `limit` of them.
  */
 export function mergeRecords(
   after: AuditCursor,
@@ -93,7 +95,8 @@ export function mergeRecords(
 }
 
 /**
- * Returns the end offset of the transfer rows from `row` that precede the event, at most `most`.
+ * Returns the end offset, at most `most`, of the run of stored transfers from offset `row` that
+ * were booked before the event at offset `event`.
  */
 function endOfRun(
   rows: Uint32Array,
@@ -121,9 +124,9 @@ function isOfRow(requested: Uint32Array, req: number, rows: Uint32Array, row: nu
 }
 
 /**
- * Converts transfer rows to audit records, and returns the offset of the next unused REQUESTED row.
- * Rows are as long as records, so one bulk copy places all bodies, and the words between them are
- * written afterwards.
+ * Converts stored transfers to audit records. `requested` has the originally requested amounts of
+ * those that booked a different amount, and the offset of its next unused row is returned. Rows are
+ * as long as records, so one bulk copy places all bodies, and the headers are written afterwards.
  */
 function writeTransfers(
   rows: Uint32Array,

@@ -18,14 +18,17 @@ export interface SignedNote {
   readonly signatures: readonly NoteSignature[];
 }
 
-/** A key whose signature on a signed note has been verified. */
+/** A key whose signature on a text in the C2SP signed-note format has been verified. */
 export interface NoteSigner {
   readonly key: VerifierKey;
   /** When a cosignature was made, in seconds since 1970. Null for other signatures. */
   readonly timeS: number | null;
 }
 
-/** Maximum length of a signed note that is parsed, which bounds the work for untrusted input. */
+/**
+ * Maximum length of a C2SP signed note (a text with signatures) that is parsed, which bounds the
+ * work for untrusted input.
+ */
 export const NOTE_CHARS_MAX = 1_000_000;
 export const SIGNATURES_MAX = 100;
 

@@ -9,13 +9,13 @@ const CHAIN = 2;
 const HASH_WORDS = HASH_BYTES / 4;
 const LEAVES_MAX = 4_096;
 /**
- * Maximum number of hash chain links in a batch. A record has at most 2 postings, and each may need
- * its own chain and step.
+ * Maximum number of appends (links) to the accounts' hash chains in one batch. Each of the batch's
+ * records has at most 2 postings, and each posting is one append.
  */
 const LINKS_MAX = 2 * LEAVES_MAX;
 /**
- * Capacity of the table of hash chains. Chains are numbered from 1, and idle SIMD lanes work on the
- * dummy chain 0.
+ * Capacity of the table of the accounts' hash chains that one batch extends. Chains are numbered
+ * from 1, and idle SIMD lanes work on the dummy chain 0.
  */
 const CHAINS_MAX = LINKS_MAX + 1;
 
@@ -46,8 +46,9 @@ export class PostingChains {
   #chains = 0;
   #steps = 0;
   /**
-   * The first hashing step with a free SIMD lane. No later step is full, because each of its chains
-   * also has a link in the step before.
+   * Appends to hash chains are scheduled in steps, each a parallel SHA-256 of several chains. The
+   * first step that still has a free SIMD lane. No later step is full, because each of its chains
+   * also has an append in the step before.
    */
   #openStep = 0;
 
@@ -101,7 +102,10 @@ export class PostingChains {
     if (lane + 1 === this.#hasher.lanes) this.#openStep += 1;
   }
 
-  /** Computes all scheduled links, and writes the new chain heads to the account states. */
+  /**
+   * Computes all scheduled appends to the accounts' hash chains, and writes the new chain heads to
+   * the account states.
+   */
   finish(): void {
     const words = this.#words;
     // The trailing steps have 1 link each, when a hot account's chain outlasts all others.

@@ -27,11 +27,14 @@ const CREDIT_ID = BODY + TransferWord.creditAccountId;
 export class Postings {
   readonly #states: AccountStates;
   readonly #chains: PostingChains;
-  /** The `Effect` bits of each record in the current batch. */
+  /**
+   * For each audit record of the current batch, bit flags (`Effect`) for how it changes pending and
+   * posted balances.
+   */
   readonly #effects = new Uint8Array(TILE_HASHES);
   /**
-   * The prefetched, probable account number for each posting of the current batch that is not on a
-   * clearing account, or -1.
+   * Prefetched account lookups for the current batch: for each posting that is not on a clearing
+   * account, the account number that its id's hash suggests, or -1. The id is compared before use.
    */
   readonly #likely = new Int32Array(2 * TILE_HASHES);
   readonly #clearingId = new Uint32Array(4);
@@ -95,8 +98,8 @@ export class Postings {
   }
 
   /**
-   * Applies one side of a record to an account. `column` is 0 for the debit side, and CREDITS for
-   * the credit side.
+   * Applies one side of an audit record to an account's balances and hash chain. `column` is the
+   * word offset of that side's balances: 0 for debits, CREDITS for credits.
    */
   #post(
     account: number,

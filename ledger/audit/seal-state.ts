@@ -7,48 +7,66 @@ import type { AuditCursor } from './source.ts';
 export const SUBTREE_STATES = 4_096;
 
 /**
- * What must be stored of an audit log at an epoch seal (balance snapshot), so that the log can
+ * What must be stored of a unit's audit log at a balance snapshot (seal), so that the log can
  * resume there after a restart.
  */
 export interface SealState {
   readonly epoch: number;
-  /** The unit's previous epoch. The seal serves for every epoch after it, up to `epoch`. */
+  /**
+   * The number of the unit's previous balance snapshot. A unit can miss cluster-wide snapshots, so
+   * this one counts for every number above `after`, up to `epoch`.
+   */
   readonly after: number;
-  /** Leaf index of the seal itself, so the log has `leaf + 1` leaves. */
+  /**
+   * Index of this balance snapshot's own record in the audit log's Merkle tree, which then has
+   * `leaf + 1` leaves.
+   */
   readonly leaf: number;
-  /** Time of the seal, in ns since 1970. */
+  /** When the unit recorded this balance snapshot, in ns since 1970. */
   readonly timestamp: bigint;
   readonly accountCount: number;
-  /** The seal's audit record (AUDIT_RECORD_WORDS), with the Merkle roots filled in. */
+  /**
+   * The packed audit record of this balance snapshot, with the Merkle roots over accounts and
+   * totals filled in.
+   */
   readonly record: Uint32Array;
   readonly content: Uint32Array;
-  /** Subtree roots of the accounts' Merkle tree: one hash for each SUBTREE_STATES accounts. */
+  /**
+   * Subtree roots of the Merkle tree over all accounts' balances: one hash for each 4,096 accounts
+   * (SUBTREE_STATES). Proving one account then rehashes only its subtree.
+   */
   readonly stateRoots: Uint8Array;
-  /** The position in the unit's books just after the seal, where reading resumes. */
+  /**
+   * The position in the unit's database just after this balance snapshot, where the audit log
+   * resumes reading.
+   */
   readonly cursor: AuditCursor;
   /**
-   * States of the accounts that have changed since the previous seal, ascending by account number.
-   * Can be iterated once, before the next append.
+   * States of the accounts that have changed since the previous balance snapshot, ascending by
+   * account number. Can be iterated once, before more records are appended to the audit log.
    */
   readonly changed: Iterable<StateChunk>;
 }
 
-/** The states of up to a few thousand accounts. Valid only until the next chunk is read. */
+/**
+ * The packed states (balances and hash chain head) of up to a few thousand accounts. Valid only
+ * until the next chunk is read.
+ */
 export interface StateChunk {
   /** Account numbers, which count a unit's accounts from 0 in order of creation. */
   readonly accounts: Uint32Array;
-  /** The packed states, STATE_WORDS each, in the order of `accounts`. */
+  /** The packed account states, SEALED_ACCOUNT_WORDS each, in the order of `accounts`. */
   readonly states: Uint32Array;
 }
 
-/** The state of an audit log at a stored epoch seal, from which the log can resume. */
+/** The saved state of a unit's audit log at a balance snapshot, from which the log can resume. */
 export interface AuditImage {
   readonly leaf: number;
   readonly record: Uint32Array;
   readonly cursor: AuditCursor;
   /**
-   * The packed states (STATE_WORDS each) of all accounts at the seal, ordered by account number, in
-   * chunks of any size.
+   * The packed states (SEALED_ACCOUNT_WORDS each) of all accounts at the saved balance snapshot, in
+   * order of creation, in chunks of any size.
    */
   readonly states: Iterable<Uint32Array>;
 }

@@ -12,8 +12,8 @@ import { addLeaves, multiproof } from './tree.ts';
 export interface AccountGroup {
   readonly ledger: number;
   /**
-   * The account code in the low 16 bits. The high 16 have the other unit of a clearing account, or
-   * 0.
+   * The account code (the account's type) in the low 16 bits. For clearing accounts, the high 16
+   * have the number of the unit that they represent, and otherwise 0.
    */
   readonly codeAndUnit: number;
   /**
@@ -23,8 +23,9 @@ export interface AccountGroup {
 }
 
 /**
- * Rebuilds the Merkle trees of accounts and of totals for one epoch seal, to produce proofs under
- * its roots. Takes 33 bytes of memory per account.
+ * Rebuilds the Merkle trees over account balances and over totals for one balance snapshot (seal),
+ * to prove balances and totals against the roots in its audit record. Takes 33 bytes of memory per
+ * account.
  */
 export class SealedStates {
   readonly #accounts = new MemoryHashes();
@@ -33,7 +34,10 @@ export class SealedStates {
   #groupHashes = new MemoryHashes();
   #count = 0;
 
-  /** `parts` has the states of all accounts (SEALED_ACCOUNT_WORDS each), ordered by account number. */
+  /**
+   * `chunks` has the packed states of all accounts (SEALED_ACCOUNT_WORDS each), in order of
+   * creation.
+   */
   constructor(parts: Iterable<Uint32Array>) {
     for (const states of parts) {
       for (let at = 0; at < states.length; at += SEALED_ACCOUNT_WORDS) {
@@ -48,8 +52,8 @@ export class SealedStates {
   }
 
   /**
-   * The totals of each account group, sorted by ledger, other unit (of a clearing account) and
-   * code.
+   * The balance totals of each group of accounts that share a ledger, an account code and, for
+   * clearing accounts, the unit that they represent. Sorted by ledger, that unit and code.
    */
   get groups(): readonly AccountGroup[] {
     return this.#groups!;
@@ -60,7 +64,10 @@ export class SealedStates {
     return [...multiproof(this.#accounts, accounts, this.#count)];
   }
 
-  /** Returns the Merkle multiproof for the totals of the account groups at these indices. */
+  /**
+   * Returns the Merkle multiproof for the balance totals (by ledger and account code) at these
+   * indices of `groups`.
+   */
   proveGroups(indices: Uint32Array): Uint8Array[] {
     return [...multiproof(this.#groupHashes, indices, this.groups.length)];
   }
@@ -78,7 +85,10 @@ export class SealedStates {
   }
 }
 
-/** Encodes an account group's totals as a leaf entry of the Merkle tree over all groups. */
+/**
+ * Encodes the balance totals of one ledger and account code as a leaf entry of the Merkle tree over
+ * all such totals.
+ */
 export function groupEntry({ ledger, codeAndUnit, node }: AccountGroup): Uint8Array {
   const entry = new Uint32Array(2 + SUM_NODE_WORDS);
   entry[0] = ledger;
@@ -88,8 +98,8 @@ export function groupEntry({ ledger, codeAndUnit, node }: AccountGroup): Uint8Ar
 }
 
 /**
- * Computes the root of an account group's Merkle sum tree incrementally, keeping only the complete
- * subtrees on its right edge.
+ * Computes the root of the Merkle sum tree over the accounts of one ledger and account code
+ * incrementally, keeping only the complete subtrees on its right edge.
  */
 class GroupTree {
   readonly #ledger: number;

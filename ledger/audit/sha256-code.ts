@@ -37,8 +37,8 @@ const HASH_BYTES = HASH_WORDS * 4;
 const BYTE_VALUES = 256;
 
 /**
- * Address of the table of precomputed message schedules, one for each possible final block (tail)
- * of a 65-byte message.
+ * Address of a table of 256 precomputed SHA-256 message schedules. The second block (tail) of a
+ * 65-byte message has only 1 data byte, which indexes the table.
  */
 const TAILS = ROUNDS_BYTES;
 export const SHA256_BYTES = TAILS + BYTE_VALUES * ROUNDS * 4;
@@ -88,8 +88,8 @@ const isTail = 11;
 /** WebAssembly local: index of the first message in the current SIMD vector. */
 const firstLane = 12;
 /**
- * WebAssembly local: byte offset of the current SIMD vector within each word's slot
- * (WORD_SLOT_BYTES).
+ * WebAssembly local: byte offset, 0 or 16, that selects the first or second 4 of the 8 messages
+ * whose words are stored side by side.
  */
 const offset = 13;
 const I32_LOCALS = 9;
@@ -99,9 +99,10 @@ const [abLow, abHigh, cdLow, cdHigh] = range(18, 4) as [number, number, number, 
 const V128_LOCALS = 8;
 
 /**
- * Generates the WebAssembly function behind `Hasher.hash`, which takes the prefix in the highest
- * byte. `rounds` is the function index of the `roundsProcedure` for `lanes` messages, and
- * `singleRounds` the index of the variant for a last single message.
+ * Generates the WebAssembly function that computes SHA-256 of many equally long messages, each
+ * preceded by a prefix byte (passed in the top 8 bits). `rounds` is the function index of the
+ * compression function for `lanes` messages, and `singleRounds` of its variant for a last single
+ * message.
  */
 export function sha256Procedure(lanes: number, rounds: number, singleRounds: number): Procedure {
   const oneBlock = [
@@ -176,8 +177,9 @@ function loadBlock(): WasmCode {
 }
 
 /**
- * Generates code that loads the precomputed schedule of a 65-byte message's final block. No block
- * follows, so the `next` pointers are reused for the table.
+ * Generates code that loads the precomputed SHA-256 message schedule for the final block of a
+ * 65-byte message. No block follows, so the messages' read pointers (`next`) are reused to point
+ * into the table of schedules.
  */
 function loadTail(): WasmCode {
   const scheduleOf = (local: number) =>
@@ -186,8 +188,8 @@ function loadTail(): WasmCode {
 }
 
 /**
- * Generates code that fills the first `count` words of the message schedule from the addresses in
- * `next`.
+ * Generates code that fills the first `count` words of SHA-256's message schedule for 4 messages,
+ * reading from their pointers (`next`) and passing each vector through `convert`.
  */
 function loadWords(count: number, convert: (local: number) => WasmCode): WasmCode {
   return range(0, count / VECTOR_LANES).flatMap((part) => [
@@ -201,8 +203,8 @@ function loadWords(count: number, convert: (local: number) => WasmCode): WasmCod
 }
 
 /**
- * Generates code that replaces the block's first byte, which was loaded from before the data, by
- * the prefix.
+ * Generates code that puts the prefix byte (such as RFC 6962's 0 or 1) at the start of a message's
+ * first block. The block was loaded from 1 byte before the data to leave space for it.
  */
 function addPrefix(): WasmCode {
   const rest = v128.and(word(0), number(0x00ff_ffff));

@@ -55,8 +55,8 @@ export function writeConstants(memory: Uint32Array): void {
  */
 const isScheduled = 0;
 /**
- * WebAssembly local: byte offset of the current rounds within the round constants and the message
- * schedule.
+ * Index of the WebAssembly local that is the loop counter over SHA-256's rounds, as a byte offset
+ * into the round constants and the message schedule.
  */
 const position = 1;
 const FIRST_VECTOR_LOCAL = 2;
@@ -124,8 +124,8 @@ function begin(vector: Vector): WasmCode {
 }
 
 /**
- * Generates the loop over the rounds up to `end`. It is unrolled 8 times, after which each variable
- * is back in its own local.
+ * Generates the loop over SHA-256's rounds up to `end`. The variables a to h rotate by one local
+ * per round, so the loop is unrolled 8 times, after which each is back in its own local.
  */
 function roundsUpTo(end: number, oneRound: (i: number) => WasmCode): WasmCode {
   return repeat(
@@ -187,8 +187,8 @@ function scheduled(vector: Vector, t: number): WasmCode {
 }
 
 /**
- * Generates code that loads word `i` of the message schedule, counted from the current rounds
- * (`position`).
+ * Generates code that loads word `i` of SHA-256's message schedule, counted from the round at which
+ * the current loop iteration starts.
  */
 function word({ ops, offset }: Vector, i: number): WasmCode {
   return ops.load(get(position), SCHEDULE + i * WORD_SLOT_BYTES + offset);

@@ -13,14 +13,18 @@ import { AccountRow, SumRow } from './state-rows.ts';
 import { addLeaves, rootAt } from './tree.ts';
 
 /**
- * The Merkle trees whose roots go into an epoch seal: one over all account states, and a sum tree
- * for each account group. They are updated incrementally from one seal to the next.
+ * The Merkle trees whose roots go into the audit record of a balance snapshot (seal): one over all
+ * account states, and a sum tree for each ledger and account code. They are updated incrementally
+ * from one snapshot to the next.
  */
 export class StateTrees {
   readonly #states: AccountStates;
   readonly #hasher: Hasher;
   readonly #accounts: ChangingTree;
-  /** The sum tree of each account group, by ledger and then by `codeAndUnit`. */
+  /**
+   * The Merkle sum trees over account balances, by ledger and then by account code (combined, for
+   * clearing accounts, with the unit that they represent).
+   */
   readonly #groups = new Map<number, Map<number, GroupTree>>();
   /** The number of accounts in the trees. */
   #size = 0;
@@ -70,8 +74,8 @@ export class StateTrees {
   }
 
   /**
-   * Returns the totals of each account group, sorted by ledger, other unit (of a clearing account)
-   * and code.
+   * Returns the balance totals of each group of accounts that share a ledger, an account code and,
+   * for clearing accounts, the unit that they represent. Sorted by ledger, that unit and code.
    */
   groups(): AccountGroup[] {
     const groups = this.#allGroups().map((tree) => tree.group());
@@ -92,7 +96,9 @@ export class StateTrees {
   }
 }
 
-/** Returns the Merkle root over the totals of the account groups, in the given order. */
+/**
+ * Returns the Merkle root over the balance totals by ledger and account code, in the given order.
+ */
 export function totalsRoot(groups: readonly AccountGroup[]): Uint8Array {
   const hashes = new MemoryHashes();
   for (const [i, group] of groups.entries()) addLeaves(hashes, i, leafHash(groupEntry(group)));
@@ -100,8 +106,8 @@ export function totalsRoot(groups: readonly AccountGroup[]): Uint8Array {
 }
 
 /**
- * The Merkle sum tree over the accounts that share a ledger, a code and, for clearing accounts, the
- * other unit.
+ * The Merkle sum tree over the accounts that share a ledger, an account code and, for clearing
+ * accounts, the unit that they represent.
  */
 class GroupTree {
   readonly ledger: number;
@@ -145,11 +151,14 @@ class GroupTree {
     return { ledger: this.ledger, codeAndUnit: this.codeAndUnit, node: this.#tree.root() };
   }
 
-  /** Returns the index of the first member whose number is at least `account`. */
+  /**
+   * Returns the position of `account` in this tree's ascending list of account numbers, or the
+   * position at which it would be inserted.
+   */
   #indexOf(account: number): number {
     const members = this.#members;
     let from = (this.#changed.at(-1) ?? -1) + 1;
-    // Galloping search from the last change, because in a large seal the changes are close
+    // Galloping search from the last change, because when many accounts have changed they are close
     // together.
     let end = from;
     for (let step = 1; end < members.count && this.#memberAt(end) < account; step *= 2) {

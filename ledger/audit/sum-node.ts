@@ -14,9 +14,9 @@ export const SumNodeWord = {
   hash: 0,
   accounts: 8,
   /**
-   * The 4 balance totals, as u160 in the order of BALANCES_WORDS. They are wider than a balance,
-   * because a sum over many accounts can exceed 128 bits. Count and totals have the layout of a
-   * TOTAL row.
+   * The totals of pending and posted debits, then of pending and posted credits, each a u160. They
+   * are wider than a balance, because a sum over many accounts can exceed 128 bits. The count and
+   * totals are laid out as in the state machine's totals (`TotalRowWord`).
    */
   sums: 10,
 } as const;

@@ -14,21 +14,28 @@ import { bytesOf, concat } from '../words.ts';
 
 /**
  * Consecutive audit records of one unit in a backup, with the extra data needed to rebuild the
- * unit's books from them.
+ * unit's database from them.
  */
 export interface BackupBlock {
   readonly records: Uint32Array;
-  /** The variable-length contents of the `seal` and `slots` records, in order. */
+  /**
+   * The variable-length payloads of the records, in order. Only balance snapshots (`seal`) and the
+   * map from hash slots to units (`slots`) have one.
+   */
   readonly contents: readonly Uint32Array[];
   /**
-   * Word offsets in `records`, ascending, of the voids that requested the amount 0. The record
-   * can't show this, because its requested amount is also 0 when it equals the booked amount.
+   * Word offsets in `records`, ascending, of the voids of pending transfers that the client sent
+   * with the amount 0. The audit record can't show this, because its `requested` field is also 0
+   * when the request equalled the booked amount.
    */
   readonly zeroVoids: Uint32Array;
 }
 
 export interface BlockWithNotes extends BackupBlock {
-  /** The packed transfer note for each `note` record, in order. */
+  /**
+   * The packed remittance information (note) of transfers: one item for each audit record of kind
+   * `note`, in order. The record itself has only a hash.
+   */
   readonly notes: readonly Uint32Array[];
 }
 
@@ -45,7 +52,8 @@ export function voidsIn(records: Uint32Array): number[] {
 }
 
 /**
- * Encodes a backup block: the number of records, then the records, the contents and `zeroVoids`.
+ * Encodes a run of audit records for a backup file: their number, the records, their
+ * variable-length payloads (`contents`), and the offsets of voids sent with the amount 0.
  */
 export function encodeBlock({ records, contents, zeroVoids }: BackupBlock): Uint32Array {
   const count = Uint32Array.of(records.length / AUDIT_RECORD_WORDS);
@@ -53,8 +61,8 @@ export function encodeBlock({ records, contents, zeroVoids }: BackupBlock): Uint
 }
 
 /**
- * Decodes a backup block. Returns null if it is truncated, or if a content does not match the hash
- * in its record.
+ * Decodes a run of audit records from a backup file. Returns null if it is truncated, or if a
+ * variable-length payload does not match the hash in its record.
  */
 export function decodeBlock(words: Uint32Array): BackupBlock | null {
   let end = 1 + (words[0] ?? 0) * AUDIT_RECORD_WORDS;

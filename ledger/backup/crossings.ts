@@ -12,13 +12,14 @@ import type { CrossingRows } from '../state/channels.ts';
 import { concat, readSafeU64, writeSafeU64 } from '../words.ts';
 
 /**
- * Converts the cross-unit transfer (crossing) state of all units at one consistent cut, from unit 1
- * on, into rows for restored books. Each unit drops its decisions before the originating unit's
- * first open crossing, as it would on that unit's next request. It keeps all later ones, because a
- * gap would look like a lost entry.
+ * Prepares the state of cross-unit transfers for a restore. `units` has that state for each unit,
+ * from unit 1 on, at one consistent snapshot. A unit remembers its decisions on the numbered
+ * transfers that another unit starts. The result drops those before the starting unit's oldest
+ * in-flight transfer, as its next request would. All later ones are kept, because a gap would look
+ * like a lost log entry.
  */
 export function crossingsForBooks(units: readonly CrossingRows[]): CrossingRows[] {
-  // The keys begin with the originating (home) unit and the deciding (far) unit.
+  // The keys begin with the unit that starts the transfer, and the unit that decides it.
   const kinds = new Map<string, number>();
   const finished = new Map<string, number>();
   for (const [i, { channels, opened }] of units.entries()) {
@@ -46,8 +47,8 @@ export function crossingsForBooks(units: readonly CrossingRows[]): CrossingRows[
       const homeUnit = row[DecisionRowWord.homeUnit];
       const sequence = readSafeU64(row, DecisionRowWord.sequence);
       if (sequence <= finishedBy(homeUnit)) continue;
-      // Only an open crossing's row has the kind. The default, a chain member, is the kind that
-      // does not imply a booked row.
+      // Only transfers still in flight have their kind recorded. The others default to `chain`, the
+      // kind that does not imply a booked transfer.
       row[DecisionRowWord.kind] =
         kinds.get(`${homeUnit}/${i + 1}/${sequence}`) ?? CrossingKind.chain;
       kept.push(row);

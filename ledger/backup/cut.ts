@@ -2,8 +2,8 @@ import type { CrossingRows } from '../state/channels.ts';
 import { concat } from '../words.ts';
 
 // A backup is a chain of increments (cuts). Each has the records of all units' audit logs from the
-// previous cut up to the seals of one epoch. docs/reference/storage-formats.md specifies the
-// format.
+// previous increment up to one consistent snapshot of all units. docs/reference/storage-formats.md
+// specifies the format.
 
 /**
  * Format versions of a backup increment (cut), named after the feature that requires each. A
@@ -12,28 +12,34 @@ import { concat } from '../words.ts';
 export const BackupFormat = {
   first: 1,
   /**
-   * The cluster has transfer notes, currency codes, or grants of the roles that came with them.
-   * Releases up to 0.2.0 would lose these, so they refuse this format.
+   * The format for a cluster that has remittance information (notes) on transfers, currency codes,
+   * or access roles that were introduced with these. Releases up to 0.2.0 would lose them, so they
+   * refuse this format.
    */
   notes: 2,
   /**
-   * The cluster has an archive horizon, so older records may have been deleted from its servers.
+   * The format for a cluster that archives: transfers up to some time (the horizon) may have been
+   * deleted from its servers.
    */
   horizon: 3,
-  /** The cluster has grants of the role `overdrawer`. */
+  /**
+   * The format for a cluster in which a caller has the role `overdrawer`, which allows transfers
+   * past an account's limit.
+   */
   overdrawer: 4,
   /**
-   * The cluster has reserved ledgers, in which only the built-in bank may book on its own accounts.
+   * The format for a cluster with reserved ledgers: those in which only the built-in banking
+   * service may book on its own accounts.
    */
   reserved: 5,
-  /** The cluster has roles granted to groups of callers. */
+  /** The format for a cluster in which roles are granted to groups of callers. */
   groups: 5,
   last: 5,
 } as const;
 
 /**
- * A request for the next increment (cut) of a backup. The existing backup belongs to `clusterId`
- * and ends at `fromEpoch`, which is 0 if there is none yet.
+ * A request for the next increment of a backup. The existing backup belongs to `clusterId` and ends
+ * at the cluster-wide snapshot with the number `fromEpoch`, which is 0 if there is no backup yet.
  */
 export interface BackupRequest {
   readonly clusterId: string;
@@ -61,13 +67,13 @@ export const CutFile = {
 } as const;
 
 /**
- * Maximum size of any file of a backup increment (cut), also after decompression. Only seals with
- * very many open cross-unit transfers come near it.
+ * Maximum size of any file of a backup increment (cut), also after decompression. Only a snapshot
+ * with very many cross-unit transfers in flight comes near it.
  */
 export const CUT_FILE_BYTES_MAX = 1 << 30;
 /**
- * Maximum size of a text file in a backup. The largest is a cut.json of about 25 MB, with the most
- * grants that a cluster can have.
+ * Maximum size of a text file in a backup. The largest is an increment's description (cut.json), of
+ * about 25 MB if the cluster has the maximum number of access grants.
  */
 const CUT_TEXT_BYTES_MAX = 64 << 20;
 
@@ -84,8 +90,9 @@ export function blockFile(unit: number, block: number): string {
 }
 
 /**
- * Returns the path of the optional file with a backup block's transfer notes. A server sends it,
- * and the block's erasures, before the block.
+ * Returns the path of the optional file with the remittance information (notes) of the transfers in
+ * one block of a backup's records. A server sends it, and the list of erased notes, before the
+ * block.
  */
 export function notesFile(unit: number, block: number): string {
   return `unit-${unit}/notes-${block}.zst`;
@@ -96,8 +103,9 @@ export function erasuresFile(unit: number, block: number): string {
 }
 
 /**
- * Encodes a unit's cross-unit transfer state for a backup: 3 lengths in words, then the tables
- * `channels`, `opened` and `decisions`.
+ * Encodes a unit's state of cross-unit transfers for a backup: 3 lengths in words, then the tables
+ * of sequence numbers (`channels`), of transfers in flight (`opened`), and of decisions on other
+ * units' transfers.
  */
 export function encodeCrossings({ channels, opened, decisions }: CrossingRows): Uint32Array {
   const tables = [channels, opened, decisions];

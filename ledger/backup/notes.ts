@@ -1,11 +1,11 @@
 /**
- * Transfer notes in a backup. A block's records have only the notes' hashes. The contents are in a
- * separate file, which omits notes that were already erased when the block was exported. Another
- * small file lists the block's erasures, so that a restore knows them all before it writes any
- * text.
+ * How a backup stores transfers' remittance information (notes), which can be erased later. The
+ * audit records have only the notes' hashes. For each block of records, the texts are in a separate
+ * file, which omits notes that were already erased at export. Another small file lists the block's
+ * erasures, so that a restore knows them all before it writes any text.
  *
- * A note that is erased in the backup itself keeps its header in the file, with the form
- * `archived`.
+ * A note that is erased in the backup itself keeps its header in the file, marked
+ * `NoteForm.archived`.
  */
 import { kindAt } from '../audit/log.ts';
 import { AUDIT_RECORD_WORDS, AuditRecordWord, RECORD_KIND } from '../audit-layout.ts';
@@ -27,14 +27,14 @@ import { concat, readSafeU64, writeSafeU64 } from '../words.ts';
 
 const { body } = AuditRecordWord;
 /**
- * Size of one item in a backup block's list of erasures: the body of the erasure record, and its
- * leaf index (u64).
+ * Size of one item in a backup's list of erased remittance information (notes): the body of the
+ * erasure's audit record, and that record's index in the audit log (u64).
  */
 const LISTED_WORDS = ERASURE_WORDS + 2;
 
 /**
- * Returns the packed transfer notes of the `note` records, in order, omitting erased ones. `find`
- * is `Books.notesAt`.
+ * Returns the packed remittance information (notes) that the audit records refer to, in order,
+ * omitting erased notes. `find` reads notes from the unit's database by their packed keys.
  */
 export function noteContentsOf(
   records: Uint32Array,
@@ -55,8 +55,9 @@ export function noteContentsOf(
 }
 
 /**
- * Returns a transfer note for each `note` record, marked as erased if it is missing from
- * `contents`. Returns null unless each of the contents belongs to a record and matches its hash.
+ * Pairs audit records with the remittance information (notes) in a backup file, `contents`. Returns
+ * a note for each record of kind `note`, marked as erased if the file omits it. Returns null unless
+ * each note in the file belongs to a record and matches its hash.
  */
 export function notesOf(records: Uint32Array, contents: Uint32Array): Uint32Array[] | null {
   const notes: Uint32Array[] = [];
@@ -79,14 +80,17 @@ export function notesOf(records: Uint32Array, contents: Uint32Array): Uint32Arra
   return next === contents.length ? notes : null;
 }
 
-/** Whether the transfer note's text was in the backup at first, and was later erased there. */
+/**
+ * Whether a transfer's remittance information (note) was in the backup at first, and was later
+ * erased there.
+ */
 export function isErasedInBackup(notes: Uint32Array, at: number): boolean {
   return notes[at + NoteWord.form] === NoteForm.archived;
 }
 
 /**
- * Returns the header that remains after erasing a transfer note. `at` is the offset of the note, or
- * of its record's body.
+ * Returns the header that remains after erasing a transfer's remittance information (note). `at` is
+ * the offset of the note, or of the body of its audit record.
  */
 export function erasedNote(words: Uint32Array, at: number): Uint32Array {
   const head = new Uint32Array(NOTE_HEAD_WORDS);
@@ -96,8 +100,8 @@ export function erasedNote(words: Uint32Array, at: number): Uint32Array {
 }
 
 /**
- * Returns a copy of packed transfer notes in which those selected by `isGone` keep only their
- * header, marked with `form`.
+ * Returns a copy of transfers' packed remittance information (notes), in which the notes selected
+ * by `isGone` keep only their header. `form` is the erasure marker written to that header.
  */
 export function withoutTexts(
   notes: Uint32Array,
@@ -113,9 +117,9 @@ export function withoutTexts(
 }
 
 /**
- * Lists the note erasures among the records, which start at leaf index `first`. Erasures for
- * refused transfers can be numerous, so they are omitted if the note is in the same block and
- * already has no content.
+ * Lists the erasures of remittance information (notes) among audit records that start at log index
+ * `first`, so that a restore can omit those texts. The automatic erasures for refused transfers can
+ * be numerous, so they are left out if the note is in `notes` and already has no text.
  */
 export function erasuresOf(
   records: Uint32Array,
@@ -139,21 +143,30 @@ export function erasuresOf(
 }
 
 /**
- * Index of the erasures of one unit's transfer notes in a backup, so that a restore can omit the
- * erased texts.
+ * Index of which remittance information (notes) of one unit's transfers is erased later in a
+ * backup, so that a restore can omit those texts.
  */
 export class BackupErasures {
-  /** Leaf index of each note's last erasure, by transfer id and timestamp. */
+  /**
+   * For each erased remittance text (note), the audit log index of its last erasure, by transfer id
+   * and timestamp.
+   */
   readonly #leaves = new Map<string, number>();
   readonly #size: number;
 
-  /** `size` is the number of audit log leaves at which the restore ends. */
+  /**
+   * `size` is the number of audit records that the restore replays. `lists` are the backup's packed
+   * lists of erasures, in log order.
+   */
   constructor(size: number, lists: readonly Uint32Array[] = []) {
     this.#size = size;
     for (const listed of lists) this.add(listed);
   }
 
-  /** Adds a list from `erasuresOf`. Lists must be added in log order. */
+  /**
+   * Adds the packed list of erasures of one block of the backup's audit records. Lists must be
+   * added in log order.
+   */
   add(listed: Uint32Array): void {
     for (let at = 0; at < listed.length; at += LISTED_WORDS) {
       const leaf = readSafeU64(listed, at + ERASURE_WORDS);
@@ -163,7 +176,10 @@ export class BackupErasures {
     }
   }
 
-  /** Whether the transfer note whose record is at `leaf` is erased by a later record. */
+  /**
+   * Whether the remittance information (note) whose record has index `leaf` in the audit log is
+   * erased by a later record.
+   */
   cover(note: Uint32Array, leaf: number): boolean {
     return this.#leaves.size > 0 && (this.#leaves.get(noteKey(note, 0)) ?? 0) > leaf;
   }

@@ -37,8 +37,9 @@ interface Sides {
 }
 
 /**
- * Replays the `transfer` records of an audit log on a ledger state, with the same primitives that
- * booked them. It checks no rules, because the log contains only accepted transfers.
+ * Replays the transfers in an audit log on a ledger state, to restore a backup. It uses the same
+ * primitives that booked them, but checks no rules, because the log contains only accepted
+ * transfers.
  */
 export class Rebooking {
   readonly #state: LedgerState;
@@ -161,8 +162,8 @@ export class Rebooking {
 }
 
 /**
- * Returns the state in which a row leaves a pending transfer (posted, voided or expired), or null
- * if it ends none.
+ * Returns the state in which a booked transfer leaves the pending transfer that it refers to
+ * (posted, voided or expired), or null if it ends none.
  */
 function endingOf(leg: number, flags: number): PendingState | null {
   if (leg >= RowKind.expiry) return PendingState.expired;

@@ -1,24 +1,25 @@
 /**
- * Restores a unit's books from a backup. A backup is not a copy of database files: it holds the
- * records of the units' audit logs, in increments (cuts) that each end at the seals of one epoch
- * (cut.ts, block.ts). Those seals are a consistent snapshot of all units, and the records can be
- * checked against signed checkpoints. tools/backup/ stores and checks the files, and
- * docs/reference/storage-formats.md describes them.
+ * Restores a unit's database (books) from a backup. A backup is not a copy of database files: it
+ * holds the records of the units' audit logs, in increments that each end at a consistent snapshot
+ * of all units (cut.ts, block.ts). The records can be checked against signed checkpoints.
+ * tools/backup/ stores and checks the files, and docs/reference/storage-formats.md describes them.
  *
- * `Rebuild` replays the records on an empty `LedgerState`, or on that of a base backup, and returns
- * write batches that any books can commit. It checks no rules (rebook.ts), so the result does not
- * depend on the release that restores. It throws unless the totals match at each seal.
+ * `Rebuild` replays the records on an empty `LedgerState`, or on that of a base (full) backup, and
+ * returns the changes to write to the database. It checks no rules (rebook.ts), so the result does
+ * not depend on the release that restores. It throws unless the totals match at each balance
+ * snapshot (seal).
  *
- * Records don't describe unfinished cross-unit transfers, so a cut also has each unit's open
- * crossings, decisions and sequence numbers as of the seal (crossings.ts). The restored cluster
- * completes them as after any change of leader.
+ * Records don't describe cross-unit transfers in flight, so an increment also has those of each
+ * unit, with its decisions and sequence numbers (crossings.ts). The restored cluster completes them
+ * as after any change of leader.
  *
- * A transfer note that the backup knows to be erased is restored without its text. If the erasure
- * came after the cut, it is recorded again after the last seal, so that the new log accounts for
- * it.
+ * Remittance information (a note) that the backup knows to be erased is restored without its text.
+ * If the erasure came after the restore point, it is recorded again at the end, so that the new
+ * audit log accounts for it.
  *
- * The caller supplies a unit's blocks in order, from the first record or from the base, and ends
- * with a seal. All units must end at the same epoch, or their clearing accounts would disagree.
+ * The caller supplies a unit's blocks of records in order, from the first record or from the base
+ * backup, and ends with a balance snapshot. All units must end at the same snapshot, or their
+ * clearing accounts would disagree.
  */
 import { kindAt } from '../audit/log.ts';
 import { AUDIT_RECORD_WORDS, AuditRecordWord, RECORD_KIND } from '../audit-layout.ts';
@@ -42,7 +43,9 @@ import type { BlockWithNotes } from './block.ts';
 import { type BackupErasures, erasedNote } from './notes.ts';
 import { Rebooking } from './rebook.ts';
 
-/** The Raft term that a restored unit's books record, and in which its log continues. */
+/**
+ * The Raft term that is stored in a restored unit's database, and in which its Raft log continues.
+ */
 export const RESTORED_TERM = 1;
 
 const BODY = AuditRecordWord.body;
@@ -50,23 +53,27 @@ const NO_CROSSINGS: CrossingRows = { channels: NO_WORDS, opened: NO_WORDS, decis
 /** Options that keep no transfer ids in memory, because a restore looks none up. */
 const NO_IDS = { residentTransfersMax: 0, idFilter: { bytesMax: 0, windowIds: 1 } };
 
-/** The starting point of a restore from a base backup: books that end at the base's epoch seal. */
+/**
+ * The starting point of a restore from a base (full) backup: the unit's state at the snapshot that
+ * the base backup holds.
+ */
 export interface RebuildStart {
   readonly image: BooksImage;
-  /** Number of leaves in the unit's audit log at the base backup's seal. */
+  /** Number of records in the unit's audit log at the time of the base (full) backup. */
   readonly size: number;
   /** Rows of the transfers that are still pending. */
   readonly pending: Iterable<Uint32Array>;
   /**
-   * Transfer notes in the base backup that a later record erases. They were restored without their
-   * texts.
+   * The remittance information (notes) in the base (full) backup that a later audit record erases.
+   * These notes were restored without their texts.
    */
   readonly erased: readonly Uint32Array[];
 }
 
 /**
- * Rebuilds a unit's books by replaying the records of its audit log. The books end exactly at an
- * epoch seal, even one in the middle of a Raft entry, which a running server's books never do.
+ * Rebuilds a unit's database from a backup by replaying the records of its audit log. The result
+ * ends exactly at a balance snapshot (seal), even one in the middle of a Raft entry, whereas a
+ * running server stores only whole entries.
  */
 export class Rebuild {
   readonly #state: LedgerState;
@@ -74,17 +81,21 @@ export class Rebuild {
   readonly #failedIds = new WordBuffer();
   readonly #erasures: BackupErasures;
   /**
-   * Erasure records still owed, by note key: the transfer note was restored without its text, and
-   * no replayed record has erased it yet.
+   * Erasures to append to the restored audit log at the end, by note key. Each is for remittance
+   * information (a note) that was restored without its text, and whose erasure no replayed record
+   * has shown.
    */
   readonly #toErase = new Map<string, Uint32Array>();
   #leaf = 0;
   /**
-   * Synthetic Raft index. Each write batch counts as 1 entry, because a batch must advance the
-   * books' index.
+   * Synthetic Raft index. Each batch of changes written to the database counts as 1 entry, because
+   * a batch must advance the stored index.
    */
   #index = 0;
-  /** Content of the last record if that was an epoch seal, and otherwise null. */
+  /**
+   * The content of the last replayed record if that was a balance snapshot (seal), and otherwise
+   * null. A restore may end only at such a record.
+   */
   #lastSeal: Uint32Array | null = null;
 
   /** `hashSeed` seeds the in-memory hash tables, and affects no result. */
@@ -101,7 +112,10 @@ export class Rebuild {
     for (const note of start.erased) this.#oweErasure(note);
   }
 
-  /** Replays the next block of records, and returns the write batch for the books. */
+  /**
+   * Replays the backup's next block of audit records, and returns the changes to write to the
+   * database in one transaction.
+   */
   add({ records, contents, zeroVoids, notes }: BlockWithNotes): WriteBatch {
     let [content, zeroVoid, note] = [0, 0, 0];
     for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS, this.#leaf += 1) {
@@ -128,8 +142,9 @@ export class Rebuild {
   }
 
   /**
-   * Returns the last write batch. The records must have ended with an epoch seal, from whose index
-   * and time the unit continues.
+   * Ends the restore, and returns the last changes to write to the database, with the cross-unit
+   * transfers in flight (`crossings`) and the Raft membership. The last record must have been a
+   * balance snapshot (seal), from whose Raft index and time the unit continues.
    */
   finish(crossings: CrossingRows, membership: Uint8Array): WriteBatch {
     const seal = this.#seal;
@@ -139,8 +154,9 @@ export class Rebuild {
   }
 
   /**
-   * Returns the last write batch for books that will become a base backup. It sets the archive
-   * horizon at their last seal, and nothing follows that seal.
+   * Ends a rebuild whose result will become a base (full) backup, and returns the last changes to
+   * write to the database. They set the point up to which transfers count as archived (horizon) to
+   * the last replayed balance snapshot, and append nothing after it.
    */
   finishAt(horizon: Omit<HorizonFields, 'row'>): WriteBatch {
     const { lastRowLo, lastRowHi } = this.#state;

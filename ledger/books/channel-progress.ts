@@ -5,8 +5,8 @@ import type { LedgerState } from '../state/state.ts';
 import { InternalStatus } from '../status.ts';
 
 /**
- * Callback that receives the location of an open cross-unit transfer's packed row. It must not keep
- * or change the row.
+ * Callback that receives the location of the packed row of a cross-unit transfer in flight. It must
+ * not keep or change the row.
  */
 export type OpenVisitor = (words: Uint32Array, at: number) => void;
 
@@ -22,14 +22,17 @@ export class ChannelProgress {
   }
 
   /**
-   * Returns, by other unit, the sequence number of the last cross-unit transfer that this unit has
-   * opened towards it.
+   * Returns, for each other unit, the sequence number of the last cross-unit transfer that this
+   * unit has started towards it.
    */
   lastSequences(): ReadonlyMap<number, number> {
     return new Map(this.#state.channels.all.map((one) => [one.otherUnit, one.lastSequence]));
   }
 
-  /** Visits all open cross-unit transfers, ordered by deciding (far) unit and sequence number. */
+  /**
+   * Visits all in-flight cross-unit transfers that this unit has started, ordered by the unit that
+   * decides them and by sequence number.
+   */
   visitOpen(visit: OpenVisitor): void {
     for (const { otherUnit, open } of this.#state.channels.all) {
       for (let sequence = open.first; sequence < open.end; sequence += 1) {
@@ -39,8 +42,8 @@ export class ChannelProgress {
   }
 
   /**
-   * Visits the cross-unit transfer with this deciding (far) unit and sequence number, if it is
-   * still open.
+   * Visits the cross-unit transfer that this unit sent to `farUnit` for a decision under this
+   * sequence number, if it is still in flight.
    */
   visitOne(farUnit: number, sequence: number, visit: OpenVisitor): void {
     const { channels } = this.#state;
@@ -51,8 +54,9 @@ export class ChannelProgress {
   }
 
   /**
-   * Whether this unit has decided the cross-unit transfer that `homeUnit` opened with this sequence
-   * number, or has forwarded it to a further unit.
+   * Whether this unit has processed the cross-unit transfer that `homeUnit` started under this
+   * sequence number: has accepted or refused it, or, for linked transfers that span more units,
+   * forwarded it to the next.
    */
   hasTaken(homeUnit: number, sequence: number): boolean {
     const channel = this.#state.channels.find(homeUnit);
@@ -61,8 +65,8 @@ export class ChannelProgress {
   }
 
   /**
-   * Visits the ranges of sequence numbers of other units' cross-unit transfers for which this unit
-   * has a final decision, in ascending order.
+   * Visits, in ascending ranges of sequence numbers, the cross-unit transfers that another unit
+   * (`homeUnit`) has started and for which this unit has a final decision.
    */
   visitAnswered(visit: (homeUnit: number, first: number, count: number) => void): void {
     for (const { otherUnit, forgottenThrough, decided } of this.#state.channels.all) {
@@ -77,17 +81,17 @@ export class ChannelProgress {
     }
   }
 
-  /**
-   * Returns a copy of the record of the open cross-unit transfer with this id, or null if there is
-   * none.
-   */
+  /** Returns a copy of the in-flight cross-unit transfer with this id, or null if there is none. */
   findOpen(id: Uint32Array, at: number): Uint32Array | null {
     const { ids } = this.#state;
     if (ids.locateResident(id, at) !== IdStatus.open) return null;
     return ids.foundWords.slice(ids.foundAt, ids.foundAt + RECORD_WORDS);
   }
 
-  /** Whether an unfinished chain that spans units is about to create the account with this id. */
+  /**
+   * Whether an in-flight chain of linked events that spans units will create the account with this
+   * id if it commits.
+   */
   isComing(id: Uint32Array, at: number): boolean {
     return this.#state.claimedAccounts.has(id, at);
   }
