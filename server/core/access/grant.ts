@@ -40,7 +40,10 @@ export const LOCAL = 'local';
 export const ALL_LEDGERS = 0;
 export const CODE_MAX = 0xffff;
 const U32_MAX = 0xffff_ffff;
-/** The label of an identity provider other than the first, as in `token.LABEL:NAME`. */
+/**
+ * The valid form of a label that names an additional identity provider in a caller's name, as in
+ * `token.LABEL:NAME`. The first provider has no label.
+ */
 export const ISSUER_LABEL = /^[a-z0-9-]{1,32}$/;
 const NAME = /^(?:cert|dn|uri|dns|(?:token|group)(?:\.[a-z0-9-]{1,32})?):(.+)$/su;
 
@@ -120,7 +123,7 @@ export function isBasicName(name: string): boolean {
 
 /**
  * Validates a grant's name, role and ledgers. Returns an error text that begins with the field's
- * name, or null.
+ * name, or null if they are valid.
  */
 export function holderProblem(holder: Pick<Grants, 'name' | 'role' | 'ledgers'>): string | null {
   const { name, role, ledgers } = holder;

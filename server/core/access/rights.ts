@@ -7,15 +7,18 @@ export interface Rights {
   readonly roles: ReadonlySet<Role>;
   readonly reads: Scope;
   readonly writes: Scope;
-  /** The ledgers in which the caller has the role `lender`. */
+  /**
+   * The ledgers in which the caller may book on loans and the banking module's other accounts (role
+   * `lender`).
+   */
   readonly lends: Scope;
-  /** The ledgers in which the caller has the role `compliance`. */
+  /** The ledgers in which the caller may freeze and unfreeze accounts (role `compliance`). */
   readonly complies: Scope;
   /** The accounts that the caller, if it is also a writer, may debit past their limit. */
   readonly overdraws: Scope;
   /**
-   * The ledgers that are reserved for the bank: in them, only a `lender` may book on the bank's
-   * accounts.
+   * The ledgers in which the accounts of the banking module (loans, interest and so on) are
+   * protected: only a caller with the role `lender` may book on them.
    */
   readonly reserved: ReadonlySet<number>;
   /** The lowest rate limit among the grants. 0 means no limit. */
@@ -56,16 +59,16 @@ export function holdsWhole({ grants }: Rights, role: Role, ledger: number): bool
 }
 
 /**
- * Whether the caller is barred from the bank's accounts in the ledger: the ledger is reserved for
- * the bank, and the caller is not a `lender` there.
+ * Whether the caller may not book on the banking module's accounts (loans, interest and so on) in
+ * the ledger: the ledger is reserved for that module, and the caller lacks the role `lender` there.
  */
 export function isBarred({ reserved, lends }: Rights, ledger: number): boolean {
   return reserved.has(ledger) && !lends.touches(ledger);
 }
 
 /**
- * Whether `isBarred` can be true for any ledger. If not, the caller's transfers need no check
- * against reserved ledgers.
+ * Whether some ledger may be reserved for the banking module without the caller having the role
+ * `lender` in it. If false, the caller's transfers can skip that authorization check.
  */
 export function mayBeBarred({ reserved, lends }: Rights): boolean {
   return reserved.size > 0 && !lends.isAll;

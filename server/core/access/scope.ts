@@ -17,7 +17,7 @@ export class Scope {
   readonly #everywhere: readonly number[];
 
   static of(grants: readonly Pick<Grant, 'ledger' | 'codes'>[]): Scope {
-    // A name and its groups may each have a grant for all ledgers, and `isAll` checks only the
+    // `isAll` checks only the first range for all ledgers, so a grant without code limits must come
     // first.
     const widestFirst = grants.toSorted((a, b) => a.codes.length - b.codes.length);
     const words = widestFirst.flatMap(({ ledger, codes }) =>

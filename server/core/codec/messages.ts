@@ -37,9 +37,9 @@ export function fieldsOf({ fields }: DescMessage): MessageFields {
 }
 
 /**
- * Decodes a request by its generated schema. Protobuf would ignore unknown fields, although one may
- * request something, so all fields are validated first. Throws only EvenkeelError
- * 'invalid_request', whatever the bytes.
+ * Decodes a request by its generated schema. Unlike standard protobuf it refuses unknown fields,
+ * because a newer client may rely on their effect. Throws only EvenkeelError 'invalid_request',
+ * whatever the bytes.
  */
 export function decodeRequest<Schema extends DescMessage>(
   schema: Schema,
@@ -130,7 +130,7 @@ function checkValue(reader: ProtoReader, field: DescField, textBytesMax?: number
       reader.fixed64(new Uint32Array(2), 0);
       break;
     case ScalarType.UINT64:
-      // Nanoseconds since 1970 need all bits. Any other such field becomes a number.
+      // Timestamps in ns need all 64 bits. Other uint64 fields must fit into a JavaScript number.
       if (field.name.startsWith('timestamp')) reader.skipVarint();
       else reader.uint53();
       break;

@@ -1,6 +1,6 @@
 /**
- * Translates between the protobuf message `Note` (a transfer's remittance data) and the packed form
- * of ledger/note.ts.
+ * Translates a transfer's remittance information (note) between the protobuf message `Note` and the
+ * packed u32 form that the ledger stores (ledger/note.ts).
  */
 import { WORD_BYTES } from '../../../ledger/layout.ts';
 import {
@@ -25,7 +25,7 @@ import { fieldsOf } from './messages.ts';
 import { type ProtoReader, SET_BY_LEDGER } from './reader.ts';
 import type { ProtoWriter } from './writer.ts';
 
-/** Maximum characters of a transfer note's texts, which are its protobuf fields 1 to 4. */
+/** Maximum lengths in characters of the 4 text fields of a transfer's remittance information. */
 const { reference, text, partyName, partyAccount } = NOTE_CHARACTERS_MAX;
 const CHARACTERS_MAX = [reference, text, partyName, partyAccount];
 const ACCOUNT_RANGE = 2 * (CHARACTERS_MAX.length - 1);
@@ -48,8 +48,9 @@ const [ZERO, DASH] = [0x30, 0x2d];
 const NOTE_WORDS_MAX = noteWords(NOTE_CONTENT_BYTES_MAX);
 
 /**
- * Validates the transfer notes (remittance data) of a request, and packs them back to back, leaving
- * nonce and hash empty. It serves one request at a time, and reuses its memory.
+ * Validates the remittance information (notes) of a request's transfers, and packs it back to back
+ * into u32 words. Each note's nonce and hash fields are left 0. It serves one request at a time,
+ * and reuses its memory.
  */
 export class NotePacker {
   #words = new Uint32Array(0);
@@ -57,13 +58,13 @@ export class NotePacker {
   /** Number of u32 words that the notes packed so far take. Set it to 0 to begin a request. */
   length = 0;
   /**
-   * Start and end offsets in the request of the current note's 4 texts, then of the key and value
-   * of each metadata pair.
+   * Byte ranges (start, end) in the request of the strings of the note being read: its 4 text
+   * fields, then the key and value of each metadata pair.
    */
   readonly #ranges = new Uint32Array(2 * CHARACTERS_MAX.length + 4 * NOTE_PAIRS_MAX);
   /**
-   * The normalized `party_account`, which replaces the request's bytes if those were over the
-   * length limit. Otherwise null.
+   * The counterparty's account number (`party_account`) in normalized form, if it was too long as
+   * sent. It is then packed instead of the request's bytes. Otherwise null.
    */
   #account: Uint8Array | null = null;
 
@@ -76,14 +77,17 @@ export class NotePacker {
     return memory;
   }
 
-  /** Whether the `text` field of the last note read contains anything but spaces. */
+  /**
+   * Whether the free text of the remittance information (note) last read contains anything but
+   * spaces.
+   */
   hasText({ bytes }: ProtoReader): boolean {
     return bytes.subarray(this.#ranges[2], this.#ranges[3]).some((byte) => byte !== 0x20);
   }
 
   /**
-   * Validates and packs the note at the reader's position. Returns false for an empty note, which
-   * counts as none.
+   * Validates and packs a transfer's remittance information (note) at the reader's position.
+   * Returns false for an empty note, which counts as none.
    */
   read(reader: ProtoReader, transferNames: readonly string[]): boolean {
     const ranges = this.#ranges;
@@ -138,8 +142,8 @@ export class NotePacker {
   }
 
   /**
-   * Reads a metadata pair into `#ranges` at `at`, and insertion-sorts it by key among the pairs
-   * from `first` on.
+   * Reads one key-value pair of a transfer's metadata, stores its byte ranges in `#ranges` at `at`,
+   * and insertion-sorts it by key among the pairs from `first` on.
    */
   #readPair(reader: ProtoReader, first: number, at: number): void {
     const ranges = this.#ranges.fill(0, at, at + 4);
@@ -237,8 +241,8 @@ const NOT_UTF_8 = 'not UTF-8; encode it as that';
 const CODE_MIN = [0, 0x80, 0x800, 0x1_0000];
 
 /**
- * Validates a transfer note's text up to `end` (UTF-8, allowed characters, length) and moves the
- * reader past it, without creating a string.
+ * Validates a text field of a transfer's remittance information (UTF-8, allowed characters,
+ * length), and moves the reader to its `end`, without creating a string.
  */
 export function checkText(reader: ProtoReader, end: number, charactersMax: number): void {
   const { bytes } = reader;
@@ -281,8 +285,8 @@ function readDay(reader: ProtoReader): number {
 }
 
 /**
- * Writes a packed note as the protobuf field `note` of a transfer. The output is shorter than
- * `note.byteLength`.
+ * Writes packed remittance information as the protobuf field `note` of a transfer. The output is
+ * shorter than `note.byteLength`.
  */
 export function writeNote(writer: ProtoWriter, note: Uint32Array): void {
   // The tag of field 16 has two bytes.

@@ -80,7 +80,7 @@ export function decodeStatements(bytes: Uint8Array): DecodedStatements {
   const shared = accountTransfersOf({ ...query, limit });
   const queries = accountIds.map((id, i) => {
     const accountId = wordsOf(id, `account_ids[${i}]`);
-    // Each spread (sharded) account would ask all units for hundreds of rows.
+    // An account sharded over all units would have to ask each of them for hundreds of rows.
     if (isSpreadId(accountId, 0))
       throw invalid(`account_ids[${i}]: is spread, must be read by GetAccountTransfers`);
     return { ...shared, accountId, isBrief: true };
@@ -184,8 +184,8 @@ function queryOf(request: Query): AccountQuery {
 }
 
 /**
- * Returns the query fields for a request that wants transfer notes, with the page size capped at
- * NOTED_ROWS_MAX. Returns false if it wants none.
+ * If the request asks for the transfers' remittance information (notes), returns the query fields
+ * for that, with the smaller page size NOTED_ROWS_MAX. Otherwise returns false.
  */
 function notesOf({ notes, limit }: GetAccountTransfersRequest | QueryTransfersRequest) {
   return notes && { notes, limit: Math.min(limit || NOTED_ROWS_MAX, NOTED_ROWS_MAX) };

@@ -115,8 +115,8 @@ export function rowsOf(words: Uint32Array, stride: number = TRANSFER_ROW_WORDS):
 }
 
 /**
- * Encodes a GetStatementsResponse. `notes` has the transfer notes for the rows of all pages, in
- * order.
+ * Encodes a GetStatementsResponse. `notes` has the remittance information of the transfers on all
+ * pages, in order.
  */
 export function encodeStatements(
   pages: readonly StatementPage[],
@@ -133,7 +133,10 @@ export function encodeStatements(
   return writer.finish();
 }
 
-/** Encodes a balance result, laid out as in `BalanceWord`, as a GetAccountBalanceResponse. */
+/**
+ * Encodes a unit's packed response to a balance query (balances, ledger and flags) as a
+ * GetAccountBalanceResponse.
+ */
 export function encodeAccountBalance(words: Uint32Array): Buffer {
   const writer = new ProtoWriter(BALANCES_BYTES_MAX + 6 + 2 + 18 + 3);
   writeBalances(writer, 0x0a, words, BalanceWord.balances);

@@ -86,8 +86,8 @@ export class ProtoReader {
   }
 
   /**
-   * Reads on until after the next occurrence of `tag`. Only ignorable fields (numbered from
-   * FIRST_HINT) may come before it.
+   * Advances past the next occurrence of `tag`. Skips optional hint fields (numbered from
+   * FIRST_HINT) on the way, and throws on any other field.
    */
   skipTo(tag: number, wireTypes: readonly number[]): void {
     while (this.tag() !== tag) this.skipUnknown(wireTypes);
@@ -193,8 +193,8 @@ export class ProtoReader {
   }
 
   /**
-   * Handles a tag that the decoder didn't expect: skips an unknown field numbered from FIRST_HINT,
-   * and throws on any other, because a field that requests something must never be ignored.
+   * Handles a tag that the decoder didn't expect. Skips an optional hint (an unknown field numbered
+   * from FIRST_HINT). Throws on any other field, because a newer client may rely on its effect.
    */
   skipUnknown(wireTypes: readonly number[]): void {
     const field = this.#tag >>> 3;
@@ -282,7 +282,7 @@ export class ProtoReader {
 
 /**
  * The lowest protobuf field number for optional hints, which a server ignores if it doesn't know
- * them. Unknown fields below it may request something, and are refused.
+ * them. Unknown fields below it are refused, because a newer client may rely on their effect.
  */
 export const FIRST_HINT = 1_000;
 /**

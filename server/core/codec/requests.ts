@@ -31,7 +31,8 @@ import { FIRST_HINT, invalid, ProtoReader, SET_BY_LEDGER } from './reader.ts';
 
 export interface DecodedTransfers {
   /**
-   * The packed transfers, of RECORD_WORDS each, followed by their notes (gateway/noted-records.ts).
+   * The packed transfers, of RECORD_WORDS each, followed by their packed remittance information, if
+   * any.
    */
   readonly records: Uint32Array;
   readonly count: number;
@@ -39,8 +40,8 @@ export interface DecodedTransfers {
   /** Whether the response may overtake the responses to earlier messages of the stream. */
   readonly anyOrder: boolean;
   /**
-   * Whether this is a coalesced request: independent transfers, each of which counts as a stream
-   * message of its own.
+   * Whether the message carries independent single transfers that were sent together to save
+   * overhead. Each then counts as a stream message of its own.
    */
   readonly isBundle: boolean;
   /**
@@ -85,8 +86,8 @@ const CONSISTENT_TAG = 0x10;
 const NOTES_TAG = 0x18;
 const TRANSFERS_FLAGS: readonly number[] = [BALANCES_TAG, ANY_ORDER_TAG, BUNDLE_TAG];
 /**
- * An invalid transfer flag. It replaces the flag `noted` on a transfer without a note, so that the
- * ledger refuses the transfer for a reserved flag.
+ * An invalid transfer flag. If a client flags a transfer as having remittance information (`noted`)
+ * but sends none, this flag is set instead, so that the ledger refuses that transfer.
  */
 const RESERVED_FLAG = 1 << 15;
 
@@ -125,7 +126,8 @@ export function decodeCreateTransfers(
   const decoded = { records, count, balances, anyOrder, isBundle, traceparents };
   if (packer.length === 0) return decoded;
   const words = records.length + packer.length;
-  // A coalesced request is later split into requests that fit.
+  // Independent transfers on a stream are exempt, because they are later split into requests that
+  // fit.
   if (words * WORD_BYTES > NOTED_REQUEST_BYTES_MAX && !(isBundle && isStream)) {
     throw invalid(
       `transfers: ${count} take ${words * WORD_BYTES} bytes with their notes, at most ${NOTED_REQUEST_BYTES_MAX}; send fewer in each request: 750 always fit`,
@@ -135,8 +137,8 @@ export function decodeCreateTransfers(
 }
 
 /**
- * Drops the wire types of the hint fields (numbered from FIRST_HINT), so that a hint of the wrong
- * wire type is skipped instead of refused.
+ * Drops the wire types of the optional hint fields (numbered from FIRST_HINT), so that the decoder
+ * skips a hint of the wrong wire type instead of refusing the request.
  */
 function withoutHints({ names, wireTypes }: MessageFields): MessageFields {
   const own = wireTypes.slice(0, FIRST_HINT);
@@ -165,7 +167,10 @@ export function decodeCreateAccounts(bytes: Uint8Array): DecodedAccounts {
   return { records, count };
 }
 
-/** Decodes a LookupTransfersRequest, which has the fields of LookupAccountsRequest, and `notes`. */
+/**
+ * Decodes a LookupTransfersRequest: the ids, and whether a consistent snapshot and remittance
+ * information are wanted.
+ */
 export function decodeTransferLookup(bytes: Uint8Array): DecodedIds {
   return decodeLookup(bytes, 'transfers');
 }

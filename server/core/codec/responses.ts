@@ -16,7 +16,10 @@ const LIST_TAG = 0x0a;
  */
 const RESULT_BYTES_MAX = 3 + 11 + 9;
 const RESULT_WITH_BALANCES_BYTES_MAX = RESULT_BYTES_MAX + 2 * BALANCES_BYTES_MAX;
-/** Maximum size of an encoded stream message number: a tag and a 32-bit varint. */
+/**
+ * Maximum encoded size of the sequence number by which a stream's response names the request
+ * message that it answers: a tag and a 32-bit varint.
+ */
 const MESSAGE_BYTES_MAX = 6;
 const MESSAGE_TAG = 0x10;
 const MESSAGES_TAG = 0x1a;

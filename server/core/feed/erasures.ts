@@ -14,9 +14,12 @@ import type { ReadSource } from '../reads/source.ts';
 import { safeIntegerAt, u64At } from '../words.ts';
 import type { FeedPosition } from './cursor.ts';
 
-/** The erasure of a transfer's note, as a change feed reports it. */
+/** The erasure of a transfer's remittance information, as a change feed reports it. */
 export interface Erasure {
-  /** The erasure's sequence number among the unit's recorded events (EVENT rows). */
+  /**
+   * The erasure's number in the unit's ascending sequence of recorded events. A feed cursor resumes
+   * from it.
+   */
   readonly sequence: number;
   readonly timestamp: bigint;
   /**
@@ -27,8 +30,8 @@ export interface Erasure {
 }
 
 /**
- * A change feed's queue of the user-requested erasures of transfer notes that it has not yet
- * reported, oldest first.
+ * A change feed's queue of the user-requested erasures of transfers' remittance information that it
+ * has not yet reported, oldest first.
  */
 export class Erasures {
   readonly #source: ReadSource;
@@ -47,8 +50,8 @@ export class Erasures {
   }
 
   /**
-   * Whether all erasures that the replica has applied have been read. If not, `next` may be missing
-   * some.
+   * Whether the queue has loaded all erasures that the replica has applied. If false, an empty
+   * queue doesn't mean that there are none.
    */
   get isRead(): boolean {
     return this.#index === this.#source.machine.index;

@@ -15,7 +15,7 @@ export type EventSide = (typeof EventSide)[keyof typeof EventSide];
 
 /**
  * One event of a unit's change feed: a new account, a transfer, the expiry of a pending transfer,
- * or the erasure of a note.
+ * or the erasure of a transfer's remittance information.
  */
 export interface FeedEvent {
   readonly kind: EventKind;
@@ -48,16 +48,18 @@ export interface FeedEvent {
   readonly debitAccount: Uint32Array | null;
   readonly creditAccount: Uint32Array | null;
   /**
-   * The packed note (remittance data) of `transfer`. Undefined until `addNotes` has filled it in.
+   * The packed remittance information of the event's transfer. Null if it has none, and undefined
+   * if it has not been loaded.
    */
   readonly note?: Uint32Array | null;
   /**
-   * The packed note (remittance data) of `pending`. Undefined until `addNotes` has filled it in.
+   * The packed remittance information of the pending transfer that the event resolves. Null if
+   * there is none, and undefined if it has not been loaded.
    */
   readonly pendingNote?: Uint32Array | null;
   /**
-   * Only for `noteErased`: the id, timestamp and ledger of the transfer whose note was erased, laid
-   * out as in `NoteWord`.
+   * Only for the kind `noteErased`: the packed id, timestamp and ledger of the transfer whose
+   * remittance information was erased (offsets in `NoteWord`).
    */
   readonly erasure?: Uint32Array;
 }

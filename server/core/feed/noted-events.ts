@@ -12,9 +12,9 @@ import type { FeedEvent } from './event.ts';
 type Done = (error: EvenkeelError | null, events: readonly FeedEvent[]) => void;
 
 /**
- * Fills in the current notes (remittance data) of the events' transfers. A post or void without a
- * note gets its pending transfer's note. Returns null if no read was needed and `done` has already
- * been called.
+ * Fills in the current remittance information (notes) of the feed events' transfers. A post or void
+ * without a note gets its pending transfer's note. Returns null if no read was needed and `done`
+ * has already been called.
  */
 export function addNotes(
   gateway: Pick<Gateway, 'readNotes'>,
@@ -42,10 +42,10 @@ export function addNotes(
 }
 
 /**
- * Drops the note-erasure events of transfers that the reader may not see. An erasure names no
- * account, so if the reader's scope has only some account codes of the ledger, the transfer is
- * looked up through `gateway`, which must enforce that scope. Returns null if `done` has already
- * been called.
+ * Drops the feed events that report erased remittance information of transfers that the reader may
+ * not see. Such an event names no account, so if the reader's scope has only some account codes of
+ * the ledger, the transfer is looked up through `gateway`, which must enforce that scope. Returns
+ * null if `done` has already been called.
  */
 export function dropHiddenErasures(
   gateway: Pick<Gateway, 'lookupTransfers'>,

@@ -18,8 +18,9 @@ const ADJUSTED =
   TransferFlag.balancingCredit;
 
 /**
- * Returns the requested amounts of those rows that booked a different amount, by row timestamp. For
- * a cross-unit transfer outside a chain, only the originating unit knows the requested amount.
+ * Returns the originally requested amounts of those stored transfers that booked a different amount
+ * (such as balancing transfers), keyed by their time of booking in this unit. For a cross-unit
+ * transfer outside a chain, only the unit that started it knows the requested amount.
  */
 export function requestedAmounts(
   { machine, books }: ReadSource,
@@ -50,9 +51,10 @@ function isRequestedHere(row: Uint32Array): boolean {
 }
 
 /**
- * Returns the offset in a row of the timestamp under which its requested amount is stored. That is
- * the row's timestamp, unless the transfer began with a reservation row: then it is the
- * reservation's, which is also the transfer's own timestamp.
+ * Returns the word offset, in a stored transfer, of the timestamp under which its requested amount
+ * is stored. That is its time of booking in this unit, except for a cross-unit transfer that first
+ * reserved its amount here: then it is the time of that reservation, which is the transfer's own
+ * timestamp.
  */
 function keyWordOf(row: Uint32Array): number {
   return hadReservation(row) ? TransferWord.timestamp : TransferRowWord.rowTimestamp;

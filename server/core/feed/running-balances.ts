@@ -6,7 +6,10 @@ import { applyEffect } from '../reads/effects.ts';
 import { rowTimestampOf, type TransferSide } from '../reads/row.ts';
 import type { ReadSource } from '../reads/source.ts';
 
-/** The fixed cost of looking up an account's past balances, counted in rows read. */
+/**
+ * The fixed cost of looking up an account's past balances, expressed in transfers read. It counts
+ * against the change feed's work limit per call.
+ */
 const LOOK_UP_ROWS = 4;
 
 /**
@@ -19,14 +22,17 @@ export function sidesOf(row: Uint32Array): readonly TransferSide[] {
 }
 
 /**
- * A change feed's direct-mapped cache of account balances as of the last row that it passed. On a
- * miss, the balances at the current row are computed from the account's history, which is equally
- * exact but reads up to 64 rows.
+ * A change feed's direct-mapped cache of account balances as of the last transfer that it
+ * processed. On a miss, the balances are computed from the account's history, which is equally
+ * exact but reads up to 64 stored transfers.
  */
 export class RunningBalances {
   readonly #source: ReadSource;
   readonly #slots: number;
-  /** For each cache slot, the handle + 1 of its account, or 0 if the slot is free. */
+  /**
+   * For each cache slot, 1 + the index (handle) of the account that it holds, or 0 if the slot is
+   * free.
+   */
   readonly #holders: Uint32Array;
   readonly #balances: Uint32Array;
   /**
@@ -42,9 +48,9 @@ export class RunningBalances {
   }
 
   /**
-   * Advances past `row`, and returns a copy of the balances of its `side` afterwards, or null if
-   * this unit lacks the account. Rows must be passed in order. `resolved` is the pending transfer
-   * that the row posts or voids.
+   * Applies a stored transfer to the cache, and returns a copy of the resulting balances of its
+   * account on `side`, or null if this unit lacks the account. Transfers must be passed in order.
+   * `resolved` is the pending transfer that this one posts or voids.
    */
   pass(row: Uint32Array, side: TransferSide, resolved: Uint32Array | null): Uint32Array | null {
     const handle = this.#handleOf(row, side);
@@ -61,8 +67,8 @@ export class RunningBalances {
   }
 
   /**
-   * Advances past a row that produces no event, updating the balances of its `side` only if they
-   * are cached.
+   * Applies an internal record that produces no feed event, such as a cross-unit reservation, to
+   * the balances of its account on `side`, if they are cached.
    */
   roll(row: Uint32Array, side: TransferSide, resolved: Uint32Array | null): void {
     const handle = this.#handleOf(row, side);

@@ -4,8 +4,9 @@ import type { FeedEvent } from './event.ts';
 
 /**
  * Filters feed events by a reader's access scope. Keeps those with an account of this unit in the
- * scope, and removes the record and balances of a side outside it. Note erasures are filtered only
- * by ledger; `dropHiddenErasures` checks their accounts.
+ * scope, and removes the record and balances of a side outside it. Erasures of remittance
+ * information name no account, so here they are filtered only by ledger (`dropHiddenErasures` does
+ * the rest).
  */
 export function scopedEvents(events: readonly FeedEvent[], scope: Scope): readonly FeedEvent[] {
   if (scope.isAll) return events;

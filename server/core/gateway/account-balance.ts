@@ -11,8 +11,8 @@ import type { GatewayContext } from './context.ts';
 import { addBalances, unitsOfParts } from './spread-parts.ts';
 
 /**
- * Reads an account's balances as of a timestamp, from the unit that owns it. The balances of a
- * spread (sharded) account are summed over its parts in all units.
+ * Reads an account's balances as of a timestamp, from the unit that owns it. For an account that is
+ * sharded over all units, it sums the balances of all shards.
  */
 export function readBalance(
   context: GatewayContext,
@@ -39,8 +39,9 @@ export function readBalance(
 }
 
 /**
- * Sums the units' responses for the parts of one account. A missing part counts as 0, and makes the
- * sum non-final, because it may have been created since the read.
+ * Sums the balances that the units report for their shards of one account. A missing shard counts
+ * as 0, and clears the `final` flag (the balances can't change any more), because it may have been
+ * created since the read.
  */
 function sumOf(answers: readonly Uint32Array[]): Uint32Array {
   const [first, ...others] = answers.filter(({ length }) => length > 0);

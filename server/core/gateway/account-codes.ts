@@ -12,9 +12,10 @@ type Account = Pick<Settlement, 'unit' | 'accountId'>;
 type Done = (codeOf: (account: Account) => number | undefined) => void;
 
 /**
- * Looks up the codes of the accounts that a trial balance must settle. Codes never change, so
- * current records will do. Each account is read in the unit given with it, because a spread
- * (sharded) account may not have its other parts yet. Without accounts, `done` is called at once.
+ * Looks up the codes of the accounts with cross-unit transfers in flight, so that a trial balance
+ * can add those amounts to the right totals. Codes never change, so current records will do. Each
+ * account is read in the unit given with it, because an account sharded over all units may not
+ * exist in the others yet. Without accounts, `done` is called at once.
  */
 export class AccountCodes implements RequestHandle {
   readonly #context: GatewayContext;

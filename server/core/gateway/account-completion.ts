@@ -8,7 +8,10 @@ import { askAccountTimes } from './result-lookups.ts';
 import { twinInChain } from './routing.ts';
 import { unitsOfParts } from './spread-parts.ts';
 
-/** The operations of a create-accounts request that its last step, `AccountCompletion`, needs. */
+/**
+ * Callbacks by which the last step of a create-accounts request sends reads and writes on the
+ * request's behalf, and ends it.
+ */
 export interface AccountsWrite {
   waitFor(sent: readonly RequestHandle[], next: () => void): void;
   propose(
@@ -24,14 +27,14 @@ export interface AccountsWrite {
 
 /**
  * The last step of a create-accounts request, once every account has a result. It reads the
- * creation timestamps of accounts in cross-unit chains, and creates the parts of spread (sharded)
- * accounts in all other units.
+ * creation timestamps of accounts whose linked chain spanned several units. For accounts that are
+ * sharded over all units, it creates the remaining shards (parts).
  */
 export class AccountCompletion {
   readonly #context: GatewayContext;
   readonly #records: Uint32Array;
   readonly #results: Uint32Array;
-  /** Indexes in the request of the accounts that cross-unit chains create. */
+  /** Indexes in the request of the accounts whose linked chain spans several units. */
   readonly #overUnits: ReadonlySet<number>;
   readonly #request: AccountsWrite;
 
@@ -54,9 +57,9 @@ export class AccountCompletion {
   }
 
   /**
-   * Reads the accounts' creation timestamps, and retries until all spread (sharded) accounts are
-   * found. While another chain creates such an account, a unit may have its part before the owning
-   * unit does.
+   * Reads the accounts' creation timestamps, and retries until those sharded over all units are
+   * found. While another request's chain creates such an account, a shard may exist before the
+   * owning unit has the account.
    */
   #readTimes(events: readonly number[]): void {
     const next = () => {
@@ -70,7 +73,10 @@ export class AccountCompletion {
     );
   }
 
-  /** Whether the event is a spread (sharded) account that its owning unit has yet to create. */
+  /**
+   * Whether the request's account at index `event` is sharded over all units, and its owning unit
+   * has yet to create it.
+   */
   #isEarly(event: number): boolean {
     const at = event * RESULT_WORDS + ResultWord.timestamp;
     const isFound = (this.#results[at]! | this.#results[at + 1]!) !== 0;
@@ -80,9 +86,9 @@ export class AccountCompletion {
   }
 
   /**
-   * Creates the parts of spread (sharded) accounts in all units but the owning one, which has
-   * already decided. Accounts with the result `exists` are included, because the request that
-   * created them may have ended before this step.
+   * For accounts that are sharded over all units, creates the shards (parts) in all units but the
+   * owning one, which has already accepted the account. Accounts with the result `exists` are
+   * included, because the request that created them may have ended before this step.
    */
   #createParts(): void {
     if (this.#request.hasEnded()) return;
@@ -101,8 +107,8 @@ export class AccountCompletion {
   }
 
   /**
-   * Creates the parts of spread (sharded) accounts in one unit. Retries those that an unfinished
-   * chain is about to create, because that chain may still fail.
+   * Creates one unit's shards (parts) of accounts that are sharded over all units. Retries those
+   * that another unfinished chain is about to create, because that chain may still fail.
    */
   #createPartsIn(unit: number, events: readonly number[], done: () => void): void {
     this.#request.propose(unit, events, SubBatchFlag.parts, (results) => {
@@ -115,9 +121,9 @@ export class AccountCompletion {
   }
 
   /**
-   * Whether a cross-unit chain is responsible for this spread (sharded) account's parts, so that
-   * none need be created. A chain that succeeded has created them all. A failed chain may have met
-   * an existing account, whose parts may be missing.
+   * Whether the shards of an account that is sharded over all units need not be created, because a
+   * multi-unit linked chain is responsible for them. A chain that succeeded has created them all. A
+   * failed chain may have met an existing account, whose shards may be missing.
    */
   #isOfChain(event: number): boolean {
     const status = this.#results[event * RESULT_WORDS + ResultWord.status]!;

@@ -47,8 +47,9 @@ export class AdmissionQueue {
   }
 
   /**
-   * Requests admission, as `Admission.enter` does. If there is no capacity and `refuse` is given,
-   * calls `refuse` at once and returns null.
+   * Requests admission: calls `begin` once the request is admitted, or `refuse` if it waits too
+   * long. If the queue is full and `refuse` is given, calls it at once and returns null. `leftMs`
+   * is the time until the client's deadline.
    */
   enter(
     requester: Requester,

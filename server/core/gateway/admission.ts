@@ -11,7 +11,7 @@ export interface AdmissionOptions {
   readonly answerMsMax: number;
   /**
    * Minimum, initial value and maximum of the adaptive limit on the total cost of requests in
-   * flight.
+   * flight. A write costs its bytes, and a read 1.
    */
   readonly underWay: Pick<LimitOptions, 'min' | 'start' | 'max'>;
   /** Maximum total cost of the requests that wait for admission. */
@@ -47,12 +47,12 @@ export interface Requester {
 export interface AdmissionTicket {
   /**
    * Releases the ticket when the request has ended or was abandoned. If `answered`, its duration is
-   * recorded as the latency of each of the `messages` that were coalesced in it.
+   * recorded as the latency of each of the client `messages` that were combined into it.
    */
   leave(answered: boolean, messages?: number): void;
   /**
-   * Releases `cost` for a part of the request that has ended early, in which `messages` were
-   * answered.
+   * Releases `cost` of the request's capacity, because some of its transfers have ended early.
+   * `messages` is the number of client messages answered by that, for the latency metric.
    */
   shrink(cost: number, messages: number): void;
 }
@@ -94,8 +94,8 @@ interface CallerLoad extends RoundRobinFlow {
   costUnderWay: number;
   activeMs: number;
   /**
-   * Monotonic time at which a request last took the caller's total cost above the limit for small
-   * callers.
+   * Monotonic time at which a request last made this a heavy caller, by taking its total cost above
+   * the limit for preferential admission.
    */
   largeMs: number;
 }
@@ -118,15 +118,15 @@ export class Admission {
   readonly #rotation: DeficitRoundRobin<CallerLoad>;
   #costUnderWay = 0;
   #costInReserve = 0;
-  /** The requests that count against the limit or the reserve, in the order in which they began. */
+  /** The admitted requests that still occupy capacity, in the order in which they began. */
   #begun = new Set<Entry>();
   #waiting = 0;
   #waitingCost = 0;
   #isAdmitting = false;
   readonly #pace: AdaptiveLimit;
   /**
-   * A protected caller, or null. Every other caller begins nothing while it has a cost of
-   * `underWayMax` in flight.
+   * A lightly loaded caller whose latency is to be protected, or null. Every other caller begins no
+   * request while it has a cost of at least `underWayMax` in flight.
    */
   spared: { readonly caller: string; readonly underWayMax: number } | null = null;
 
@@ -197,15 +197,16 @@ export class Admission {
   }
 
   /**
-   * Whether other callers are active, and this caller would stay within the limit for small callers
-   * with `cost` more.
+   * Whether this caller is light enough to get preferential admission: other callers are active,
+   * and its requests plus `cost` stay within the limit for small callers.
    */
   isSmallBesideOthers(caller: string, cost: number): boolean {
     return this.#shareOf(caller).cost + cost <= this.#options.small.each && this.#shares.size > 1;
   }
 
   /**
-   * Whether the caller exceeds the cost limit for small callers, or did within CALLER_ACTIVE_MS.
+   * Whether the caller is heavy: the total cost of its requests exceeds the limit up to which
+   * callers get preferential admission, or did within CALLER_ACTIVE_MS.
    */
   isLarge(caller: string): boolean {
     const share = this.#shares.get(caller);

@@ -14,13 +14,14 @@ export interface Gateway {
    */
   createAccounts(records: Uint32Array, count: number, done: GatewayDone): RequestHandle;
   /**
-   * Creates transfers. In `records` their notes follow the last record (noted-records.ts). The
-   * result has RESULT_WORDS for each transfer, or RESULT_WITH_BALANCES_WORDS if `balances`.
+   * Creates transfers. In `records` their remittance information follows the last record
+   * (noted-records.ts). The result has RESULT_WORDS for each transfer, or
+   * RESULT_WITH_BALANCES_WORDS if `balances`.
    *
-   * `progress` marks a coalesced request: transfers of independent callers that have the same route
-   * (coalescing.ts). None of them waits for another's result. One that would have to wait gets status
-   * 0, and must be sent again alone. If each came in its own client message, `messages` is their
-   * number, which counts towards the gateway's load.
+   * Pass `progress` if the transfers are independent ones that were combined because they need the
+   * same units (coalescing.ts). It reports results early, so that none waits for another's. A
+   * transfer that would have to wait gets status 0, and must be sent again alone. If each came in
+   * its own client message, `messages` is their number, which counts towards the gateway's load.
    */
   createTransfers(
     records: Uint32Array,
@@ -31,8 +32,8 @@ export interface Gateway {
     messages?: number,
   ): RequestHandle;
   /**
-   * Whether transfers may be coalesced into one request if they only share the debit account's
-   * unit. Otherwise they must share the credit account's unit too.
+   * Whether independent transfers may be combined into one request if they only share the debit
+   * account's unit. Otherwise they must share the credit account's unit too.
    */
   readonly bundlesByDebitUnit?: boolean;
   /**
@@ -67,8 +68,9 @@ export interface Gateway {
    */
   accountTransfers(query: AccountTransfersRequest, done: PageDone): RequestHandle;
   /**
-   * Reads the first page of `accountTransfers` for each query, all from one snapshot across units.
-   * Spread (sharded) accounts are not allowed. Accounts that don't exist are left out.
+   * Reads the first page of each queried account's statement, all from one snapshot across units.
+   * Accounts that are sharded over all units are not allowed. Accounts that don't exist are left
+   * out.
    */
   consistentStatements(
     queries: readonly AccountTransfersRequest[],
@@ -90,9 +92,9 @@ export interface Gateway {
    */
   queryTransfers(query: TransferQuery, done: PageDone): RequestHandle;
   /**
-   * Reads the notes (remittance data) of transfer rows. It checks no access rights, because the
-   * rows come from an earlier, authorized read. Fails with `unavailable` after READ_WAIT_MS_MAX.
-   * Linearizable.
+   * Reads the remittance information (notes) of stored transfers. It checks no access rights,
+   * because `rows` come from an earlier, authorized read. Fails with `unavailable` after
+   * READ_WAIT_MS_MAX. Linearizable.
    */
   readNotes(rows: readonly Uint32Array[], done: NotesDone): RequestHandle;
   /**
@@ -101,15 +103,16 @@ export interface Gateway {
    */
   eraseNotes(request: ErasureRequest, done: ErasureDone): RequestHandle;
   /**
-   * Lists the unfinished cross-unit transfers (crossings) that a unit has opened, oldest first, in
-   * rows of CROSSING_WORDS. Fails with `invalid_request` if there is no such unit. Linearizable.
+   * Lists the cross-unit transfers in flight (between prepare and commit) that a unit has started,
+   * oldest first, in rows of CROSSING_WORDS. Fails with `invalid_request` if there is no such unit.
+   * Linearizable.
    */
   openCrossings(query: CrossingsQuery, done: GatewayDone): RequestHandle;
   /**
-   * Sums all accounts of all units at one consistent cut, and reports whether they balance. `epoch`
-   * is the number of an earlier cut, or 0 to take a new one. Fails with `invalid_request` for a
-   * future epoch, and with `epoch_gone` for one that is no longer kept. A `ledger` other than 0
-   * must exist, and limits the result to that ledger.
+   * Sums all accounts at one consistent snapshot of all units, and reports whether they balance.
+   * `epoch` is the number of an earlier snapshot, or 0 to take a new one. Fails with
+   * `invalid_request` for a future number, and with `epoch_gone` for one that is no longer kept. A
+   * `ledger` other than 0 must exist, and limits the result to that ledger.
    */
   trialBalance(epoch: number, done: TrialBalanceDone, ledger?: number): RequestHandle;
   /**
@@ -120,15 +123,15 @@ export interface Gateway {
   /** Calls back once, when a request has ended and the gateway has capacity again. */
   onCapacity(callback: () => void): void;
   /**
-   * Sets the pacing limit for writes: a request sends no further sub-batch to a unit while it has
-   * `bytesMax` bytes in flight. Infinity turns pacing off.
+   * Paces large writes, so that small ones don't queue behind them: a request sends nothing more to
+   * the units while it has `bytesMax` bytes in flight. Infinity turns pacing off.
    */
   limitParts(bytesMax: number): void;
 }
 
 /**
- * The methods of a gateway that read and write accounts and transfers, without those for notes,
- * operations and load.
+ * The methods of a gateway that read and write accounts and transfers, without those for remittance
+ * information, operators' reports and backpressure.
  */
 export type LedgerGateway = Omit<
   Gateway,
@@ -145,7 +148,7 @@ export type LedgerGateway = Omit<
 export const NO_TOKEN = new Uint8Array(0);
 
 export interface CrossingsQuery {
-  /** The unit that opened the cross-unit transfers. Units are numbered from 1. */
+  /** The unit whose outgoing cross-unit transfers are to be listed. Units are numbered from 1. */
   readonly unit: number;
   readonly minAgeMs: number;
   /** Maximum number of rows, at least 1. */
@@ -161,7 +164,10 @@ export interface StatementPage {
   readonly token: Uint8Array;
 }
 
-/** The outcome of erasing one transfer's note. The numbers match ledger.proto. */
+/**
+ * The outcome of erasing one transfer's remittance information (note). The numbers match
+ * ledger.proto.
+ */
 export const ErasureStatus = {
   erased: 1,
   alreadyErased: 2,
@@ -171,10 +177,14 @@ export const ErasureStatus = {
 } as const;
 
 export interface ErasureRequest {
-  /** The transfers whose notes to erase: 4 words for each id, and at most ERASED_IDS_MAX ids. */
+  /**
+   * The transfers whose remittance information is to be erased: 4 words for each id, and at most
+   * ERASED_IDS_MAX ids.
+   */
   readonly ids: Uint32Array;
   /**
-   * Whether the caller may erase notes in a ledger. Transfers of other ledgers count as not found.
+   * Whether the caller may erase remittance information in a ledger. Transfers of other ledgers
+   * count as not found.
    */
   readonly isAllowed: (ledger: number) => boolean;
   /** If true, nothing is erased, and the results report what would be. */
@@ -184,8 +194,8 @@ export interface ErasureRequest {
 export interface ErasureResult {
   readonly status: (typeof ErasureStatus)[keyof typeof ErasureStatus];
   /**
-   * The ledgers of the notes that were found. There can be several, because different units may
-   * each have booked a transfer with the id.
+   * The ledgers in which remittance information was found for the transfer id. There can be
+   * several, because different units may each have booked a transfer with the id.
    */
   readonly ledgers: readonly number[];
 }
@@ -193,8 +203,8 @@ export interface ErasureResult {
 export type ErasureDone = Done<readonly ErasureResult[]>;
 
 /**
- * For each transfer row, its packed note, or else that of its pending transfer, or null if there is
- * none.
+ * For each transfer of a read's result, its packed remittance information (note), or else its
+ * pending transfer's, or null if there is none.
  */
 export type RowNotes = readonly (Uint32Array | null)[];
 export type NotesDone = Done<RowNotes>;
@@ -206,9 +216,9 @@ export type Done<Answer> = (error: EvenkeelError | null, answer: Answer) => void
 export type TrialBalanceDone = Done<TrialBalance | null>;
 export type GatewayDone = Done<Uint32Array>;
 /**
- * Reports the indexes of transfers that have ended before the rest of their coalesced request.
- * `results` is laid out for the whole request. The request's final outcome, even an error, does not
- * apply to them.
+ * For a request that combines independent transfers, reports the indexes of those that have ended
+ * before the rest. `results` is laid out for the whole request. The request's final outcome, even
+ * an error, does not apply to them.
  */
 export type EarlyResults = (ended: readonly number[], results: Uint32Array) => void;
 export type StatementsDone = Done<readonly StatementPage[]>;

@@ -1,5 +1,6 @@
-// Authorization for ledgers that are reserved for the bank: only a caller with the role `lender`
-// may create the bank's accounts there, or book the bank's transfers. Other callers are *barred*.
+// Authorization for ledgers that are reserved for the banking module (loans, deposits, interest):
+// only a caller with the role `lender` may create that module's accounts there, or book its
+// transfers. Other callers are *barred*.
 
 import { isBlocking } from '../../../ledger/block.ts';
 import { flagsOf, isPending } from '../../../ledger/fields.ts';
@@ -28,8 +29,8 @@ import { isBarred, type Rights } from '../access/rights.ts';
 const { closingDebit, closingCredit, postPendingTransfer, voidPendingTransfer } = TransferFlag;
 
 /**
- * Whether the caller may not create this account, because its id has the form of the bank's ids,
- * its ledger is reserved, and the caller is no lender there.
+ * Whether the caller may not create this account: its id has the format of the banking module's
+ * accounts, its ledger is reserved for that module, and the caller lacks the role `lender` there.
  */
 export function isBarredAccount(rights: Rights, records: Uint32Array, at: number): boolean {
   const ledger = records[at + AccountWord.ledger]!;
@@ -39,10 +40,10 @@ export function isBarredAccount(rights: Rights, records: Uint32Array, at: number
 }
 
 /**
- * Whether the caller may not book this transfer (a record or stored row), because it needs the role
- * `lender` in a reserved ledger: it is one of the bank's transfers, changes an overdraft limit or
- * closes a deposit. Account blocks (freezes) are exempt, since they have their own role. A few word
- * tests rule out ordinary payments cheaply.
+ * Whether the caller may not book this transfer because it lacks the role `lender` in a ledger
+ * reserved for the banking module. The role is needed for that module's own transfers, changing an
+ * overdraft limit and closing a deposit. Account freezes are exempt, since they have their own
+ * role. A few bit tests rule out ordinary payments cheaply.
  */
 export function isBarredTransfer(rights: Rights, records: Uint32Array, at: number): boolean {
   const codeAndFlags = records[at + TransferWord.codeAndFlags]!;
@@ -67,8 +68,9 @@ export function isBarredTransfer(rights: Rights, records: Uint32Array, at: numbe
 }
 
 /**
- * Whether the transfer is a lender's debit of overdraft interest or of the overdraft limit from a
- * customer's account. Such a debit does not need the role `overdrawer`.
+ * Whether the transfer debits a customer's account for overdraft interest or a change of its
+ * overdraft limit, and the caller has the role `lender`. Such a debit may exceed the account's
+ * limit without the role `overdrawer`.
  */
 export function isLendersDebit({ lends }: Rights, records: Uint32Array, at: number): boolean {
   const { debitAccountId: debit, creditAccountId: credit, ledger } = transferFieldsAt(records, at);
@@ -79,19 +81,19 @@ export function isLendersDebit({ lends }: Rights, records: Uint32Array, at: numb
 }
 
 /**
- * Whether the row is a pending transfer that the caller may not post or void without the role
- * `lender`. Other rows bar nothing: they may merely share an id with the caller's own pending
- * transfer in another unit.
+ * Whether the stored transfer is a pending one that needs the role `lender` to be posted or voided,
+ * and the caller lacks it. A transfer that isn't pending never counts: it may merely share an id
+ * with the caller's own pending transfer in another unit.
  */
 export function isBarredHold(rights: Rights, rows: Uint32Array, at: number): boolean {
   return isPending(rows, at) && isBarredTransfer(rights, rows, at);
 }
 
 /**
- * Fills in the accounts and ledger that a post or void omits from the row that authorization has
- * checked, if the pending id has the bank's derived (predictable) form. A lookup shows only the
- * oldest transfer with an id. So a writer could use such an id first in another unit, pass the
- * check, and end the bank's pending transfer. The bank's other ids can't be guessed.
+ * Binds a post or void to the pending transfer that authorization has checked (`row`), by copying
+ * in the accounts and ledger that it omits. This is needed only for the banking module's
+ * predictable ids. A lookup shows only the oldest transfer with an id, so a writer could use such
+ * an id first in another unit, pass the check, and then resolve the module's pending transfer.
  */
 export function pinToRow(records: Uint32Array, at: number, rows: Uint32Array, row: number): void {
   if (!hasDerivedForm(toBigInt(records, at + TransferWord.pendingId))) return;

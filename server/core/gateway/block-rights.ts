@@ -19,8 +19,9 @@ const OF_SURE_CREDITS = TransferFlag.linked | TransferFlag.noted | TransferFlag.
 
 /**
  * Returns the caller's scope that must contain both accounts of the transfer: the compliance scope
- * for a block (freeze) or its lifting, and the write scope otherwise. The flags suffice, because
- * only a void with a blocking flag lifts a block, and no transfer with such a flag moves money.
+ * if it sets or lifts an account freeze (block), and the write scope otherwise. The flags suffice
+ * to decide, because only a void with a blocking flag lifts a freeze, and no transfer with such a
+ * flag moves money.
  */
 export function scopeOfTransfer(rights: Rights, records: Uint32Array, at: number): Scope {
   return isBlocking(records, at) ? rights.complies : rights.writes;
@@ -31,9 +32,9 @@ export function isOverdrawing(records: Uint32Array, at: number): boolean {
 }
 
 /**
- * Returns the word offsets of the overdrawing transfers that need the role `overdrawer`. A transfer
- * is exempt if its chain credits the account with at least as much as it debits, so that the money
- * only passes through.
+ * Returns the word offsets of the transfers that are flagged to exceed their debit account's limit,
+ * and so need the role `overdrawer`. A transfer is exempt if its chain credits the account with at
+ * least as much as it debits, so that the money only passes through.
  */
 export function overdraftsIn(records: Uint32Array, count: number): number[] {
   const overdrafts: number[] = [];

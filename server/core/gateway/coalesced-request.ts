@@ -12,10 +12,10 @@ import { pickTransfers } from './noted-records.ts';
 import { SubBatchPacker } from './sub-batch-packer.ts';
 
 /**
- * Books a coalesced request: transfers of independent callers that share the debit account's unit,
- * but credit several units. They go to the debit unit in one sub-batch, whose leader reports each
- * result as soon as it has it, so no transfer waits for another's credit unit. Transfers that this
- * attempt leaves undecided continue in one `EventRequest` for each credit unit.
+ * Books independent single transfers that were combined into one request, share the debit account's
+ * unit, and credit several units. They go to the debit unit in one message, and its leader reports
+ * each result as soon as it has it, so no transfer waits for another's credit unit. Transfers that
+ * need a retry continue in one ordinary request for each credit unit.
  */
 export class CoalescedRequest implements RequestHandle {
   readonly #context: GatewayContext;
@@ -69,7 +69,8 @@ export class CoalescedRequest implements RequestHandle {
     for (const event of this.#awaited) {
       const at = event * RESULT_WORDS;
       const status = results[at + ResultWord.status]!;
-      // A repeated transfer's note must be compared with the stored one, which `EventRequest` does.
+      // A duplicate's remittance information must be compared with the stored one, which
+      // `EventRequest` does.
       const isRepeatedNote =
         status === TransferStatus.exists && isNoted(this.#records, event * RECORD_WORDS);
       if (status === InternalStatus.crossing_opened) awaited.push(event);

@@ -1,5 +1,5 @@
-// Request coalescing: single transfers of independent callers share one request if they have the
-// same route.
+// Request coalescing: single transfers of independent callers share one request if they need the
+// same units (have the same route).
 
 import { BLOCKING, PAST_LIMIT } from '../../../ledger/block.ts';
 import {
@@ -31,8 +31,8 @@ const BINDING = (TransferFlag.linked | TransferFlag.imported) << 16;
 const NEEDS_CREDIT_UNIT = (TransferFlag.balancingCredit | BLOCKING | PAST_LIMIT) << 16;
 
 /**
- * Transfers from one coalesced client message that have the same route, and are booked as one
- * request.
+ * Independent single transfers from one client message that need the same units, and are booked as
+ * one request.
  */
 export interface RouteGroup {
   readonly records: Uint32Array;
@@ -42,8 +42,9 @@ export interface RouteGroup {
 }
 
 /**
- * Splits a client message of coalesced transfers, which come from independent callers, into one
- * request for each route. With `byPairs`, a route is always the pair of debit and credit unit.
+ * Splits a client message of independent single transfers into requests, grouped by the units that
+ * they need (route): usually the debit unit, and with `byPairs` always the pair of debit and credit
+ * unit.
  */
 export function splitByRoute(
   records: Uint32Array,
@@ -71,7 +72,10 @@ export function splitByRoute(
   );
 }
 
-/** Splits transfers into groups that each fit into one request together with their notes. */
+/**
+ * Splits transfers into groups that each fit into one request together with their remittance
+ * information (notes).
+ */
 function inRequests(events: readonly number[], notes: RequestNotes): number[][] {
   const groups: number[][] = [];
   let bytes = Number.POSITIVE_INFINITY;
@@ -86,9 +90,9 @@ function inRequests(events: readonly number[], notes: RequestNotes): number[][] 
 }
 
 /**
- * Returns the key by which a transfer is coalesced, or null if it must be sent alone. Transfers
- * with the same key can share a request, and none then waits for a unit that it doesn't need. The
- * key is usually the debit unit, and otherwise the pair of debit and credit unit.
+ * Returns the key by which independent transfers are combined into one request, or null if this one
+ * must be sent alone. The key is usually the debit unit, and otherwise the pair of debit and credit
+ * unit, so that no transfer waits for a unit that it doesn't need.
  */
 export function routeOf(
   records: Uint32Array,
@@ -106,8 +110,8 @@ export function routeOf(
 }
 
 /**
- * Returns the common debit unit of coalesced transfers if they credit several units, or undefined
- * if they all credit the same unit.
+ * For transfers that all debit the same unit: returns that unit if they credit several units, or
+ * undefined if they all credit the same one.
  */
 export function debitUnitIfMixed(
   { unitOf }: Pick<GatewayContext, 'unitOf'>,
@@ -148,16 +152,16 @@ export function pickResults(
 }
 
 /**
- * Whether a single transfer caused this error, before anything of its coalesced request began. The
- * transfers must then be resent one by one, so that only that one fails.
+ * Whether a request of independent transfers failed because of just one of them, before any was
+ * begun. They must then be resent one by one, so that only that one fails.
  */
 export function isAboutOne(error: EvenkeelError | null): boolean {
   return error?.code === 'unknown_ledger';
 }
 
 /**
- * Returns how many of a coalesced request's `count` transfers have a final outcome, given the
- * request's error or results. The rest will be sent again.
+ * Returns how many of `count` independent transfers that were sent as one request have a final
+ * outcome, given the request's error or results. The rest will be sent again.
  */
 export function countEnded(
   count: number,

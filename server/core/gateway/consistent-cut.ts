@@ -1,20 +1,20 @@
 import type { CrossingReport } from '../reads/crossing-report.ts';
 import { SequenceRuns } from '../reads/sequence-runs.ts';
 
-/** One unit's position in a consistent cut across all units. */
+/** One unit's log position in a consistent snapshot of all units (cut). */
 export interface UnitCut {
-  /** Index of the unit's last log entry that the cut includes. */
+  /** Index of the unit's last log entry that the cross-unit snapshot includes. */
   readonly index: number;
   /**
-   * The unit's cross-unit transfers (crossings) that are still open at `index`, but were decided
-   * within the cut.
+   * Sequence numbers of the cross-unit transfers that this unit had started but not completed at
+   * `index`, and that another unit decided within the snapshot. A read must count them as complete.
    */
   readonly decided: SequenceRuns;
 }
 
 /**
- * The position of an entry in a unit's log. Index 0 is before every cut, and Infinity is after
- * every cut.
+ * The position of an entry in a unit's log. Index 0 stands for an entry that every snapshot
+ * includes, and Infinity for one that none does.
  */
 interface LogPosition {
   readonly unit: number;
@@ -22,14 +22,15 @@ interface LogPosition {
 }
 
 /**
- * Finds the newest consistent cut of the units' logs: no unit has received a cross-unit transfer
- * (crossing) that is not yet opened, or completed one that is not yet decided. Reports and results
- * are ordered by unit, from 1.
+ * Finds the newest consistent snapshot (cut) of the units' logs: in it, no unit has received a
+ * cross-unit transfer that is not yet started, or completed one that is not yet decided. Each
+ * report lists a unit's recent cross-unit steps with their log indexes. Reports and results are
+ * ordered by unit, from 1.
  *
- * Every unit must have started its journal of crossings before any report was requested. The
- * cluster's real state between those two moments is then a consistent cut, and the newest one is no
- * older in any unit. So it is within the reports, and includes all causes of what the units did
- * before their journals began.
+ * Every unit must have begun recording those steps before any report was requested. The cluster's
+ * real state between those two moments is then a consistent cut, and the newest one is no older in
+ * any unit. So it is within the reports, and includes all causes of what the units did before they
+ * began recording.
  */
 export function consistentCut(reports: readonly CrossingReport[]): UnitCut[] {
   const ends = reports.map(({ index }) => index);
@@ -77,9 +78,9 @@ function causesAndEffects(
 }
 
 /**
- * Follows `total` consecutive cross-unit transfers (crossings) along their routes to the log
- * entries that decided them. `found` is called for each run with one decision: `count` crossings,
- * starting `skipped` after `first`.
+ * Finds the log entries that decided `total` consecutively numbered cross-unit transfers from
+ * `homeUnit` to `unit`, following chains that were forwarded to further units. `found` is called
+ * for each run with one decision: `count` transfers, starting `skipped` after `first`.
  */
 function findDecisions(
   reports: readonly CrossingReport[],

@@ -4,17 +4,17 @@
  * runs the ordinary read with those positions attached to its requests.
  *
  * A read of accounts first tries a double collect: it asks their units twice whether the accounts
- * are quiet. If no cross-unit transfer (crossing) is open on them, and none has changed between the
+ * are quiet. If no cross-unit transfer is in flight on them, and none has changed between the
  * rounds, the first round saw them as they all were at one real moment. A single unit needs one
  * round.
  *
- * Otherwise, and for transfers, whose units are unknown, the read takes a consistent cut of all
- * units. Each unit sets a mark, from which it journals its crossings (reads/crossing-journal.ts),
- * and reports the journal in a second round. However busy the units are, the reports contain a cut
- * in which every effect has its cause (consistent-cut.ts). A transfer or chain is visible if the
- * cut includes its decision. A unit that had not booked its side by then answers once it has. One
- * that had booked an expiry which the other unit had not yet followed leaves it out
- * (reads/unit-view.ts).
+ * Otherwise, and for transfers, whose units are unknown, the read computes a consistent snapshot of
+ * all units (cut). In a first round each unit starts a journal of its cross-unit transfers
+ * (reads/crossing-journal.ts), and in a second round it reports the journal. However busy the units
+ * are, the reports contain a cut in which every effect has its cause (consistent-cut.ts). A
+ * transfer or chain is visible if the cut includes its decision. A unit that had not booked its
+ * side by then answers once it has. One that had booked an expiry which the other unit had not yet
+ * followed leaves it out (reads/unit-view.ts).
  *
  * Units that exchange no messages are not ordered. So a cut may include a transfer that was sent
  * during the read, and miss an unrelated one that was acknowledged just before that.
@@ -139,8 +139,9 @@ export class ConsistentRead implements RequestHandle {
   }
 
   /**
-   * Restarts the read after a pause, and asks the units to keep their journals twice as long, in
-   * case one expired. Units cap that time.
+   * Restarts the snapshot read after a pause. It may have failed because a unit had discarded its
+   * journal of recent cross-unit transfers, so the units are asked to keep it twice as long. They
+   * cap that time.
    */
   #beginAgain(): void {
     this.#keepMs = Math.min(2 * this.#keepMs, 0xffff_ffff);
@@ -218,7 +219,7 @@ export class ConsistentRead implements RequestHandle {
   }
 }
 
-/** Groups account ids by unit. A spread (sharded) account is listed for every unit. */
+/** Groups account ids by unit. An account that is sharded over all units is listed for each. */
 function idsByUnit(context: ReadContext, ids: Uint32Array): Map<number, Uint32Array> {
   const all = context.units();
   const byUnit = new Map<number, Uint32Array[]>();

@@ -31,14 +31,19 @@ import { SubBatchPacker } from './sub-batch-packer.ts';
 
 const IMPORTED = { accounts: AccountFlag.imported, transfers: TransferFlag.imported } as const;
 
-/** The events that go to one unit in one sub-batch. */
+/** The accounts or transfers of a request that are sent to one unit in one message. */
 interface Group {
   readonly unit: number;
-  /** Whether the events are routed as cross-unit chains, starting in `unit`. */
+  /** Whether the events use the protocol for chains that span several units, starting in `unit`. */
   readonly isOverUnits: boolean;
-  /** The provisional refusal that the units are to confirm, or 0 for an ordinary attempt. */
+  /**
+   * A status with which an earlier attempt refused these transfers, but which is not final until
+   * their other units have checked their rules in this attempt. 0 for an ordinary attempt.
+   */
   readonly provisional: number;
-  /** Indexes in the request, ascending. Chains are whole. */
+  /**
+   * The events' indexes in the request, ascending. A linked chain is never split between groups.
+   */
   readonly events: number[];
 }
 
@@ -67,7 +72,10 @@ export class EventRequest implements RequestHandle {
   readonly #records: Uint32Array;
   readonly #count: number;
   readonly #done: GatewayDone;
-  /** The SubBatchFlag bits that all sub-batches of the request share. */
+  /**
+   * The SubBatchFlag bits (return balances, import) that all of the request's messages to units
+   * share.
+   */
   readonly #flags: number;
   /** Words per result. */
   readonly #stride: number;
@@ -78,19 +86,31 @@ export class EventRequest implements RequestHandle {
   readonly #schedule: RoundSchedule;
   readonly #packer: SubBatchPacker;
   readonly #pacer: SendPacer;
-  /** Requests to units that a cancellation must reach. Answered ones of a round are removed. */
+  /**
+   * The requests to units that are cancelled if this request is. Writes are removed once they are
+   * answered.
+   */
   readonly #sent = new Set<RequestHandle>();
-  /** Indexes of the accounts that cross-unit chains create. */
+  /** Indexes in the request of the accounts whose linked chain spans several units. */
   readonly #overUnits = new Set<number>();
-  /** Whether any event is linked. If none is, finding an item's end needs no read of cold records. */
+  /**
+   * Whether the request has any linked chain. If not, the records need not be read again to find
+   * where chains end, which saves CPU cache misses.
+   */
   readonly #hasChains: boolean = false;
-  /** The first event of each item that had no result when the round began. */
+  /**
+   * Index of each single event, or of each chain's first event, that had no result when the current
+   * round of sends began.
+   */
   #unfinished: number[] = [];
   /** Number of events without a final result. */
   #resultsMissing: number;
-  /** Number of sub-batches and lookups that the round waits for, plus 1 while it is being sent. */
+  /**
+   * Number of responses from units that the current round of sends awaits, plus 1 while it is still
+   * sending, so that it can't end early.
+   */
   #awaited = 0;
-  /** Number of sub-batches proposed in all rounds. */
+  /** Number of writes (sub-batches) sent to units so far, including retries. */
   #proposed = 0;
   #isCoalesced = false;
 
@@ -126,8 +146,9 @@ export class EventRequest implements RequestHandle {
   }
 
   /**
-   * Begins the first round. A coalesced request (transfers of independent callers) never backs off:
-   * it ends instead, and leaves status 0 for the transfers that would have to wait.
+   * Starts sending the request to the units. With `isCoalesced` (independent single transfers sent
+   * as one request) it never backs off: it ends instead, and leaves status 0 for the transfers that
+   * would have to wait.
    */
   start(isCoalesced = false): this {
     invariant(this.#proposed === 0, 'a request is started twice');
@@ -154,7 +175,8 @@ export class EventRequest implements RequestHandle {
       const findings = this.#retries.of(first);
       const unit = this.#routing.unitOf(first, end, findings);
       const { isOverUnits } = this.#routing;
-      // A confirming attempt travels in a separate sub-batch, so no unit keeps it in request order.
+      // A retry that only confirms a refusal travels in a separate sub-batch, so no unit keeps it
+      // in request order.
       const orderedBy = (findings?.provisional ?? 0) === 0 ? unit : NO_UNIT;
       if (order?.add(first, end, orderedBy, isOverUnits) === false) continue;
       if (unit === NO_UNIT) unrouted.push(first);
@@ -167,7 +189,10 @@ export class EventRequest implements RequestHandle {
     this.#countResponse();
   }
 
-  /** Returns the dependency tracker for a round of `size` items, or null with 1 item or 1 unit. */
+  /**
+   * Returns the tracker that preserves request order across units, for a round that sends `size`
+   * single events or chains. Null if there is only 1 of them, or only 1 unit.
+   */
   #orderOf(size: number): RequestOrder | null {
     if (size === 1 || this.#context.units().length === 1) return null;
     const first = this.#unfinished[0]!;
@@ -246,8 +271,9 @@ export class EventRequest implements RequestHandle {
   }
 
   /**
-   * Refuses an item whose event number `member` could post or void any of several pending transfers
-   * with one id. No unit sees the item, so its ids stay unused.
+   * Refuses the single transfer or chain at `first`, because its transfer at offset `member` could
+   * post or void any of several pending transfers with one id. No unit sees it, so its ids stay
+   * unused.
    */
   #refuseAmbiguous(first: number, member: number): void {
     const count = this.#endOf(first) - first;
@@ -280,7 +306,10 @@ export class EventRequest implements RequestHandle {
     });
   }
 
-  /** Hands a sub-batch to the router, which retries until it is applied or the leader's disk is full. */
+  /**
+   * Sends a unit's share of the request to the router, which retries until it is applied. If the
+   * leader's disk is full, the whole request fails.
+   */
   #propose(unit: number, subBatch: Uint32Array, answered: (results: Uint32Array) => void): void {
     invariant(unit !== NO_UNIT, 'events are proposed before their unit is known');
     this.#proposed += 1;
@@ -294,7 +323,10 @@ export class EventRequest implements RequestHandle {
 
   // --- 3. Take each unit's response ---
 
-  /** Takes the results of one sub-batch, whose `events` ascend and contain only whole chains. */
+  /**
+   * Stores the final results in one unit's response, and records the other events for a retry.
+   * `events` are the request indexes that were sent: ascending, and only whole chains.
+   */
   #takeResponse(events: readonly number[], results: Uint32Array): void {
     if (this.#state === 'ended') return;
     invariant(this.#state === 'inRound', 'a sub-batch is answered after its round');
@@ -318,8 +350,9 @@ export class EventRequest implements RequestHandle {
     const stride = this.#stride;
     copyWords(results, from, this.#results, first * stride, count * stride);
     for (let at = first * stride; at < (first + count) * stride; at += stride) {
-      // A retry status is final only if the unit's rules are too old for this cross-unit transfer.
-      // That may last for hours, and waiting would block everything behind it on a stream.
+      // A retry status is final only if the unit's rules version doesn't support this cross-unit
+      // transfer. That may last for hours, and waiting would block everything behind it on a
+      // stream.
       if (needsRetry(this.#results[at + ResultWord.status]!)) {
         this.#results[at + ResultWord.status] = TransferStatus.crossing_chain_unsupported;
       }
@@ -383,7 +416,10 @@ export class EventRequest implements RequestHandle {
     }).start();
   }
 
-  /** Compares the notes of transfers that already exist with the stored notes, then answers. */
+  /**
+   * For transfers with the result `exists`, checks that their remittance information (note) matches
+   * the stored one. Then answers the client.
+   */
   #compareNotes(): void {
     const { notes } = this.#packer;
     const end = (error: EvenkeelError | null) => this.#end(error);
@@ -394,7 +430,10 @@ export class EventRequest implements RequestHandle {
     else this.#sent.add(sent);
   }
 
-  /** Keeps lookups whose last response calls `next`. If there are none, calls `next` itself. */
+  /**
+   * Registers lookups in flight for cancellation. Their last response calls `next`, so if there are
+   * none, this method calls it.
+   */
   #waitFor(lookups: readonly RequestHandle[], next: () => void): void {
     for (const lookup of lookups) this.#sent.add(lookup);
     if (lookups.length === 0) next();

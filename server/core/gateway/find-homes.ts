@@ -13,7 +13,10 @@ const UNIT = 0xffff;
 /** Where to send a post or void that omits its accounts, and what the units know of its ids. */
 export interface ResolutionTarget {
   readonly unit: number;
-  /** The units that have the event's own id as a failed id (a tombstone). */
+  /**
+   * The units that remember the post's or void's own id as failed (a tombstone), so that it can
+   * never succeed.
+   */
   readonly failedIdsIn: readonly number[];
   /** Whether the event's pending transfer exists or is in progress. */
   readonly isPendingKnown: boolean;
@@ -67,10 +70,10 @@ export function findHomes(
 }
 
 /**
- * Returns the pending transfers, among transfers with the same id, that match the accounts given by
- * the post or void at `at`. Resolved ones count too, or a second post would charge another
- * transfer's payer. If `ownUnit` already knows the event, it is a retry, and refers to the pending
- * transfer there.
+ * Among stored transfers that share the pending id of the post or void at `at`, returns the pending
+ * ones that match the accounts that it gives. Resolved ones count too, or a second post would
+ * charge another transfer's payer. If `ownUnit` already has the post or void, it is a retry, and
+ * refers to the pending transfer there.
  */
 function holdsAmong(
   homes: readonly UnitRow[],
