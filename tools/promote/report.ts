@@ -31,11 +31,12 @@ const findingsSchema = z.object({
    * this server has every commit (`both`), did not (`alone`), or was not asked.
    */
   arbiter: z.object({ url: z.string(), says: z.enum(['both', 'alone', 'ignored']) }).optional(),
-  /**
-   * Whether the server is certain to have every acknowledged write. `PromotionCut` defines this
-   * field, the next, and the first fields of `units`.
-   */
+  /** Whether the surviving server is certain to have every acknowledged write. */
   isLossless: z.boolean(),
+  /**
+   * The timestamp (ns) from which clients must resend. Everything acknowledged earlier is kept.
+   * `PromotionCut` documents the first fields of `units`.
+   */
   resendFrom: digits,
   units: z.array(
     z.object({

@@ -22,7 +22,8 @@ import { isDraft, OpenFile } from '../../server/system/files/open-file.ts';
 const LOG_OPTIONS = { segmentBytes: 64 << 20, cacheBytes: 4 << 20 };
 
 /**
- * Read-only access to a stopped server's log and SQLite books. No byte of its data folder changes.
+ * Read-only access to a stopped server's Raft log and SQLite databases. No byte of its data folder
+ * changes.
  */
 export class StoppedFolder {
   readonly path: string;
@@ -59,7 +60,10 @@ export class StoppedFolder {
     }
   }
 
-  /** Returns a unit's books, read-only, or null if the folder has none for that unit. */
+  /**
+   * Returns a unit's SQLite database (books), read-only, or null if the folder has none for that
+   * unit.
+   */
   booksOf(unit: number): Books | null {
     const cached = this.#books.get(unit);
     if (cached !== undefined) return cached;

@@ -35,9 +35,9 @@ export interface AutoPromoteOptions {
 }
 
 /**
- * Automatic failover (`promote --when-alone`). It watches the server in the remote city, and
- * promotes it once it has heard no other server for `aloneMs` while the arbiter confirms that it
- * has every commit. It never accepts loss.
+ * Automatic failover (`promote --when-alone`). It watches the server in the remote city, and turns
+ * it into a new cluster once it has heard no other server for `aloneMs`, if the tie-breaker between
+ * cities (arbiter) confirms that it has every commit. It never accepts loss.
  * Runs until `signal` is aborted, and keeps no state: after a crash, the data folder and the
  * arbiter show what is left to do.
  */

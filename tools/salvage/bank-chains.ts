@@ -1,6 +1,7 @@
-// The bank computes a loan order, or a day's work, from the current books, and gives most transfers
-// new ids at each attempt. So a missing id does not prove that money is missing, and a lost chain
-// may be rebooked only if everything that it was computed from is unchanged.
+// The bank computes the transfers of a loan command (such as a repayment), or of end-of-day work,
+// from the current balances, and gives most of them new ids at each attempt. So a missing id does
+// not prove that money is missing, and a lost chain of linked transfers may be rebooked only if
+// everything that it was computed from is unchanged.
 
 import {
   BorrowerCode,
@@ -20,37 +21,42 @@ import type { LostChain, LostTransfer } from './chain.ts';
 
 type Lost = LostChain<LostTransfer>;
 /**
- * Why a lost chain of the bank's transfers must not be rebooked: the successor cluster books its
- * own version (`replaced`), the loan has changed, or the business day is not closed there.
+ * Why linked transfers of the bank that were lost in a failover must not be rebooked: the new
+ * cluster books its own version (`replaced`), the loan has changed, or the business day is not
+ * closed there.
  */
 type Fate = 'replaced' | 'loan_changed' | 'day_not_closed';
 
 interface ChainAccess {
   /**
-   * A loan order, end-of-day work, or the close of a business day. A close is never rebooked,
-   * because it records the predecessor cluster's cut-offs and epoch.
+   * What booked the transfers: a command such as a loan repayment (`order`), end-of-day work, or
+   * the close of a business day. A close is never rebooked, because it records the old cluster's
+   * cut-off times and snapshot number.
    */
   readonly kind: 'order' | 'work' | 'close';
   /**
-   * Read set: keys for the parts of the books from which the chain was computed, such as a loan or
-   * a ledger's open day.
+   * Read set: keys for the state from which the linked transfers were computed, such as a loan or a
+   * ledger's open business day.
    */
   readonly reads: readonly string[];
-  /** Write set: keys for the parts of the books that the chain changes. */
+  /** Write set: keys for the state that the linked transfers change. */
   readonly writes: readonly string[];
 }
 
 const { turn, charge, total, closed, worked, opening, limit, progress, rateTaken } = TransferCode;
 
 /**
- * Decides which of the bank's lost chains (loan orders, end-of-day work) can still be rebooked. It
- * sees them in order of booking, and tracks by read and write sets where the successor cluster's
- * books have diverged.
+ * Decides which of the bank's chains of linked transfers (loan commands, end-of-day work) that were
+ * lost in a failover can still be rebooked. It sees them in order of booking, and tracks by read
+ * and write sets where the new cluster's state has diverged.
  */
 export class BankChains {
   readonly #positions = new WeakMap<Lost, number>();
   #count = 0;
-  /** For each diverged part of the books, the position of the first chain from which it differs. */
+  /**
+   * For each piece of state (such as a loan) that differs between the old and the new cluster, the
+   * position of the first lost chain of transfers from which it differs.
+   */
   readonly #divergedAt = new Map<string, number>();
 
   /**
@@ -159,9 +165,9 @@ function accountOf({ members }: Lost, code: number): bigint | undefined {
 }
 
 /**
- * Returns the first-choice id of each loan version record and charge in a chain. Each uses the
- * first of its derived ids that has not failed, which may be a different one in the successor
- * cluster.
+ * Returns the first-choice ids of a chain's interest charges and of its zero-amount transfers that
+ * take a loan's next version number. Each uses the first of several deterministic ids that has not
+ * failed, which may be a different one in the new cluster.
  */
 export function firstIdsOf({ members }: Lost): bigint[] {
   return members.flatMap(({ event: { id, code, debitAccountId, creditAccountId, userData32 } }) => {
@@ -192,8 +198,8 @@ function hasSameEffect(chain: Lost, batch: SalvageBatch<LostTransfer>): boolean 
   if (version === undefined) return true;
   const timeOf = (i: number): bigint => batch.found.get(members[i]!.event.id)!.timestamp;
   if (!batch.isPresent(version) || timeOf(at) !== timeOf(0) + BigInt(at)) return false;
-  // An instalment loan's version record describes the whole event. A credit line's has only its
-  // number.
+  // The transfer that takes an instalment loan's next version number also describes the whole
+  // event. A credit line's has only the number.
   const hasEvent = version.event.userData128 !== 0n;
   return hasEvent || members.every((one) => one.event.code !== charge || batch.isPresent(one));
 }

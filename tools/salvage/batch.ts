@@ -43,7 +43,7 @@ export interface EventOps<T extends LostEvent> {
  * whether the successor cluster has each member.
  */
 export class SalvageBatch<T extends LostEvent> {
-  /** What the successor cluster had under the looked-up ids before anything was sent. */
+  /** What the new cluster had under the looked-up ids before anything was resent. */
   readonly found: ReadonlyMap<bigint, T>;
   readonly #ops: EventOps<T>;
   readonly #verdicts = new Map<ChainMember<T>, SalvageVerdict>();
@@ -91,8 +91,8 @@ export class SalvageBatch<T extends LostEvent> {
   }
 
   /**
-   * Whether the chain has members that the successor cluster is missing and that may be sent. If
-   * they may not, records why in their verdicts.
+   * Whether a lost chain of linked accounts or transfers has members that the new cluster is
+   * missing and that may be resent. If they may not, records why in their verdicts.
    */
   admit(chain: LostChain<T>): boolean {
     const missing = this.missing(chain);
@@ -146,7 +146,8 @@ function obstacleOf<T extends LostEvent>(
   if (!chain.isCommitted) return 'only_logged';
   if (!chain.isWhole) return 'chain_incomplete';
   const others = [...new Set(chain.members).difference(new Set(missing))];
-  // Programs may have resent some of the chains that are merged here.
+  // This may be several chains that the old disks can't distinguish, of which clients have resent
+  // some.
   const isApart = chain.isMerged === true && areComplete(missing) && areComplete(others);
   return others.length === 0 || isApart ? undefined : 'chain_partly_present';
 }

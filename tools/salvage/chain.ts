@@ -15,8 +15,8 @@ export interface ChainMember<T> {
    */
   readonly amount?: bigint;
   /**
-   * Set if the transfer had a note that can't be resent: it was erased, or is stored in a unit that
-   * the old disks are missing.
+   * Set if the transfer had remittance information (a note) that can't be resent: it was erased, or
+   * is stored in a unit that the old disks are missing.
    */
   readonly lostNote?: 'erased' | 'missing';
 }
@@ -27,7 +27,10 @@ export interface ChainMember<T> {
  */
 export interface LostChain<T> {
   readonly members: readonly ChainMember<T>[];
-  /** Whether the old disks show that the chain was committed. Otherwise it was only logged. */
+  /**
+   * Whether the old disks show that Raft committed the chain. Otherwise it was only appended to a
+   * log.
+   */
   readonly isCommitted: boolean;
   /**
    * Whether all members were found. Otherwise the chain may have members that the old disks don't

@@ -15,8 +15,8 @@ const TIMES_PER_PAUSE = 4_096;
 export interface TransferPart {
   readonly unit: number;
   /**
-   * The packed transfer: a booked row, or the record of a cross-unit transfer that is in flight
-   * here or that this unit was asked to decide.
+   * The packed transfer: as booked, or as a cross-unit transfer that is in flight here or that this
+   * unit was asked to decide.
    */
   readonly words: Uint32Array;
   /**
@@ -25,18 +25,18 @@ export interface TransferPart {
    */
   readonly requested: Uint32Array | null;
   /**
-   * Position in this unit: the row timestamp of a booked row, or else the cross-unit transfer's
-   * sequence number on its channel.
+   * Position in this unit: the time of booking (ns) or, for a cross-unit transfer that is not
+   * booked here, its sequence number among those between its two units.
    */
   readonly at: bigint;
   /**
-   * 0 for a booked row. For a cross-unit transfer, the unit that it goes to, or the negated unit
-   * that it comes from.
+   * 0 if the record is of a booked transfer. For a cross-unit request, the unit that it goes to, or
+   * the negated unit that it comes from.
    */
   readonly channel: number;
   /**
-   * Whether the transfer may be a member of a chain that spans units. It is one if all its records
-   * say so.
+   * Whether this record allows that the transfer is one of several linked transfers that span
+   * units. It is one if all its records say so.
    */
   readonly isChained: boolean;
 }
@@ -55,7 +55,7 @@ type PartRow = Record<'unit' | 'at' | 'channel' | 'isChained' | 'rowid', bigint>
 };
 type StoredPart = TransferPart & Pick<PartRow, 'rowid' | 'chain'>;
 
-/** One chain of transfers, or several that the rows can't distinguish. */
+/** One chain of linked transfers, or several that the units' records can't distinguish. */
 interface Group {
   readonly members: StoredPart[][];
   isWhole: boolean;
@@ -65,8 +65,9 @@ interface Group {
 interface Draft {
   group: Group;
   /**
-   * For each unit and channel: position minus timestamp, which is equal for all members of one
-   * chain.
+   * For each source of records (a unit's bookings, or its requests to or from another unit): a
+   * record's position there minus its timestamp. It is equal for all members of one chain of linked
+   * transfers, and so identifies the next.
    */
   readonly offsets: Map<string, bigint>;
   /** Whether the last member so far has the flag `linked`, so that another must follow. */
@@ -74,12 +75,13 @@ interface Draft {
 }
 
 /**
- * Reassembles cross-unit transfers and chains from the records of several units. There may be hours
- * of them, so they are kept in a temporary SQLite file, which disappears however the process ends.
- * No row identifies its chain. But a chain's members have consecutive timestamps from its first
- * unit, consecutive sequence numbers on each channel, and consecutive positions in each unit. That
- * separates chains to which two units gave the same timestamps. Where it does not, they are merged
- * into one.
+ * Reassembles cross-unit transfers, and chains of linked ones, from the records on a lost cluster's
+ * disks. There may be hours of them, so they are kept in a temporary SQLite file, which disappears
+ * however the process ends.
+ * No record identifies its chain. But a chain's members have consecutive timestamps from its first
+ * unit, consecutive sequence numbers between each pair of units, and consecutive positions in each
+ * unit. That separates chains to which two units gave the same timestamps. Where it does not, they
+ * are merged into one.
  */
 export class CrossingRows {
   readonly #database = new Sqlite('');
@@ -111,8 +113,9 @@ export class CrossingRows {
   }
 
   /**
-   * Groups the added records into chains. Call it once, after the last `add`. A chain that starts
-   * after `completeBefore` (ns) and is known only from booked rows counts as incomplete.
+   * Groups the added records into chains of linked transfers. Call it once, after the last `add`. A
+   * chain that starts after `completeBefore` (ns) and is known only from booked transfers counts as
+   * incomplete, because a member may be missing from the disks.
    */
   async link(completeBefore: bigint, pause: Pause): Promise<void> {
     const sql = `SELECT DISTINCT time FROM part WHERE time > ? AND isChained ORDER BY time LIMIT ${TIMES_PER_PAUSE}`;
@@ -136,7 +139,8 @@ export class CrossingRows {
           suspectThrough = last + BigInt(EVENTS_PER_REQUEST_MAX);
         }
         const begun = left.map((parts) => {
-          // A crossing's record comes with all members of its chain.
+          // A cross-unit request, unlike a booked transfer, is always recorded with all members of
+          // its chain.
           const isWhole = !parts.every(isRow) || (time > suspectThrough && time <= completeBefore);
           const group = { members: [], isWhole };
           return append({ group, offsets: new Map(), isOpen: false }, parts);
@@ -152,7 +156,10 @@ export class CrossingRows {
     for (const group of groupsOf(waiting)) this.#store({ ...group, isWhole: false });
   }
 
-  /** Returns the chain, or the single transfer, to which an added row belongs. */
+  /**
+   * Returns the chain of linked transfers, or the single transfer, to which a booked transfer
+   * (`row`) belongs. The row must have been added.
+   */
   chainOf(row: Uint32Array): AssembledChain {
     const parts = membersOf(this.#atTime.all(timestampOf(row))).find(([one]) =>
       isSame(one!.words, row),
@@ -188,8 +195,8 @@ function extend(drafts: readonly Draft[], left: StoredPart[][]): Draft[] {
   const rest = drafts.filter((draft) => !extended.includes(draft));
   const choices = rest.map((draft) => {
     const apart = left.filter((parts) => mayFollow(draft, parts));
-    // Only a post or a void crosses as a chain of one, so any other unlinked member ends some
-    // chain.
+    // Only a post or a void is sent between units as a chain of one, so any other unlinked member
+    // ends some chain.
     const ends = apart.filter(([one]) => !isLinked(one!.words, 0) && !resolves(one!.words));
     return rest.length === 1 && ends.length > 0 ? ends : apart;
   });
@@ -208,8 +215,9 @@ function agreements({ offsets }: Draft, parts: readonly TransferPart[]): boolean
 }
 
 /**
- * Whether a transfer could be a partial chain's next member, with no evidence either way: it has
- * only booked rows, in units that the chain has not touched.
+ * Whether a transfer could be the next member of a partly reassembled chain of linked transfers,
+ * with no evidence either way: it is known only from bookings, in units that the chain has not
+ * touched.
  */
 function mayFollow(draft: Draft, parts: readonly TransferPart[]): boolean {
   return parts.every(isRow) && agreements(draft, parts).length === 0;

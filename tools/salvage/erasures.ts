@@ -12,15 +12,15 @@ import type { SalvageLine } from './verdict.ts';
 /** Maximum number of ids in one call of `eraseNotes`. */
 const IDS_AT_ONCE = 256;
 /**
- * Upper bound on the time span of a loan order's transfers, which have consecutive timestamps, 1 ns
- * apart.
+ * Upper bound on the time span of the transfers of one loan command, such as a repayment. They have
+ * consecutive timestamps, 1 ns apart.
  */
 const ORDER_NS_MAX = 100n;
 
 /**
- * A loan order stores its note on several transfers. If one of them was erased, returns the chain
- * without any of the texts, and adds to `erased` the transfers that carry the note in the successor
- * cluster, whatever their ids.
+ * A loan command, such as a repayment, stores its remittance text (note) on several transfers. If
+ * the lost cluster erased one copy, returns the chain without any, and adds to `erased` the
+ * transfers that carry the text in the new cluster, whatever their ids.
  */
 export async function withOrderErased(
   chain: LostChain<LostTransfer>,
@@ -47,9 +47,9 @@ export async function withOrderErased(
 }
 
 /**
- * Reports each note erasure of the lost cluster as a line, and with `book` repeats it in the
- * successor cluster. An erasure is `missing` if the successor has a text for that id, even with
- * another timestamp, because programs resend lost transfers.
+ * Yields a report line for each erasure of a remittance text (note) in the lost cluster, and with
+ * `book` repeats it in the new (successor) cluster. An erasure is `missing` if the successor has a
+ * text for that id, even with another timestamp, because programs resend lost transfers.
  * No read shows whether an archived transfer's text is still kept, so it counts as missing until an
  * erasure has been tried.
  */

@@ -8,7 +8,10 @@ import type { OldUnit, Pause } from './old-cluster.ts';
 
 const READ_BYTES = 1 << 20;
 
-/** One attempt at a chain that spans units, as found in a unit's Raft log. It may have failed. */
+/**
+ * One attempt at a chain of linked accounts or transfers that spans units, as found in a unit's
+ * Raft log. It may have failed.
+ */
 export interface LoggedChain {
   /** The chain's packed accounts or transfers. Valid only until the next chain is yielded. */
   readonly members: ChainMembers;
@@ -16,9 +19,9 @@ export interface LoggedChain {
 }
 
 /**
- * Yields the cross-unit chains that other units asked this one to decide after the promotion's cut,
- * as far back as its Raft log reaches. Only the log, not the books, records which chain an account
- * or a row belonged to.
+ * Yields the cross-unit chains of linked accounts or transfers that other units asked this one to
+ * decide, from the Raft log entries that the failover lost, as far as they still exist. Only the
+ * log, not the database, records which chain an account or transfer belonged to.
  */
 export async function* loggedChains(
   { unit, log, keptIndex }: OldUnit,

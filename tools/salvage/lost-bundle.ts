@@ -10,8 +10,8 @@ import { EvenkeelError } from '../../server/core/error.ts';
 import type { PromotionReport } from '../promote/report.ts';
 
 /**
- * An audit bundle of the records that a disaster promotion lost, exported from the old disks: all
- * books from the report's last checkpoint to the predecessor cluster's last signed epoch.
+ * An audit export (bundle) of the records that a forced failover lost, made from the old disks:
+ * everything from the last checkpoint that survived to the old cluster's last signed snapshot.
  */
 export class LostBundle {
   readonly fromEpoch: number;
@@ -20,8 +20,9 @@ export class LostBundle {
   readonly #since: readonly string[];
 
   /**
-   * Opens the audit logs in the old data folders. `since` are further checkpoints to prove. Throws
-   * `no_seal`, and the errors of `openLogs` if a log is in none of the folders.
+   * Opens the audit logs in the old data folders. `since` are earlier checkpoints, from which the
+   * export also gets Merkle consistency proofs. Throws `no_seal` if no signed snapshot was lost,
+   * and the errors of `openLogs` if a log is in none of the folders.
    */
   constructor(
     folders: readonly string[],

@@ -31,17 +31,21 @@ interface AccountRun extends AccountRef {
   count: number;
   /** Whether the last account is linked too, so that the chain continues in another unit. */
   isOpen: boolean;
-  /** Unterminated runs of other units, which are sent ahead of this one in the same chain. */
+  /**
+   * Sequences of linked accounts from other units that have no last (unlinked) member. They are
+   * resent ahead of these accounts, in the same chain.
+   */
   before?: AccountRun[];
 }
 
 /**
- * Yields the accounts that the lost cluster created since the promotion's cut, as chains. They come
- * oldest first, except that cross-unit chains found in the logs come last.
+ * Yields the accounts that a failover may have lost, from the old cluster's disks, as chains of
+ * linked accounts. They come oldest first, except that cross-unit chains found in the logs come
+ * last.
  * An account does not record its cross-unit chain, and the logs may not reach back far enough.
  * Linked accounts are then chained to the unlinked account of another unit that is nearest in time,
- * which recreates each with its original flags. Accounts that the successor cluster already has
- * (found by `lookUp`) would fail such a chain, so they are left out of it.
+ * which recreates each with its original flags. Accounts that the new cluster already has (found by
+ * `lookUp`) would fail such a chain, so they are left out of it.
  */
 export async function* oldAccounts(
   old: OldCluster,
@@ -87,7 +91,7 @@ function runsOf(unit: OldUnit, inChains: ReadonlySet<bigint>): AccountRun[] {
   const runs: AccountRun[] = [];
   for (let handle = unit.fromAccount; handle < machine.accountCount; handle += 1) {
     machine.readAccount(handle, record, 0);
-    // Skip clearing accounts, and the parts of a spread account in the units that don't own it.
+    // Skip clearing accounts, and the shards of a sharded account in the units that don't own it.
     if (isHighHalfMax(record, AccountWord.id) || !machine.owns(slotOf(record, 0))) continue;
     const { id, flags, timestamp } = unpackAccount(record, 0);
     if (inChains.has(id)) continue;
@@ -128,8 +132,8 @@ function joinNearest(
 }
 
 /**
- * Returns the records of each chain of accounts that a unit was asked to decide, each unit's newest
- * first.
+ * Returns the packed accounts of each cross-unit chain of linked accounts in the units' Raft logs,
+ * each unit's newest first.
  */
 async function chainsInLogs({ units }: OldCluster, pause: Pause): Promise<Uint32Array[][]> {
   const chains: Uint32Array[][] = [];
@@ -142,8 +146,8 @@ async function chainsInLogs({ units }: OldCluster, pause: Pause): Promise<Uint32
 }
 
 /**
- * Returns the ids of accounts in cross-unit chains that the deciding unit has accepted, but that an
- * earlier unit has not completed yet.
+ * Returns the ids of accounts whose cross-unit creation (two-phase commit) the deciding unit has
+ * accepted, but that another unit still has in flight.
  */
 function decidedIds({ units }: OldCluster): Set<bigint> {
   const ids = new Set<bigint>();

@@ -21,7 +21,10 @@ import { replayCommitted } from '../../server/core/registry/replay.ts';
 import { RegistryState } from '../../server/core/registry/state.ts';
 import { holdersOf, REGISTRY_UNIT, type Site } from '../../server/core/topology.ts';
 
-/** How long before the report's `resendFrom` salvage starts reading, to allow for clock skew. */
+/**
+ * Allowance for clock skew: salvage starts reading this long before the earliest time from which
+ * the failover may have lost writes.
+ */
 const MARGIN_NS = 60_000_000_000n;
 const ENTRIES_PER_PAUSE = 256;
 
@@ -39,16 +42,18 @@ export interface OldDisk {
   booksOf(unit: number): Books | null;
 }
 
-/** How much of each unit a disaster promotion kept, according to its report. */
+/** How much of each unit survived a forced failover (promotion), according to its report. */
 export interface PromotionBounds {
   readonly survivor: ServerId;
   readonly resendFrom: bigint;
-  /** Where each unit was cut, in order from unit 1. */
+  /** Where each unit's surviving data ends, in order from unit 1. */
   readonly units: readonly {
     readonly index: number;
     readonly lastRowTimestamp: bigint;
     readonly accounts: number;
-    /** The end of the promoted server's log, including the entries that were cut off. */
+    /**
+     * The end of the surviving server's Raft log, including the entries that the failover dropped.
+     */
     readonly logEnd: LogPosition;
   }[];
 }
@@ -58,13 +63,13 @@ export interface PromotionBounds {
  * read.
  */
 export interface OldUnit extends Pick<StoppedUnit, 'unit' | 'machine' | 'books' | 'log'> {
-  /** Index of the last log entry that the promotion kept for the successor cluster. */
+  /** Index of the last Raft log entry that survived the failover to the new cluster. */
   readonly keptIndex: number;
-  /** Row timestamp of the first transfer row that salvage reads. */
+  /** Time of booking in this unit (ns) from which salvage reads transfers. */
   readonly fromRow: bigint;
   /** Handle (creation index) of the first account that salvage reads. */
   readonly fromAccount: number;
-  /** Row timestamp up to which transfer rows are known to be committed. */
+  /** Time of booking in this unit (ns) up to which its transfers are known to be committed. */
   readonly committedRow: bigint;
   /** Number of accounts, in order of creation, that are known to be committed. */
   readonly committedAccounts: number;
@@ -80,8 +85,9 @@ export interface OldCluster {
   readonly units: readonly OldUnit[];
   readonly ledgers: readonly OldLedger[];
   /**
-   * Timestamp (ns) before which a cross-unit chain is either found whole or known to have a gap. A
-   * later chain may have members in a unit that the old disks lack, or have only an older state of.
+   * Timestamp (ns) before which a cross-unit chain of linked transfers or accounts is either found
+   * whole or known to have a gap. A later chain may have members in a unit that the old disks are
+   * missing, or have only an older state of.
    */
   readonly completeBefore: bigint;
   /**
@@ -252,8 +258,8 @@ function sharedThrough(log: UnitLog, other: UnitLog): number {
 }
 
 /**
- * Returns the lost cluster's ledgers from its registry's log. A ledger counts as committed if its
- * entry is known to be, or if it has an account.
+ * Returns the lost cluster's ledgers from the log of its metadata Raft group. A ledger counts as
+ * committed if its entry is known to be, or if it has an account.
  */
 function ledgersOf(
   disks: readonly OldDisk[],

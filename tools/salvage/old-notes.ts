@@ -20,16 +20,20 @@ import type { OldUnit } from './old-cluster.ts';
 const ERASURES_AT_ONCE = 4_096;
 
 /**
- * The lost cluster's transfer notes, both in its SQLite books and in the log entries that were not
- * written back yet.
+ * The remittance information (notes) of the lost cluster's transfers, from both its SQLite
+ * databases and the log entries not yet written to them.
  */
 export class OldNotes {
   /**
-   * Ids of the transfers whose notes were erased after the promotion's cut, or shortly before it.
+   * Ids of the transfers whose remittance texts (notes) were erased in the period that the failover
+   * lost, or shortly before it.
    */
   readonly erased = new Set<bigint>();
   readonly #units: readonly OldUnit[];
-  /** Notes that were added or erased after the books' last write-back, by note key. */
+  /**
+   * Remittance information (notes) added or erased by log entries that were not yet written to
+   * SQLite, keyed by the transfer's id and timestamp.
+   */
   readonly #dirty = new Map<string, Uint32Array>();
 
   constructor(units: readonly OldUnit[]) {

@@ -46,14 +46,14 @@ import type { OldNotes } from './old-notes.ts';
 
 const ROWS_AT_ONCE = 1_024;
 /**
- * A transfer with the longest note takes as much of a request as this number of transfers without
- * one.
+ * Size of a transfer with the longest remittance information (note) in a request, as a multiple of
+ * a transfer without any.
  */
 const NOTED_SIZE = 11;
 
-/** The chain of transfers at the front of one unit's queue of rows to be rebooked. */
+/** The next chain of linked transfers in one unit's queue of lost transfers to be rebooked. */
 interface QueueHead extends AssembledChain {
-  /** Row timestamp of the queue's front row. */
+  /** Time (ns) at which this unit booked the transfer at the front of its queue. */
   readonly at: bigint;
   readonly rows: readonly TransferPart[];
   /** The unit in which the chain began. */
@@ -61,19 +61,20 @@ interface QueueHead extends AssembledChain {
   /** The unit that decided the chain. */
   readonly last: number;
   /**
-   * Ordering constraint: for each unit, the row timestamp before which all its rows must be
-   * rebooked ahead of this chain.
+   * Ordering constraint: for each unit, a time of booking (ns). All of that unit's earlier
+   * transfers must be rebooked ahead of this chain.
    */
   readonly after: ReadonlyMap<number, bigint>;
 }
 
 /**
- * Yields the transfers that the lost cluster booked since the promotion's cut, as chains, in an
- * order in which rebooking gives the same results. Throws if a row is corrupt.
- * Timestamps don't give that order, because each unit has its own clock, but each unit's row order
- * does. A cross-unit transfer gets its row in the originating unit only after the decision, yet no
- * result there has depended on it since it began. So it may be yielded as soon as that unit's queue
- * has passed its beginning.
+ * Yields the transfers that a failover may have lost, from the old cluster's disks, as chains of
+ * linked transfers, in an order in which rebooking gives the same results. Throws if a stored
+ * transfer is corrupt.
+ * Timestamps don't give that order, because each unit has its own clock, but each unit's order of
+ * booking does. A cross-unit transfer is booked in the unit that started it only after the other
+ * has decided, yet no result there has depended on it since it began. So it may be yielded as soon
+ * as that unit's queue has passed its beginning.
  */
 export async function* oldTransfers(
   old: OldCluster,
@@ -103,23 +104,23 @@ function nextOf(queues: ReadonlyMap<number, RowQueue>): QueueHead | null {
   heads.sort((a, b) => Number(a.at - b.at));
   return (
     heads.find((head) => head.after.keys().every((unit) => hasPassed(head, unit))) ??
-    // No row records when a chain reached a unit in the middle of its route, so two chains may wait
-    // for each other.
+    // Nothing records when a chain reached a unit in the middle of its route, so two chains may
+    // wait for each other.
     heads.find((head) => hasPassed(head, head.first) && hasPassed(head, head.last)) ??
     heads[0] ??
     null
   );
 }
 
-/** One unit's lost transfers that have not been yielded yet, in row order. */
+/** One unit's lost transfers that have not been yielded yet, in order of booking. */
 class RowQueue {
   readonly unit: OldUnit;
   head: QueueHead | null = null;
   readonly #crossings: CrossingRows;
   readonly #rows: Iterator<TransferPart, undefined>;
   /**
-   * Row timestamps of later rows that were already yielded with their cross-unit chain, which was
-   * still in flight at the front row's time.
+   * Booking times of transfers further back in this queue that were already yielded, with a
+   * cross-unit chain that was in flight earlier. They are skipped when they reach the front.
    */
   readonly #yielded = new Set<bigint>();
 
@@ -193,9 +194,9 @@ function* pagesOf(unit: OldUnit): Generator<TransferPart[], undefined> {
 }
 
 /**
- * Adds a unit's records of cross-unit transfers to `crossings`: booked rows, chains in its log, and
- * transfers in flight. The last two only complete a chain that has a row somewhere; one without any
- * row is never yielded.
+ * Adds a unit's records of cross-unit transfers to `crossings`: booked transfers, requests in its
+ * Raft log, and transfers in flight. The last two only complete a chain of which some unit has
+ * booked a part; any other is never yielded.
  */
 async function addCrossings(crossings: CrossingRows, unit: OldUnit, pause: Pause): Promise<void> {
   let count = 0;
@@ -253,7 +254,7 @@ function chainOf(
 }
 
 /**
- * Placeholder for the reason of an account block (freeze) whose note was erased, because a block
+ * Placeholder for the reason of an account freeze (block) whose text was erased, because a freeze
  * can't be booked without a reason.
  */
 const ERASED_REASON = 'The reason was erased.';

@@ -19,16 +19,17 @@ import { TransferSalvager } from './transfers.ts';
 import type { SalvageLine } from './verdict.ts';
 
 /**
- * Number of events up to which chains are batched into one request. An event with a note counts
- * twice, to stay below 1 MiB.
+ * Number of accounts or transfers up to which chains are batched into one request. One with
+ * remittance information (a note) counts twice, to stay below 1 MiB.
  */
 const EVENTS_AT_ONCE = 1_000;
 
 /**
- * Compares the lost cluster's ledgers, accounts, transfers and note erasures with the successor
- * cluster, and yields report lines. With `book` it resends what is missing and was committed, one
- * request at a time.
- * Account blocks, their lifts and erasures are sent only with `mayBlock` (the role `compliance`),
+ * Recovers writes that a forced failover lost. Compares the ledgers, accounts, transfers and
+ * erasures of remittance texts on the old cluster's disks with the new (successor) cluster, and
+ * yields report lines. With `book` it resends what is missing and was committed, one request at a
+ * time.
+ * Account freezes, their lifts and erasures are sent only with `mayBlock` (the role `compliance`),
  * and overdrawing transfers only with `mayOverdraw`.
  */
 export async function* salvage(
@@ -50,8 +51,8 @@ export async function* salvage(
     if (book) await batch.send(wanted);
     const verdicts = batch.verdicts();
     yield* verdicts.map((verdict) => ({ kind: 'account' as const, ...verdict }));
-    // The promotion may have kept only some parts of a spread account. Resending it adds the
-    // others.
+    // The failover may have kept only some shards of a sharded (spread) account. Resending it adds
+    // the others.
     const spread = verdicts.filter(
       ({ state, event }) => state === 'present' && event.flags === AccountFlag.spread,
     );

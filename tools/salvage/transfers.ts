@@ -36,8 +36,8 @@ export class TransferSalvager {
   readonly #bank = new BankChains();
 
   /**
-   * `takenAccounts` are ids under which the successor cluster has a different account. Further
-   * transfers whose notes it must erase are added to `erased`.
+   * `takenAccounts` are ids under which the new cluster has a different account. Further transfers
+   * whose remittance texts it must erase are added to `erased`.
    */
   constructor(
     successor: Successor,
@@ -115,8 +115,9 @@ function markRefused(batch: SalvageBatch<LostTransfer>, chain: Lost, refusal: Tr
 }
 
 /**
- * Returns the longest prefix with at most one chain per loan. A loan's second chain must wait: it
- * can't be booked if a live order takes the first one's version number.
+ * Returns the longest prefix with at most one chain of linked transfers per loan. A loan's second
+ * chain must wait: it can't be booked if a concurrent command takes the loan's version number
+ * (optimistic lock) that the first one needs.
  */
 function ofDifferentLoans(chains: readonly Lost[]): readonly Lost[] {
   const loans = chains.map(loanKeyOf);

@@ -30,8 +30,9 @@ export type SkipReason = keyof typeof SKIP_TEXTS;
  */
 export interface SalvageVerdict {
   /**
-   * Whether the successor cluster had the item before this run. `replaced` means that it belongs to
-   * a loan order or end-of-day work that the bank books anew there, with other ids or amounts.
+   * Whether the new (successor) cluster had the item before this run. `replaced` means that it
+   * belongs to a loan command or to end-of-day work that the bank books anew there, with other ids
+   * or amounts.
    */
   readonly state: 'present' | 'missing' | 'different' | 'replaced';
   readonly committed: boolean;

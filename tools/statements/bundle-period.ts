@@ -20,7 +20,8 @@ export async function businessDayEnds(
   const endOf = async (day: Day): Promise<BundlePoint> => {
     const midnight = lastMomentOf(institution, day);
     if (day >= today && midnight !== null) return { timeNs: midnight };
-    // A day that was closed before its midnight ends at the epoch of that close.
+    // A day that was closed before its midnight ends at the cluster-wide snapshot (epoch) of that
+    // close.
     const { cuts, epoch } = await institution.controlRecords.closed(day);
     const isAtMidnight = cuts.some(({ timestamp }) => timestamp === midnight);
     return isAtMidnight ? { timeNs: midnight! } : { epoch };

@@ -67,7 +67,7 @@ export async function calendarOf(
   if (isNeeded) return read();
   const what = 'whether the ledger has business days; dates are in UTC';
   return ifReadable(client, ledger.number, what, async (timeoutMs) => {
-    // Probe first: this read fails quickly if the unit with the control records is down.
+    // Probe first: this read fails quickly if the unit that stores the bank's settings is down.
     const probe = { unit: controlUnitOf(units), userData64: pageKey(ledger.number, SET_UP_PAGE) };
     await client.transferPage({ ...probe, reversed: true, limit: 1 }, { timeoutMs });
     return read().catch((error: unknown) => {

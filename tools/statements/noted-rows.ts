@@ -13,8 +13,8 @@ import { RESOLVING } from '../../ledger/fields.ts';
 type Range = { readonly from: bigint; readonly to: bigint; readonly notes: true };
 
 /**
- * Timeout for fetching the notes that posts and voids inherit from their pending transfers, which
- * may be in a unit that is down. The list then continues without them.
+ * Timeout for fetching the remittance information (notes) that posts and voids inherit from their
+ * pending transfers, which may be in a unit that is down. The list then continues without it.
  */
 const HOLDS_WAIT_MS = 2_000;
 

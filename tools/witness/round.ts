@@ -1,7 +1,7 @@
-// In a round, one external witness cosigns the newest checkpoint of every audit log. The log of
-// epochs alone would not do: a witness does not read its entries, so two of them could name
-// different histories of a unit.
-// Checkpoints and proofs come from an ordinary audit bundle of the scope `consistency`, so no
+// In a round, one external witness cosigns the newest checkpoint of every audit log. The
+// cluster-wide log alone, which has the units' roots at each snapshot, would not do: a witness does
+// not read its entries, so two of them could name different histories of a unit.
+// Checkpoints and proofs come from an ordinary audit export of the scope `consistency`, so no
 // server knows about witnesses, or ever waits for one.
 
 import {
@@ -43,12 +43,14 @@ export interface WitnessedLog {
 
 /** The result of having one witness cosign all audit logs. */
 export interface WitnessRound {
-  /** The epoch up to which the witness has cosigned the logs. */
+  /**
+   * The number of the cluster-wide snapshot (epoch) up to which the witness has cosigned the logs.
+   */
   readonly epoch: number;
   readonly logs: readonly WitnessedLog[];
   /**
-   * Ids of predecessor clusters for which the current logs can't be proved to begin with everything
-   * that the witness saw.
+   * Ids of earlier clusters, replaced after a disaster, for which the current audit logs can't be
+   * proved to begin with everything that the witness saw.
    */
   readonly notContinued: readonly string[];
 }
@@ -57,8 +59,9 @@ const headOf = (note: string): SignedCheckpoint => parseCheckpoint(Buffer.from(n
 const clusterOf = (note: string): string => note.split('/')[1]!;
 
 /**
- * Has one witness cosign the newest checkpoint of every audit log. `bundled` is an audit bundle's
- * checkpoint of the log of epochs, which the consistency proofs must then cover too.
+ * Has one external witness cosign the newest checkpoint of every audit log. `bundled` is an earlier
+ * audit export's checkpoint of the cluster-wide log, which the consistency proofs must then cover
+ * too.
  */
 export async function witnessOnce(
   witness: Witness,
@@ -197,8 +200,8 @@ async function assertOwn(logs: CheckpointSource, bundled: string): Promise<void>
 }
 
 /**
- * Extracts each log's checkpoint and consistency proofs from an audit bundle's files. The log of
- * epochs comes first.
+ * Extracts each log's checkpoint and consistency proofs from an audit export's files. The
+ * cluster-wide log comes first, before the units' logs.
  */
 function logsIn(files: ReadonlyMap<string, string>): WitnessedLog[] {
   const logs = new Map<string, { checkpoint: string; proofs: Record<number, string[]> }>();
