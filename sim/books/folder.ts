@@ -16,7 +16,7 @@ import { withEntropy } from '../world/no-entropy.ts';
 
 /**
  * Preferred location of the temporary files, because syncs on tmpfs cost nothing. It is used only
- * if it has enough free space: containers have 64 MiB, which a drill would fill.
+ * if it has enough free space: containers have 64 MiB, which a long simulation would fill.
  */
 const TMPFS = '/dev/shm';
 const TMPFS_FREE_BYTES_MIN = 2 ** 30;

@@ -25,9 +25,9 @@ interface AccountRead extends TimeSpan {
 
 /**
  * Checks that ordinary account reads are linearizable, and that balance limits hold. A read must
- * show the account as it was after one of its rows, with everything that was acknowledged or read
- * before the read began, and nothing that was requested after it ended. Only an overdrawing
- * transfer or the freeze of an amount may take an account beyond its limit.
+ * show a state that the account once had, with everything that was acknowledged or read before the
+ * read began, and nothing that was requested after it ended. Only a transfer flagged as
+ * overdrawing, or the freeze of an amount, may take an account beyond its limit.
  */
 export const readsMatchBooks: Checker<CheckedHistory> = {
   name: 'accounts read as booked',

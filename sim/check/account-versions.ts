@@ -6,7 +6,10 @@ import type { Balances } from '../load/read-results.ts';
 import type { BookedRow } from './rows.ts';
 import type { RunHistory } from './run-history.ts';
 
-/** The state of an account after the booking of `row`, or before its first row if that is null. */
+/**
+ * The state of an account after the transfer or expiry `row` was booked. If `row` is null, its
+ * initial state.
+ */
 export interface AccountVersion extends Balances {
   readonly row: BookedRow | null;
   /** The account blocks (freezes) in force. */
@@ -16,8 +19,8 @@ export interface AccountVersion extends Balances {
 const EMPTY = { debitsPending: 0n, debitsPosted: 0n, creditsPending: 0n, creditsPosted: 0n };
 
 /**
- * Replays the run's rows, and returns every successive state of each account in `ids`, oldest
- * first.
+ * Replays the run's booked transfers and expiries, and returns every successive state of each
+ * account in `ids`, oldest first.
  */
 export function versionsOf(
   history: RunHistory,

@@ -79,8 +79,8 @@ function lookUpAll({ world, load }: CheckedBooks): Tally {
   const byUnit = new Map(unitNumbers(world).map((unit) => [unit, [] as KnownTransfer[]]));
   for (const sent of transactionsOf(load)) {
     const isBooked = sent.responses.some(saysBooked);
-    // With a shared id it is unknown which transfer is in the books, or which pending transfer was
-    // resolved.
+    // Skip ids that unrelated transfers share: it is unknown which of them is stored, or which
+    // pending transfer was resolved.
     if ((sent.isUnknown && !isBooked) || namesAny(sent, shared)) continue;
     for (const [member, event] of sent.events.entries()) {
       const home = load.accounts.unitOf[load.wire.debitOf(sent.row, sent.first + member)]!;

@@ -6,8 +6,8 @@ import { findSerialOrder, type SearchResult } from './serial/search.ts';
 export interface HistoryAnalysis {
   readonly history: RunHistory;
   /**
-   * Result of the search for a serial order. Null if the rows are invalid in any order, so that
-   * there was no search.
+   * Result of the search for a serial order. Null if it was skipped because the stored transfers
+   * are invalid in any order, as when one is half booked.
    */
   readonly search: SearchResult | null;
 }

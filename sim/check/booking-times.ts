@@ -10,15 +10,15 @@ export interface RunTiming {
   /** Whether no server's clock was made to jump or drift. */
   readonly doClocksAgree: boolean;
   /**
-   * Estimates when a row was booked, in ms from the start of the load. Null if the row is older
-   * than the load.
+   * Estimates when the unit booked the transfer or expiry with this ledger timestamp, in ms from
+   * the start of the load. Null if it is older than the load.
    */
   bookedMs(unit: number, rowTimestamp: bigint): number | null;
 }
 
 /**
- * When one unit's rows were booked: those up to the ledger timestamp `timestamps[i]` were first
- * applied at the simulated time `timesUs[i]`. Both arrays ascend.
+ * Maps one unit's ledger timestamps to simulated time: bookings up to `timestamps[i]` were first
+ * applied at `timesUs[i]`. Both arrays ascend.
  */
 interface Timeline {
   readonly timestamps: bigint[];
@@ -26,8 +26,8 @@ interface Timeline {
 }
 
 /**
- * Records when rows were booked by the simulator's true clock, which faults of the servers' clocks
- * don't affect.
+ * Records when transfers were booked by the simulator's true clock, which faults of the servers'
+ * clocks don't affect.
  */
 export class BookingTimes {
   readonly #byUnit = new Map<number, Timeline>();
@@ -45,8 +45,8 @@ export class BookingTimes {
   }
 
   /**
-   * Drops the times of the rows that a disaster promotion has lost: those after `lastRowTimestamp`.
-   * Later timestamps then belong to the new cluster.
+   * Forgets the bookings after `lastRowTimestamp`, which were lost when a surviving server was
+   * promoted to a new cluster. Later timestamps then belong to that cluster.
    */
   truncate(unit: number, lastRowTimestamp: bigint, nowUs: number): void {
     const { timestamps = [], timesUs = [] } = this.#byUnit.get(unit) ?? {};

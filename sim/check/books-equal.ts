@@ -62,7 +62,8 @@ function differences(first: UnitReplica, other: UnitReplica): string[] {
  */
 export function stateText(books: Pick<Books, 'load'>): string {
   const { accounts, opened, decisions, channels, seals, maxTransferId, ...fields } = books.load();
-  // With an archive horizon the greatest id may be retired, and some replicas may have deleted it.
+  // Once old transfers are archived, some replicas may have deleted the greatest id, so compare the
+  // point up to which they archive instead.
   const greatest = fields.horizon ?? maxTransferId;
   const rest = [opened, decisions, channels, seals, greatest, fields.slots ?? []];
   const words = [...accounts, ...rest];

@@ -7,7 +7,7 @@ import type { SafetyWatch } from './watch.ts';
 
 /**
  * A finished simulated run, as the checkers see it: the load has ended, the faults are healed and
- * the cluster has settled.
+ * the cluster has recovered.
  */
 export interface CheckedRun extends CheckedHistory {
   readonly world: World;
@@ -15,7 +15,7 @@ export interface CheckedRun extends CheckedHistory {
   /** The observer that has seen all of the run's messages and applied entries. */
   readonly watch: SafetyWatch;
   readonly balances: TrialBalances;
-  /** Whether the run's plan has no faults. */
+  /** Whether no faults were injected in the run. */
   readonly isCalm: boolean;
   /** Whether all planned faults are operator commands, so that nothing was made to fail. */
   readonly hasOnlyOrders?: boolean;
@@ -33,8 +33,8 @@ export interface CheckedBooks {
 }
 
 /**
- * What the linearizability checks need: the final books, all requests and read results, and when
- * rows were booked.
+ * What the linearizability checks need: the replicas' final databases, all requests and read
+ * results, and when transfers were booked.
  */
 export interface CheckedHistory extends CheckedBooks {
   readonly load: CheckedBooks['load'] & Pick<RunningLoad, 'readings'>;

@@ -1,8 +1,8 @@
 import { type CheckedRun, type Checker, checkResult } from './checker.ts';
 
 /**
- * Checks that a load with transfer notes gets only transient errors (server unavailable or busy),
- * even during a rolling upgrade.
+ * Checks that clients whose transfers carry remittance information (notes) get only transient
+ * errors (server unavailable or busy), even during a rolling upgrade.
  */
 export const onlyTransientErrors: Checker<CheckedRun> = {
   name: 'only new features need the new release',

@@ -48,8 +48,8 @@ export function replicasOf<Unit extends ReplicaView>(
 }
 
 /**
- * Returns a reader of all rows of a replica's unit: the books rebuilt from the backup if rows may
- * have been archived, and otherwise the replica's own. horizons.ts compares the two.
+ * Returns a reader of everything that a replica's unit has ever booked: a database rebuilt from the
+ * backup if transfers may have been archived, and otherwise the replica's own.
  */
 export function allRowsOf(
   { backup }: ClusterView,

@@ -11,8 +11,8 @@ export interface CommittedEntry {
   /** The entry's bytes, unpacked if it is a command of a ledger unit. Aligned to 4 bytes. */
   readonly payload: Uint8Array;
   /**
-   * The packed result of each event, in the order of the entry's sub-batches. Empty if the entry is
-   * not a command.
+   * The packed result of each transfer or other operation in the entry, in order. Empty if the
+   * entry is not a state machine command.
    */
   readonly results: Uint32Array;
   /** Simulated time at which the first replica applied the entry. */

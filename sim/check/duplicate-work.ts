@@ -15,8 +15,8 @@ import { type CheckedRun, type Checker, checkResult } from './checker.ts';
 import type { CommittedEntry } from './committed-log.ts';
 
 /**
- * Highest tolerated ratio of executions to client sends. It is above 1 because a server may retry
- * just as the response arrives.
+ * Highest tolerated ratio of how often servers execute transfers to how often clients send them. It
+ * is above 1 because a server may retry just as the response arrives.
  */
 const RATIO_MAX = 1.2;
 
@@ -88,8 +88,9 @@ function countOf(
 }
 
 /**
- * Whether a result tells the gateway to retry later: the transfer depends on undecided cross-unit
- * transfers, or is an import that waits for an earlier one of its request.
+ * Whether a result tells the gateway to retry later: the transfer depends on cross-unit transfers
+ * that may still commit or abort, or is an imported transfer that waits for an earlier one of its
+ * request.
  */
 function mustWait(status: number, flags: number): boolean {
   const isImport = (flags & SubBatchFlag.imported) !== 0;

@@ -11,9 +11,9 @@ import { erasedTimes, isErasing } from './notes.ts';
 import { idsIn } from './transactions.ts';
 
 /**
- * Checks that no file of any server contains the text of a transfer note whose erasure was
- * acknowledged, or that of another attempt at the same transfer. A text that was sent again may
- * remain until the next erasure.
+ * Checks that once the erasure of a transfer's remittance information (note) is acknowledged, no
+ * file of any server contains its text, or that of another attempt at the same transfer. A text
+ * that was sent again may remain until the next erasure.
  */
 export const erasedEverywhere: Checker<CheckedRun> = {
   name: 'erased notes in no file',
@@ -24,7 +24,7 @@ export const erasedEverywhere: Checker<CheckedRun> = {
 };
 
 /**
- * Checks that no file of any server contains the text of a transfer note that archiving has
+ * Checks that no file of any server contains remittance information (a note) that archiving has
  * deleted, unless a client sent it again later.
  */
 export const archivedEverywhere: Checker<CheckedRun> = {
@@ -75,8 +75,8 @@ function* filesOf({ disk, books }: Host): Generator<[name: string, bytes: Uint8A
 }
 
 /**
- * Returns the names of the transfer notes whose texts must be in no file any more, because they
- * were erased.
+ * Returns the unique marker strings (names) of the erased remittance texts, which no file may
+ * contain any more.
  */
 function erasedNames(run: CheckedRun): ReadonlySet<string> {
   const { requests, readings, wire, notes } = run.load;
@@ -97,8 +97,9 @@ function erasedNames(run: CheckedRun): ReadonlySet<string> {
 }
 
 /**
- * Returns the names of the transfer notes in all entries that were first applied at or after
- * `fromMs`. An attempt that its client has abandoned may still reach a unit at any time.
+ * Returns the unique marker strings (names) of the remittance texts in all log entries first
+ * applied at or after `fromMs`. These may outlive an erasure, because a request that its client has
+ * abandoned can reach a unit at any time.
  */
 function notesCommittedFrom({ watch, load }: CheckedRun, fromMs: number): string[] {
   return [...watch.logs.values()]

@@ -3,8 +3,8 @@ import { type Checker, checkResult } from './checker.ts';
 import { unitNumbers } from './cluster-view.ts';
 
 /**
- * Checks that a server to which the cluster registry does not assign a unit has nothing left of it:
- * no replica, no complete or partial books, and no log entry that a restart would read.
+ * Checks that a server to which a unit is not assigned has nothing left of it: no replica, no
+ * complete or partial database, and no log entry that a restart would read.
  */
 export const noLeftoverUnits: Checker = {
   name: 'units nowhere else',

@@ -9,11 +9,12 @@ import { type CheckedRun, type Checker, checkResult } from './checker.ts';
 import { unitNumbers } from './cluster-view.ts';
 
 /**
- * Checks every committed Raft membership change:
- * - It implements a registry entry that is no older than that of the previous change.
+ * Checks every committed Raft membership change of a unit:
+ * - It implements a version of the cluster's metadata (registry) that is no older than that of the
+ *   previous change.
  * - New voters don't put half of the votes in one zone if a subset of them could avoid that.
- * - A placed unit that could survive the loss of any zone still can, unless one of its voters was
- *   removed from the cluster.
+ * - A unit with an explicit server list that could survive the loss of any zone still can, unless
+ *   one of its voters was removed from the cluster.
  */
 export const membershipValid: Checker<Pick<CheckedRun, 'world' | 'watch'>> = {
   name: 'members as the registry names them',
@@ -48,16 +49,16 @@ export const membershipValid: Checker<Pick<CheckedRun, 'world' | 'watch'>> = {
 };
 
 /**
- * Whether every Raft group has the members and the commit rule that the cluster registry specifies,
- * only those servers have a replica, and the loss of any one zone is survivable.
+ * Whether every Raft group has the members and the quorum rule that the cluster's metadata
+ * specifies, only those servers have a replica, and the loss of any one zone is survivable.
  */
 export function isFullyPlaced(world: World): boolean {
   return findMisplaced(world) === null;
 }
 
 /**
- * Describes the first Raft group whose replicas, voters or commit rule are not yet as the cluster
- * registry specifies, or returns null.
+ * Describes the first Raft group whose replicas, voters or quorum rule are not yet as the cluster's
+ * metadata specifies, or returns null.
  */
 export function findMisplaced(world: World): string | null {
   const { topology } = world;

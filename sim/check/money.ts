@@ -63,7 +63,8 @@ function unbalanced(where: string, { byLedger }: Pick<UnitSums, 'byLedger'>): st
 }
 
 /**
- * Describes each pair of units whose clearing accounts don't match. Both directions are checked.
+ * Describes each pair of units whose clearing accounts for each other don't match: what one has
+ * sent, the other must have received.
  */
 function unclearedPairs(units: readonly UnitBooks[]): string[] {
   const wrong: string[] = [];

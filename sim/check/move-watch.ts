@@ -3,8 +3,8 @@ import type { Layout, Topology } from '../../server/core/topology.ts';
 import { addProblem } from './problems.ts';
 
 /**
- * Checks each placement of replicas that the cluster registry decides: only one replica at a time
- * may move to a server, or away from it.
+ * Checks each assignment of replicas to servers that the cluster decides: only one replica at a
+ * time may move to a server, or away from it.
  */
 export class MoveWatch {
   readonly wrong: string[] = [];

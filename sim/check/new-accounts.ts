@@ -18,8 +18,8 @@ import { replicasOf, unitNumbers } from './cluster-view.ts';
 type CreationTimes = ReadonlyMap<string, string>;
 
 /**
- * Checks that chains of new accounts are atomic, and returns the violations. Either all accounts of
- * a chain exist (a spread account in every unit) or none. If they were acknowledged, all must
+ * Checks that linked account creations are atomic, and returns the violations. Either all accounts
+ * of a chain exist (a sharded account in every unit) or none. If they were acknowledged, all must
  * exist, and the reported timestamp must be that of the first.
  */
 export function wrongNewAccounts({

@@ -5,7 +5,10 @@ import type { CheckedBooks } from './checker.ts';
 import { allRowsOf, replicasOf } from './cluster-view.ts';
 import { isBookedAs, namesAny, sharedIdsOf, transactionsOf } from './transactions.ts';
 
-/** The acknowledged transfers that a disaster promotion has lost. */
+/**
+ * The acknowledged transfers that were lost when a surviving server was promoted to a new cluster
+ * after a disaster.
+ */
 export interface PromotionLoss
   extends Pick<PromotionSummary, 'lost' | 'rpoMs' | 'refusedAgain' | 'twoBanksMs'> {
   /**
@@ -16,9 +19,9 @@ export interface PromotionLoss
 }
 
 /**
- * Measures what a disaster promotion has lost, from the new cluster's final books. A transfer is
- * lost unless they contain it with the timestamp that the predecessor cluster reported: one that
- * was resent and booked again has a later timestamp.
+ * Measures what was lost when a surviving server was promoted to a new cluster. An acknowledged
+ * transfer is lost unless the new cluster stores it with the timestamp that the old one reported:
+ * one that was resent and booked again has a later timestamp.
  */
 export function measureLoss({ world, load }: CheckedBooks, promotedMs: number): PromotionLoss {
   const { requests, accounts, wire } = load;

@@ -13,8 +13,9 @@ import { wrongEpochs } from './trial-balances.ts';
 import type { SafetyWatch } from './watch.ts';
 
 /**
- * Maximum delay until the data loss that a server predicts for its promotion reflects a change of
- * its network links. SHOWN_LAG_MS_PER_UNIT is added for each unit.
+ * Each server reports how much data would be lost if it had to found a new cluster alone. This is
+ * the longest that the estimate may take to reflect a change of its network links.
+ * SHOWN_LAG_MS_PER_UNIT is added for each unit.
  */
 const SHOWN_LAG_MS = 550;
 const SHOWN_LAG_MS_PER_UNIT = 5;
@@ -27,8 +28,8 @@ interface Promoted {
 
 /**
  * Checks a disaster promotion (one surviving server founds a new cluster) against what operators
- * and clients were promised, such as the predicted data loss. The ordinary checks show that the new
- * cluster's books are consistent, and have everything that was acknowledged before `resendFrom`.
+ * and clients were promised, such as the predicted data loss. The consistency of the new cluster's
+ * data is left to the ordinary checks.
  */
 export class PromotionWatch implements PromotionEvents {
   readonly #plan: RunPlan;
@@ -36,8 +37,8 @@ export class PromotionWatch implements PromotionEvents {
   readonly #load: RunningLoad;
   readonly #watch: SafetyWatch;
   /**
-   * For each server, the time before which it has reported that its promotion would lose no
-   * acknowledged write.
+   * For each server, the time before which all acknowledged writes would, by its own reports,
+   * survive if it had to found a new cluster alone. In ms from the start of the load.
    */
   readonly #keepsUntilMs = new Map<ServerId, number>();
   readonly #epochs = new Set<number>();
@@ -56,14 +57,15 @@ export class PromotionWatch implements PromotionEvents {
   }
 
   /**
-   * Samples the data loss that each server predicts for its promotion. After the promotion, checks
-   * the new epochs' trial balances instead. Call it every 100 ms.
+   * Samples the data loss that each server predicts if it had to found a new cluster alone
+   * (promotion). After a promotion, checks the trial balance of each new cluster-wide snapshot
+   * instead. Call it every 100 ms.
    */
   poll(): void {
     const world = this.#world;
     if (this.#promoted !== null) {
-      // State machines keep only their newest seals, so the epochs around the promotion must be
-      // checked now.
+      // State machines keep only their newest balance snapshots, so those around the promotion must
+      // be checked now.
       if (world.host(this.#promoted.server).server !== null)
         this.#wrongEpochs.push(...wrongEpochs(world, this.#epochs));
       return;
@@ -114,7 +116,10 @@ export class PromotionWatch implements PromotionEvents {
     ];
   }
 
-  /** What the promotion has cost, for the run's report. Read it only after the run has settled. */
+  /**
+   * What the disaster failover (promotion) has cost, such as lost transfers, for the run's report.
+   * Read it only after the cluster has recovered.
+   */
   get summary(): PromotionSummary {
     const { fromMs: _, ...loss } = this.#lost;
     return {
@@ -148,8 +153,9 @@ export class PromotionWatch implements PromotionEvents {
   }
 
   /**
-   * Returns the simulated time at which any server first applied an entry that the promotion loses,
-   * or the current time if there is none. Later reads may have shown lost data.
+   * Returns the simulated time at which any server first applied a log entry that the failover to
+   * the surviving server loses, or the current time if there is none. Later reads may have shown
+   * lost data.
    */
   #firstLostUs({ units }: Survivor, cut: PromotionCut): number {
     const times = units.map(({ unit, log, commit }) => {
@@ -186,9 +192,9 @@ export class PromotionWatch implements PromotionEvents {
   }
 
   /**
-   * Checks for split brain: if the promotion was reported as lossless, or an arbiter allowed it
-   * without loss, the predecessor cluster must have committed nothing beyond what the promotion
-   * keeps. Returns the violations.
+   * Checks for split brain after a failover to one surviving server, and returns the violations. If
+   * the failover was reported as lossless, or the external tie-breaker (arbiter) allowed it without
+   * loss, the old cluster must have committed nothing beyond what the new one keeps.
    */
   #splitBrain({ cut }: Promoted): string[] {
     const mayLose = this.#plan.faults.some(

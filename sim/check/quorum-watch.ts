@@ -16,8 +16,8 @@ export class QuorumWatch {
   readonly wrongCommits: string[] = [];
   readonly wrongChanges: string[] = [];
   /**
-   * Commits that the server in the far city was missing while the arbiter's record said that both
-   * cities have all.
+   * Violations: commits that the server in the remote city was missing, while the external
+   * tie-breaker (arbiter) recorded that both cities have every commit.
    */
   readonly wrongBoth: string[] = [];
   bothSeen = 0;
@@ -78,8 +78,8 @@ export class QuorumWatch {
   }
 
   /**
-   * Checks that the server in the far city has the unit's last commit, as it must while the newest
-   * record of the current arbiter says `both`.
+   * Checks that the server in the remote city has the unit's last commit. It must, while the newest
+   * record of the external tie-breaker (arbiter) says that both cities have every commit.
    */
   #checkBoth(
     world: World,
@@ -128,8 +128,8 @@ export class QuorumWatch {
 }
 
 /**
- * Whether the cluster has dropped or changed this generation of the arbiter setting, according to
- * the most up-to-date registry replica.
+ * Whether the cluster has since dropped or changed the external tie-breaker (arbiter) that was
+ * configured as `generation`, according to the most up-to-date replica of the cluster's metadata.
  */
 function isArbiterReplaced({ machines, successor, topology }: World, generation: number): boolean {
   const registries = machines.flatMap(({ id, server }) =>

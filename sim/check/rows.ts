@@ -11,7 +11,10 @@ import { allRowsOf, replicasOf, scanAll, unitNumbers } from './cluster-view.ts';
 export interface BookedRow {
   readonly words: Uint32Array;
   readonly unit: number;
-  /** A `RowKind`. */
+  /**
+   * What the row stores, as a `RowKind`: such as a whole transfer, only its debit or credit side,
+   * or an expiry.
+   */
   readonly leg: number;
   readonly id: bigint;
   /** Estimated time of the booking, in ms from the start of the load. */

@@ -25,7 +25,10 @@ import {
   transactionsOf,
 } from './transactions.ts';
 
-/** Tolerated difference between clocks in a run without clock faults. */
+/**
+ * Tolerated difference between servers' clocks in a run without clock faults. A pending transfer
+ * may expire this much early.
+ */
 const CLOCK_ERROR_MS = 50;
 
 /**
@@ -88,8 +91,8 @@ export class RunHistory implements ClientHistory {
 
   /**
    * Returns the transactions whose results are not guaranteed to be linearizable
-   * (docs/concepts/guarantees.md): imports, those with an id that is shared by unrelated accounts,
-   * and later ones that reuse an id of any of these.
+   * (docs/concepts/guarantees.md): imported transfers, transfers whose id was also sent with
+   * unrelated accounts, and later ones that reuse an id of any of these.
    */
   #exemptOf(all: readonly SentTransaction[]): ReadonlySet<SentTransaction> {
     const ids = new Set<bigint>();
@@ -106,8 +109,8 @@ export class RunHistory implements ClientHistory {
   }
 
   /**
-   * Assigns to a transaction the rows that booked it, if the books have all of them, and records
-   * the booking for the search.
+   * Matches a client's transaction to the stored transfers that booked it, if all of them exist.
+   * Records the booked amounts and the likely position, for the search for a serial order.
    */
   #claimRows(sent: SentTransaction, isExempt: boolean): void {
     const members = sent.events.flatMap((event) => this.#sidesOf(event) ?? []);
@@ -219,9 +222,9 @@ function isSame(a: BookedRow, b: BookedRow): boolean {
 }
 
 /**
- * Reassigns the order hints within each request that ran alone on its accounts, so that they follow
- * the request's order. Units may book independent events in any order, but the model must take them
- * as sent.
+ * Reassigns the guessed positions in the serial order within each request that had its accounts to
+ * itself, so that they follow the request's order. Units may book independent transfers in any
+ * order, but the reference model must take them as sent.
  */
 function keepRequestOrder(transactions: readonly SentTransaction[]): void {
   const ordered = transactions.filter(

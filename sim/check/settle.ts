@@ -11,8 +11,8 @@ const SECOND_US = 1_000_000;
 /** Simulated time between two polls of a condition. A poll costs more than a simulation event. */
 const POLL_US = 10_000;
 /**
- * Time allowed for outstanding requests to end after all faults have. It covers the clients' whole
- * retry window, so that this bound cuts no request short.
+ * Time allowed for outstanding requests to finish after the last fault has ended. It covers the
+ * clients' whole retry window, so that this bound cuts no request short.
  */
 export const ANSWERED_SECONDS = 60;
 /**
@@ -102,8 +102,8 @@ function allIntact({ members }: World): boolean {
 }
 
 /**
- * Returns the condition that each replica has the registry's archive horizon, and has deleted the
- * rows behind it.
+ * Returns the condition that each replica has applied the latest command to archive old transfers,
+ * and has deleted them.
  */
 function allArchived(world: World): Goal {
   const isDone = ({ server, books }: Host) =>
@@ -115,7 +115,10 @@ function allArchived(world: World): Goal {
   return { what: 'all deleted that is archived', seconds: SETTLED_SECONDS, done };
 }
 
-/** Returns the condition that each server reports no erased transfer note left in its files. */
+/**
+ * Returns the condition that each server reports no erased remittance information (note) left in
+ * its files.
+ */
 function erasuresDone(world: World): Goal {
   const isDone = () => world.members.every(({ server }) => server?.erasuresPending === 0);
   const done = () => isDone() && isFullyPlaced(world) && converged(world);
@@ -194,8 +197,8 @@ function allExpired(world: World): boolean {
 }
 
 /**
- * Whether the replicas of each unit have all applied and written back the same entries, their logs
- * have no others, and no cross-unit transfer is in flight.
+ * Whether the replicas of each unit have all applied the same entries and written them to SQLite,
+ * their logs have no others, and no cross-unit transfer is in flight.
  */
 export function converged(world: World): boolean {
   return unitNumbers(world).every((unit) => {
@@ -218,7 +221,10 @@ function allRun({ members, topology }: World): boolean {
   );
 }
 
-/** Whether each unit has switched to the newest rule version that all servers support. */
+/**
+ * Whether each unit has switched to the newest version of the state machine's behaviour that all
+ * servers support, as it must after a rolling upgrade.
+ */
 function allUpgraded(world: World): boolean {
   const supported = Math.min(...world.members.map(({ release }) => release.ruleVersion));
   return unitNumbers(world).every((unit) =>

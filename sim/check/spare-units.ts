@@ -14,8 +14,8 @@ export function spareCheckers(plan: RunPlan): Checker[] {
 }
 
 /**
- * Checks that the map from hash slots to units is still the initial one in every registry replica
- * and in all books, despite restarts, repairs and promotions. probe-servers.ts covers the gateways' maps.
+ * Checks that the map from hash slots to units is still the initial one in every replica of the
+ * cluster's metadata and of each unit, despite restarts, repairs and failovers.
  */
 function sameSlots({ units, spareUnits }: RunPlan): Checker {
   const founded = slotOwners(units, spareUnits).join();
@@ -44,8 +44,8 @@ function sameSlots({ units, spareUnits }: RunPlan): Checker {
 }
 
 /**
- * Checks that the cluster grew without moving data: no added server has ever had unit 1, and unit 2
- * shares no server with unit 1.
+ * Checks that the cluster grew without moving existing data, by giving its nearly empty unit 2 to
+ * the new servers: no added server has ever had unit 1, and the two units share no server.
  */
 function grown(plan: RunPlan): Checker {
   const founders = clusterOf(plan).servers.map(({ id }) => id);

@@ -23,8 +23,8 @@ export interface UnitSums {
   /** Totals of each ledger, including its clearing accounts, in ascending order of ledger. */
   readonly byLedger: readonly (readonly [ledger: number, sums: BalanceSums])[];
   /**
-   * Totals of the clearing accounts only, keyed by `ledger:other unit`. Most keys have a single
-   * account.
+   * Totals of only the clearing accounts, which represent other units in cross-unit transfers,
+   * keyed by `ledger:other unit`. Most keys have a single account.
    */
   readonly clearing: ReadonlyMap<string, BalanceSums>;
 }

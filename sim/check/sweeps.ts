@@ -3,8 +3,8 @@ import { isServed } from '../load/request-log.ts';
 import { type CheckedRun, type Checker, checkResult } from './checker.ts';
 
 /**
- * Longest tolerated latency of a balancing or closing request. It may need several rounds, and in
- * each may wait for older requests that have priority on its accounts.
+ * Longest tolerated latency of a request that sweeps a balance or closes an account. It may need
+ * several attempts, and each may wait for older requests that have reserved its contended accounts.
  */
 const SWEEP_MS_MAX = 2_000;
 const SWEEPS = BALANCING | CLOSING;

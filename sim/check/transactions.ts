@@ -123,8 +123,8 @@ export function idsIn(words: Uint32Array): bigint[] {
 }
 
 /**
- * Returns the transfer ids that were sent with unrelated accounts. Different units may each book
- * such an id.
+ * Returns the transfer ids that clients deliberately reused with unrelated accounts. Ids are
+ * deduplicated per unit, so different units may each book such an id.
  */
 export function sharedIdsOf({ requests, wire }: Load): ReadonlySet<bigint> {
   return new Set([...requests.clashing].flatMap((row) => idsIn(wire.ids(row))));

@@ -7,9 +7,9 @@ import { replicasOf, unitNumbers } from './cluster-view.ts';
 const NAME = 'trial balances';
 
 /**
- * Checks that debits equal credits in every trial balance taken under load, and in every epoch
- * (consistent cut) that all units still keep. Clearing accounts may differ only by the cross-unit
- * transfers in flight.
+ * Checks that debits equal credits in every trial balance taken under load, and in every
+ * cluster-wide snapshot (epoch) that all units still keep. Clearing accounts may differ only by the
+ * cross-unit transfers in flight.
  */
 export const trialBalances: Checker = {
   name: NAME,
@@ -21,8 +21,8 @@ export const trialBalances: Checker = {
 };
 
 /**
- * Checks the trial balance of each epoch (consistent cut) that all units still keep, and returns
- * the violations. Skips the epochs in `checked`, and adds the others to it.
+ * Checks the trial balance of each cluster-wide snapshot that all units still keep, and returns the
+ * violations. Skips the snapshot numbers (epochs) in `checked`, and adds the others to it.
  */
 export function wrongEpochs(world: World, checked: Set<number>): string[] {
   const wrong: string[] = [];

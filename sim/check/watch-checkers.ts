@@ -76,8 +76,8 @@ export const commitsDurable: Checker = {
 };
 
 /**
- * Checks that the server in the far city has every commit while the arbiter's newest record says
- * `both`.
+ * Checks that the server in the remote city has every commit whenever the external tie-breaker
+ * (arbiter) records that both cities have them all.
  */
 export const arbiterTruthful: Checker = {
   name: 'arbiter says both only if true',

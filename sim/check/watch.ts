@@ -40,8 +40,8 @@ export class SafetyWatch implements WorldWatcher {
   #world: World | null = null;
   readonly #replicas = new Map<string, RaftProgress>();
   /**
-   * The server that a disaster promotion has made a new cluster, or null. Its entries are recorded
-   * separately, because they reuse the log indexes of the predecessor cluster.
+   * The surviving server that has founded a new cluster after a disaster, or null. Its entries are
+   * recorded separately, because they reuse the log indexes of the old cluster.
    */
   #successor: ServerId | null = null;
   readonly #successorLogs = new Map<number, CommittedLog>();

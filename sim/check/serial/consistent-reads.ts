@@ -6,7 +6,10 @@ import { accountText, idText, spanText, stepText } from './explain.ts';
 import type { ClientHistory, TimeSpan } from './history.ts';
 import { ConflictKeys, type HistoryStep, newModel, tryStep } from './steps.ts';
 
-/** Budget of the search that explains one consistent read, in sets of bookings tried. */
+/**
+ * Budget of the search for the set of concurrent transfers that explains one snapshot (consistent)
+ * read, in sets tried.
+ */
 export const SETS_MAX = 200_000;
 const STEPS_MAX = 12;
 
@@ -161,7 +164,11 @@ class ReadExplainer {
     return changes;
   }
 
-  /** Whether some choice of a prefix of each group adds up to `missing` and passes `isPossible`. */
+  /**
+   * Branch-and-bound search for the concurrent bookings that a read has seen. Returns whether one
+   * prefix of each group can be chosen so that their effects add up to `missing`, the unexplained
+   * part of the read, and pass `isPossible`.
+   */
   #choose(
     groups: readonly (readonly Change[])[],
     missing: readonly number[],
