@@ -25,11 +25,14 @@ import type { AuditTask, KnownHeads } from './thread/messages.ts';
 import { Repairs } from './thread/repairs.ts';
 
 const POLL_MS = 10;
-/** How long `seal` waits for another zone to cosign a new epoch before it fails. */
+/**
+ * How long a caller waits for another zone to cosign the audit log checkpoints that cover a new
+ * cluster-wide snapshot, before the call fails.
+ */
 const COVER_MS_MAX = 60_000;
 /**
- * If the log of epochs has unsigned leaves for this long, a server signs it even though it does not
- * lead the cluster registry.
+ * If the cluster-wide audit log has unsigned entries for this long, any server signs it in place of
+ * its usual signer, the leader of the cluster's metadata Raft group.
  */
 const STAND_IN_MS = 2_000;
 /**
@@ -38,8 +41,8 @@ const STAND_IN_MS = 2_000;
  */
 const UNIT_STAND_IN_MS = 15_000;
 /**
- * A server whose log of epochs is behind by more than this number of epochs redirects callers to
- * another server.
+ * If this server's cluster-wide audit log, which has one entry for each snapshot of all units, is
+ * behind by more entries than this, callers are redirected to another server.
  */
 const EPOCHS_BEHIND_MAX = 1_000;
 /** A remote server is preferred as cosigner only if it was heard from within this time. */
@@ -84,16 +87,24 @@ export class Audit {
   readonly #heads: SealHeads;
   readonly #calls: AuditCalls;
   readonly #sealTimer: NodeJS.Timeout;
-  /** By unit: the books' index when the audit thread was last notified. */
+  /**
+   * By unit: the Raft index that its database had reached when the audit thread was last notified.
+   */
   readonly #notified: number[] = [];
-  /** By unit: the epoch for which `sealHeads` last forced a write-back of the books. */
+  /**
+   * By unit: the last snapshot number (epoch) for which applied changes were written to SQLite
+   * early. Limits such forced writes to one per snapshot.
+   */
   readonly #writtenEpoch: number[] = [];
   readonly #ledgers: LedgersFile;
   /** By log number: since when the log has had leaves that no checkpoint covers. */
   readonly #unsigned = new Map<number, Unsigned>();
   /** The log numbers that the audit thread was last told to maintain, joined by commas. */
   #held = '';
-  /** Sum of all logs' sealed sizes. A change shows that some log has a new epoch seal. */
+  /**
+   * Sum over all audit logs of their size at their newest balance snapshot (seal). A change shows
+   * that some log has a new snapshot.
+   */
   #sealed = 0;
   #isSealing = false;
 
@@ -141,8 +152,8 @@ export class Audit {
         const { topology } = core.registry;
         const cityOf = (of: number) => topology && zoneOfServer(topology, of)?.city;
         const heard = core.health.peers.find((peer) => peer.server === id)?.heardMsAgo ?? Infinity;
-        // A remote server's cosignature protects against losing the city only if that server can be
-        // promoted.
+        // A remote server's cosignature protects against losing the city only if that server has
+        // all units, so that a new cluster can be founded on it.
         const far = this.#fullReplicas.filter((one) => cityOf(one) !== cityOf(server));
         const isFar = far.length > 0 ? far.includes(id) : cityOf(id) !== cityOf(server);
         return isFar && heard < HEARD_MS;
@@ -227,10 +238,10 @@ export class Audit {
   }
 
   /**
-   * Seals a new epoch (a snapshot of all units) if `requested` is 0, and otherwise waits for that
-   * epoch. Returns its number once this server has signed checkpoints that cover it. Throws
-   * `unavailable` on a timeout or if this server is partitioned, and `not_keeper` if its log of
-   * epochs is not ready.
+   * Takes a new balance snapshot of all units if `requested` is 0, and otherwise waits for the
+   * snapshot with that number (epoch). Returns the number once this server has signed checkpoints
+   * that cover it. Throws `unavailable` on a timeout or if this server is partitioned, and
+   * `not_keeper` if its cluster-wide audit log is not ready.
    */
   async seal(requested: number): Promise<number> {
     this.#assertEpochs();
@@ -268,15 +279,15 @@ export class Audit {
   }
 
   /**
-   * Cosigns another server's log heads (size and root) where they equal this server's. The caller
-   * is waiting, so books that are behind a head are written back at once. If only the audit log
-   * lags, a write-back would not help.
+   * Cosigns another server's audit log heads (size and root) where they equal this server's. The
+   * caller is waiting, so if a head needs changes that are still only in memory, they are written
+   * to SQLite at once, from where the audit thread reads them.
    */
   cosign(heads: readonly LogHead[]): Promise<readonly Cosignature[]> {
     for (const { log, size } of heads) {
       const own = this.progress.find((progress) => progress.log === log);
       if (own !== undefined && own.size + own.behind >= size) continue;
-      // The log of epochs grows once the books of all units have the seal.
+      // The cluster-wide log grows only once every unit has written its balance snapshot to SQLite.
       if (log === EPOCHS_LOG) {
         for (const unit of this.#core.units) unit.writeBackNow();
         this.#heads.hurry();
@@ -286,9 +297,10 @@ export class Audit {
   }
 
   /**
-   * Returns, for another server's log of epochs, the units' log heads that this server knows for
-   * these epochs. `hasNews` is whether any log has unsealed records. Books with a new seal are
-   * written back at once.
+   * Returns the size and root of the units' audit logs at these cluster-wide snapshots (epochs), as
+   * far as known here. Another server needs them for units that it does not host. `hasNews` is
+   * whether any log has records after its last snapshot. A unit with a new snapshot writes it to
+   * SQLite at once.
    */
   async sealHeads(epochs: readonly number[]): Promise<KnownHeads & { readonly hasNews: boolean }> {
     for (const unit of this.#core.units) {
@@ -298,7 +310,9 @@ export class Audit {
     return { ...(await this.thread.ask('knownHeads', epochs)), hasNews: this.#hasUnsealed };
   }
 
-  /** Stops all audit work. Once it resolves, the audit thread no longer reads the books. */
+  /**
+   * Stops all audit work. Once it resolves, the audit thread no longer reads the units' databases.
+   */
   async close(): Promise<void> {
     clearInterval(this.#sealTimer);
     this.#missed.close();
@@ -311,8 +325,8 @@ export class Audit {
   }
 
   /**
-   * Whether signed checkpoints cover `epoch`, both in the log of epochs and in the logs of this
-   * server's units.
+   * Whether signed checkpoints cover the cluster-wide snapshot with this number, both in the
+   * cluster-wide audit log and in the logs of this server's units.
    */
   async #covers(epoch: number): Promise<boolean> {
     const late = this.#holdsAll ? [] : this.#catchingUp;
@@ -360,7 +374,8 @@ export class Audit {
   }
 
   /**
-   * The units whose books or audit logs are still being built on this server, which may take hours.
+   * The units whose databases or audit logs are still being built on this server, which may take
+   * hours.
    */
   get #catchingUp(): number[] {
     const logs = this.progress.filter((log) => !log.hasCaughtUp && log.behind > this.#lagMax);
@@ -386,8 +401,9 @@ export class Audit {
   }
 
   /**
-   * Throws `not_keeper`, which redirects the caller, unless this server's log of epochs is ready. A
-   * new server may need minutes for it.
+   * Throws `not_keeper`, which redirects the caller to another server, unless this server's
+   * cluster-wide audit log (one entry for each snapshot of all units) is ready. A new server may
+   * need minutes to build it.
    */
   #assertEpochs(): void {
     if (this.#holdsAll) {
@@ -414,7 +430,10 @@ export class Audit {
     this.#repairs.notifyBooks();
   }
 
-  /** Notifies the audit thread of new commits in the books. Call it at least once per heartbeat. */
+  /**
+   * Notifies the audit thread of the units that have committed to SQLite since the last call. Call
+   * it at least once per heartbeat.
+   */
   notifyCommits(): void {
     this.#syncHeld();
     const { topology } = this.#core.registry;

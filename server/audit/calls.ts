@@ -96,8 +96,8 @@ export class AuditCalls {
   }
 
   /**
-   * Has the server seal `epoch` (a snapshot of all units), or a new epoch if that is 0. Returns the
-   * epoch's number.
+   * Has the server take a new balance snapshot of all units if `epoch` is 0, or else wait for the
+   * snapshot with that number. Returns the number once the snapshot is signed.
    */
   async seal(address: string, epoch: number, withinMs: number): Promise<number> {
     return (await this.#calls.call(address, method.seal, { epoch }, withinMs)).epoch;
@@ -124,7 +124,7 @@ export class AuditCalls {
     return partsOf(this.#calls.stream(address, method.export, messageOf(request), signal));
   }
 
-  /** Streams the files of a backup's next increment (cut) in chunks, with backpressure. */
+  /** Streams the files of a backup's next increment in chunks, with backpressure. */
   backup(address: string, request: BackupRequest, signal: AbortSignal): Parts {
     return partsOf(this.#calls.stream(address, method.backup, request, signal));
   }

@@ -2,9 +2,9 @@ import { holdersOf, type PlacementTopology, placementOf } from '../core/topology
 import { EPOCHS_LOG } from './log/store.ts';
 
 /**
- * Whether `server` maintains this audit log, according to the cluster registry. All servers
- * maintain the log of epochs, and all logs while the topology is unknown. During a replica's move,
- * the old server still counts.
+ * Whether `server` maintains this audit log. A unit's log is on the servers with a replica of the
+ * unit, including the old server during a move. All servers maintain the cluster-wide log, and all
+ * logs while the topology is unknown.
  */
 export function keepsLog(topology: PlacementTopology | null, server: number, log: number): boolean {
   if (log === EPOCHS_LOG || topology?.layout === undefined) return true;

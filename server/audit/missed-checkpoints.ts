@@ -18,7 +18,10 @@ export interface MissedCheckpointsOptions {
   /** Whether a server maintains an audit log. */
   readonly holds: (server: number, log: number) => boolean;
   readonly calls: Pick<AuditCalls, 'checkpoint'>;
-  /** Stores a checkpoint if its signature is valid and this server has the same root. */
+  /**
+   * Stores a signed checkpoint, given as text, if its signature is valid and this server has the
+   * same root.
+   */
   readonly keep: (note: string) => Promise<unknown>;
   readonly log: LogLine;
 }

@@ -38,18 +38,17 @@ const PAUSE_RATIO = 0.1;
 const HEADS_AT_ONCE = 32;
 
 /**
- * Timeout for a server in another city to cosign the log of epochs, after which a nearer server is
- * tried.
+ * Timeout for a server in another city to cosign the cluster-wide audit log, after which a nearer
+ * server is tried.
  */
 const FAR_CITY_MS = 400;
 
 /**
  * Produces signed checkpoints of the audit logs that this server leads: every `checkpointMs` if
- * they have grown, and at once after an epoch seal. Nothing is signed before a server in another
- * zone has cosigned the same root.
- *
- * Auditors keep the checkpoints of the log of epochs, so another city is tried first for these:
- * what it has cosigned survives the loss of this city.
+ * they have grown, and at once after a balance snapshot. Nothing is signed before a server in
+ * another zone has cosigned the same root.
+ * Auditors keep the checkpoints of the cluster-wide log, which commits to all units' logs. So
+ * another city is tried first for these: what it has cosigned survives the loss of this city.
  */
 export class SigningRounds {
   readonly #options: RoundsOptions;
@@ -73,8 +72,8 @@ export class SigningRounds {
   }
 
   /**
-   * Starts a signing round at once if a log has an epoch seal without a checkpoint, because a
-   * caller is waiting for each seal.
+   * Starts a signing round at once if an audit log has a balance snapshot (seal) that no checkpoint
+   * covers, because a caller is waiting for it to be signed.
    */
   progressed(): void {
     if (this.#running !== null || this.#isClosed) return;

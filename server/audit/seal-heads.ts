@@ -8,7 +8,10 @@ export interface SealHeadsOptions {
   readonly calls: Pick<AuditCalls, 'sealHeads'>;
   /** Returns all servers except this one, or none while every server has all units. */
   readonly others: () => readonly ServerRow[];
-  /** Whether there may be epochs beyond the end of this server's log of epochs. */
+  /**
+   * Whether the cluster may have taken snapshots that this server's cluster-wide audit log has no
+   * entry for yet.
+   */
   readonly isBehind: () => boolean;
   readonly log: LogLine;
 }
@@ -18,8 +21,9 @@ const PAUSE_MS_MIN = 40;
 const PAUSE_MS_MAX = 1_000;
 
 /**
- * Polls the other servers for the units' log heads (size and root at each epoch) that this server's
- * log of epochs is missing, and passes them to the audit thread.
+ * Polls the other servers for the size and root (head) of units' audit logs at each cluster-wide
+ * snapshot, and passes them to the audit thread. A server that does not host all units needs them
+ * to extend the cluster-wide audit log, each entry of which lists all units' heads.
  */
 export class SealHeads {
   readonly #options: SealHeadsOptions;
@@ -36,8 +40,8 @@ export class SealHeads {
   }
 
   /**
-   * Polls at once and resets the backoff. Call it when a unit has sealed an epoch, or a caller is
-   * waiting for one.
+   * Polls at once and resets the backoff. Call it when a unit has recorded a balance snapshot, or a
+   * caller is waiting for one.
    */
   hurry(): void {
     if (this.#timer === null || this.#pauseMs === PAUSE_MS_MIN) return;
@@ -47,8 +51,8 @@ export class SealHeads {
   }
 
   /**
-   * Polls all other servers once, to learn the key generations of all units. Returns whether any
-   * server has unsealed records.
+   * Polls all other servers once, to learn which generation of signing keys each unit uses. Returns
+   * whether any server has audit records after its last balance snapshot.
    */
   async askAll(): Promise<boolean> {
     const answers = await Promise.all(this.#options.others().map((one) => this.#ask(one, [])));

@@ -19,29 +19,28 @@ import { tapChunks, toJson } from './unit-requests.ts';
 const VERSION = 1;
 
 /**
- * Audit bundle version for several clearing accounts per pair of units. An older verifier then
- * reports that it is too old, and not that the books are wrong.
+ * Format version of an audit export (bundle) with several clearing accounts per pair of units. An
+ * older verifier then reports that it is too old, and not that the balances are wrong.
  */
 const VERSION_MORE_CLEARING = 2;
 /**
- * Audit bundle version with transfer notes. Older verifiers refuse it, so it is used only if notes
- * are requested.
+ * Format version of an audit export (bundle) with transfers' remittance information (notes). Older
+ * verifiers refuse it, so it is used only if notes are requested.
  */
 const VERSION_NOTES = 3;
 /**
- * Audit bundle version with extra files that link it to an auditor's older checkpoint. Used only
- * when they are needed.
+ * Format version of an audit export (bundle) with extra proofs that link it to an auditor's older
+ * checkpoint. Used only when they are needed.
  */
 const VERSION_LINKED = 4;
 
 /**
- * Streams the files of an audit bundle as chunks, each file's in order, in bounded memory. Waits
- * for replicas that have not reached the epoch `sealed`.
- *
- * Throws `EvenkeelError`: `no_checkpoint`, `no_seal` for a time that no seal covers, `bad_range`,
- * `archived`, `account_not_found`, `transfer_not_found`, `ledger_not_found`, `log_unknown` for a
- * checkpoint of another log in `since`, and `unavailable` if the caller should start over. Throws
- * `AuditError` if a text in `since` is not a checkpoint.
+ * Streams the files of an audit export (bundle) as chunks, each file's in order, in bounded memory.
+ * Waits for replicas that have not reached the cluster-wide snapshot with the number `sealed`.
+ * Throws `EvenkeelError`: `no_checkpoint`, `no_seal` for a time that no snapshot covers,
+ * `bad_range`, `archived`, `account_not_found`, `transfer_not_found`, `ledger_not_found`,
+ * `log_unknown` for a checkpoint of another log in `request.since`, and `unavailable` if the caller
+ * should start over. Throws `AuditError` if a text in `request.since` is not a checkpoint.
  */
 export function* exportBundle(
   logs: ClusterLogs,
@@ -60,7 +59,7 @@ export function* exportBundle(
     );
   } catch (error) {
     if ((error as EvenkeelError).code !== 'archived') throw error;
-    // Replicas adopt a new archive horizon one by one. A request that is still valid must start
+    // Replicas archive old records one by one. A request that is still valid after that must start
     // over.
     const { horizons } = periodOf(logs, asked, request, sealed);
     if (horizons.every((epoch, i) => epoch === period.horizons[i])) throw error;
@@ -72,7 +71,7 @@ export function* exportBundle(
 interface Plan {
   /** The auditor's older checkpoints, by the folder name of their log. */
   readonly since: ReadonlyMap<string, string[]>;
-  /** The units that may have something in the bundle's scope. */
+  /** The units that may have accounts or transfers which the export asks for. */
   readonly asked: readonly number[];
   readonly period: ExportPeriod;
 }
@@ -157,8 +156,9 @@ function* partsOf(
 }
 
 /**
- * Whether the bundle needs a proof of the seal of the auditor's `older` epoch, to show that what
- * follows is not backdated. It does not if the period contains that seal anyway, or ends before it.
+ * Whether an audit export must include a unit's balance snapshot (seal) number `older`, at which
+ * the auditor's previous checkpoint ends. Its timestamp shows that later records are not backdated.
+ * Not needed if the exported period contains that snapshot anyway, or ends before it.
  */
 function needsSeal(
   { kind }: BundleScope,
@@ -170,7 +170,10 @@ function needsSeal(
   return older < (kind === 'all' ? fromEpoch : toEpoch);
 }
 
-/** Yields bundle.json, the policy, README.txt and the verifier. */
+/**
+ * Yields an audit export's descriptive files: bundle.json, the public keys (policy), README.txt and
+ * the verifier program.
+ */
 function* infoFiles(logs: ClusterLogs, version: number, about: object): Generator<BundlePart> {
   const { clusterId: cluster } = logs;
   // Verifiers refuse fields that the bundle's version does not have.

@@ -5,8 +5,8 @@ import type { AuditStore } from '../log/store.ts';
 import type { RequestUnit } from './unit-requests.ts';
 
 /**
- * The sources of an export: the log of epochs, a way to query each unit, and the cluster's keys and
- * ledgers.
+ * The sources of an export: the cluster-wide audit log (one entry for each snapshot of all units),
+ * a way to query each unit, and the cluster's keys and ledgers.
  */
 export interface ClusterLogs {
   readonly clusterId: string;
@@ -16,8 +16,8 @@ export interface ClusterLogs {
    */
   readonly isRestored: boolean;
   /**
-   * Whether some servers may run a release that can't serve the requests for an audit bundle of
-   * version 4.
+   * Whether some servers may run an older release, which can't supply the proofs that link an
+   * export to an auditor's earlier checkpoint. They are then left out.
    */
   readonly isUpgrading?: boolean;
   readonly epochs: AuditStore;
@@ -25,7 +25,7 @@ export interface ClusterLogs {
   readonly unitsOf: (account: bigint | null) => readonly number[];
   readonly ask: RequestUnit;
   readonly ledgers: readonly LedgerDefinition[];
-  /** The public keys that the audit bundle itself claims, as a C2SP tlog-policy. */
+  /** The public keys that an export names as its signers, in the C2SP tlog-policy format. */
   readonly policy: string;
   /** Returns the key of the given generation that signs the export's manifest. */
   readonly keyOf: (generation: number) => SignerKey;

@@ -9,13 +9,16 @@ const list = <Item extends z.ZodType>(item: Item) => z.array(item).readonly();
 
 const unitSchema = z.strictObject({
   saltKey: hash,
-  /** Number of leaves in the unit's audit log at the previous backup increment (cut). */
+  /** Number of leaves in the unit's audit log at the end of the previous backup increment. */
   fromSize: count,
-  /** Roots of the largest full Merkle subtrees that cover the first `fromSize` leaves. */
+  /**
+   * Roots of the largest full Merkle subtrees that cover the audit log up to the previous backup
+   * increment. With them, this increment can be verified without the earlier records.
+   */
   frontier: list(hash),
   /**
-   * Number of leaves in the unit's audit log, up to and including this increment's epoch seal.
-   * `root` is its Merkle root at that size.
+   * Number of leaves in the unit's audit log at the end of this backup increment. `root` is its
+   * Merkle root at that size.
    */
   size: count,
   root: hash,
@@ -61,20 +64,26 @@ export const cutAboutSchema = z.strictObject({
     BackupFormat.reserved,
   ]),
   cluster: z.string(),
-  /** Epoch of the previous backup increment, or 0 if there is none. */
+  /**
+   * Number of the cluster-wide snapshot (epoch) at which the previous backup increment ends, or 0
+   * if there is none.
+   */
   fromEpoch: count,
   epoch: count,
-  /** When the last unit sealed the epoch, to the millisecond. */
+  /**
+   * When the last unit recorded the balance snapshot at which this backup increment ends, to the
+   * millisecond.
+   */
   time: z.iso.datetime({ precision: 3 }),
   /**
-   * Merkle inclusion proof from the epoch's entry in the log of epochs to the root in this
-   * increment's checkpoint.
+   * Merkle inclusion proof that the entry for this increment's snapshot is in the cluster-wide
+   * audit log, under the increment's signed checkpoint.
    */
   proof: list(hash),
   units: list(unitSchema),
   /**
-   * Ledgers, access rights and archive horizon from the cluster registry. No audit log covers them,
-   * so only the signed manifest authenticates them.
+   * The cluster's metadata: ledgers, access rights, and the time up to which transfers are archived
+   * (horizon). No audit log covers them, so only the signed manifest authenticates them.
    */
   registry: z.strictObject({
     ledgers: list(

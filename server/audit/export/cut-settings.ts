@@ -28,8 +28,9 @@ export const cutSettingsSchema = z.object({
 export type CutSettings = z.output<typeof cutSettingsSchema>;
 
 /**
- * Settings that a backup omits, because they belong to one machine, to a drill or to the cluster
- * registry. All others are included, so that a restore never silently loses a new setting.
+ * Settings that a backup omits, because they belong to one machine, to a failure drill or to the
+ * cluster's replicated metadata. All others are included, so that a restore never silently loses a
+ * new setting.
  */
 const LEFT_OUT: readonly string[] = [
   ...['clusterId', 'server', 'zone', 'join', 'dataDir', 'listen', 'peerListen', 'metricsListen'],
@@ -50,7 +51,7 @@ export function cutSettingsOf(
       .reduce<unknown>((group, name) => (group as Record<string, unknown>)?.[name], config);
     const isDefault =
       value === undefined || isDeepStrictEqual(value, schema.safeParse(undefined).data);
-    // Only tests and `up` follow every clock jump, and a restore for production must not.
+    // Only tests and `evenkeel up` follow every clock jump, and a restore for production must not.
     if (path === 'limits.clockJumpSeconds' && value === 0) return [];
     return isDefault || LEFT_OUT.includes(path) ? [] : [[path, value]];
   });

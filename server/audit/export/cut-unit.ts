@@ -23,9 +23,9 @@ import { sealAt } from './period.ts';
 import type { CrossingsOf, UnitRequestOf, UnitStream } from './unit-requests.ts';
 
 /**
- * Yields the file with a unit's cross-unit transfer state at the end of a backup increment (cut),
- * and returns the unit's metadata for cut.json. Throws `unavailable` if this replica does not have
- * that state.
+ * Yields the file with a unit's in-flight cross-unit transfers at the end of a backup increment
+ * (cut), and returns the unit's part of the increment's metadata. Throws `unavailable` if this
+ * replica does not know which transfers were in flight then.
  */
 export function* cutEnd(
   { unit, store, saltKey, notes }: LoggedUnit,
@@ -61,8 +61,9 @@ function firstAfter(store: AuditStore, epoch: number): number {
 }
 
 /**
- * Yields a unit's blocks of records for a backup increment (cut), each preceded by its files of
- * notes and erasures.
+ * Yields a unit's audit records for a backup increment, as files of about `blockBytes` before
+ * compression. Each is preceded by files with its transfers' remittance information (notes), and
+ * the erasures of notes.
  */
 export function* blocksOf(
   logged: LoggedUnit,

@@ -16,13 +16,18 @@ import { collect, tapChunks } from './unit-requests.ts';
  */
 export interface CutTask {
   readonly fromEpoch: number;
-  /** The increment ends at the first checkpoint of the log of epochs that covers this epoch. */
+  /**
+   * Number of the cluster-wide snapshot (epoch) that the increment must include. It ends at the
+   * first signed checkpoint that covers this snapshot.
+   */
   readonly epoch: number;
   readonly registry: CutAbout['registry'];
   readonly settings?: CutSettings | undefined;
 }
 
-/** A backup's block of records is closed once it has reached this size. */
+/**
+ * Uncompressed size at which a backup's file of audit records is closed, and the next one begun.
+ */
 const BLOCK_BYTES = 8 << 20;
 
 /**
@@ -42,8 +47,8 @@ export function* exportCut(
 }
 
 /**
- * Yields the increment's files except the manifest. Returns the key generation that all units have
- * reached.
+ * Yields a backup increment's files except the manifest. Returns the generation of signing keys
+ * that all units have reached, with which the manifest is to be signed.
  */
 function* filesOf(
   logs: ClusterLogs,
@@ -51,15 +56,16 @@ function* filesOf(
   blockBytes: number,
 ): Generator<BundlePart, number> {
   const { fromEpoch } = task;
-  // A checkpoint that ends exactly at the cut is also a prefix of a restored cluster's log.
+  // A checkpoint that ends exactly where the increment does is also a prefix of a restored
+  // cluster's log.
   const { size: epoch, note } = promisedCheckpoint(logs.epochs, task.epoch);
   logs.epochs.assertLeadsTo({ size: epoch, note });
   if (fromEpoch >= epoch) {
     const text = `bad_range: the backup ends with epoch ${fromEpoch}, and the cluster has only come to ${epoch}`;
     throw new EvenkeelError('bad_range', text);
   }
-  // Fetch these first: replicas know the crossings of only their newest seals, and a cut may take
-  // hours.
+  // Fetch these first: replicas know the in-flight transfers of only their newest snapshots, and an
+  // increment may take hours.
   const units = logs.unitsOf(null).map((unit) => {
     const [answer, crossings] = collect(logs.ask(unit, { kind: 'cutEnd', fromEpoch, epoch }));
     return { unit, crossings, ...answer };

@@ -8,8 +8,8 @@ import type { LogsLocation } from './open-logs.ts';
 import type { CrossingsOf } from './unit-requests.ts';
 
 /**
- * A job for an export thread: an audit bundle, a backup increment (cut), all units' log heads at an
- * epoch, or another server's request about one unit.
+ * A job for an export thread: an audit export (bundle), a backup increment (cut), the size and root
+ * of all units' audit logs at a cluster-wide snapshot, or another server's request about one unit.
  */
 export type ExportTask = { readonly place: LogsLocation; readonly self: number } & (
   | { readonly request: BundleRequest; readonly sealed: number; readonly isUpgrading: boolean }
@@ -31,7 +31,10 @@ export interface ExportHost {
    * request.
    */
   send(server: number, unit: number, request: Uint8Array): void;
-  /** Returns the next chunk of the response to `send`, or null at its end. */
+  /**
+   * Returns the next chunk of the other server's response to the current request, or null at its
+   * end.
+   */
   receive(): Promise<BundlePart | null>;
   pause(ms: number): Promise<void>;
 }
@@ -106,8 +109,8 @@ export class ExportThread {
   }
 
   /**
-   * Returns the next chunk, or null at the end. Rejects with the errors of `exportBundle` and
-   * `exportCut`.
+   * Returns the export's next chunk, or null at the end. Rejects with the export's error if it
+   * fails.
    */
   next(): Promise<BundlePart | null> {
     if (this.#hasEnded) return Promise.reject(new Error('the thread of an export ended'));

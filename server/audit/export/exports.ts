@@ -11,11 +11,20 @@ import type { UnitResults } from './unit-requests.ts';
 
 export interface ExportsOptions extends HostOptions {
   readonly place: LogsLocation;
-  /** Seals an epoch (a new one for 0), and returns its number once signed checkpoints cover it. */
+  /**
+   * Takes a new balance snapshot of all units (for 0), or waits for the one with this number.
+   * Returns its number once signed checkpoints cover it.
+   */
   readonly seal: (epoch: number) => Promise<number>;
-  /** Throws `not_keeper` unless this server's log of epochs is ready. */
+  /**
+   * Throws `not_keeper`, which redirects the caller, unless this server's cluster-wide audit log is
+   * ready for exports.
+   */
   readonly assertEpochs: () => void;
-  /** Returns the number of epochs in this server's log of epochs. */
+  /**
+   * Returns the number of snapshots of all units (epochs) that this server's cluster-wide audit log
+   * has recorded.
+   */
   readonly epochs: () => number;
 }
 
@@ -28,20 +37,20 @@ export type ExportChunks = Pick<ExportThread, 'next' | 'close'>;
 const SPARE_MS = 5_000;
 
 /**
- * Starts a running server's exports: audit bundles, backup increments, and responses to other
- * servers' exports. The caller must close each one.
+ * Starts a running server's exports: records and proofs for auditors, backup increments, and
+ * responses to other servers' exports. The caller must close each one.
  */
 export class Exports {
   readonly #options: ExportsOptions;
   /**
-   * The newest epoch that was sealed for an export. Every replica that serves an export must have
-   * reached it.
+   * Number of the newest cluster-wide snapshot that was taken for an export. Every replica that
+   * serves an export must have reached it.
    */
   #sealed = 0;
   #fetching: { readonly epoch: number; readonly all: Promise<UnitResults['head'][]> } | null = null;
   /**
-   * Cached result of `heads` for the last epoch. A seal never changes, and one archive horizon is
-   * checked several times.
+   * Cache of the size and root of each unit's audit log at the snapshot (epoch) last requested.
+   * They never change, and one request to archive old transfers checks them several times.
    */
   #heads: { readonly epoch: number; readonly all: UnitResults['head'][] } | null = null;
   readonly #spares = new Map<ExportThread, NodeJS.Timeout>();
@@ -62,8 +71,8 @@ export class Exports {
   }
 
   /**
-   * Whether `epoch` has been sealed by a local unit or is in the log of epochs. The audit logs may
-   * not have reached it yet.
+   * Whether the cluster-wide snapshot with this number has been taken, according to a local unit or
+   * the cluster-wide audit log. The units' audit logs may not have reached it yet.
    */
   hasTaken(epoch: number): boolean {
     const { core, epochs } = this.#options;
@@ -71,8 +80,8 @@ export class Exports {
   }
 
   /**
-   * Starts the export of an audit bundle. Throws `not_keeper` if this server's log of epochs is not
-   * ready.
+   * Starts an export of records and proofs for an auditor. Throws `not_keeper`, which redirects the
+   * caller, if this server's cluster-wide audit log is not ready.
    */
   export(request: BundleRequest): ExportChunks {
     this.#options.assertEpochs();
@@ -81,13 +90,15 @@ export class Exports {
   }
 
   /**
-   * Seals a new epoch, and starts the export of the backup increment (cut) up to it. Throws
-   * `backup_foreign`, `no_base`, and the errors of `seal`.
+   * Takes a new snapshot of all units, and starts the export of the backup increment up to it.
+   * Throws `backup_foreign` if the existing backup is another cluster's, `no_base` if it ends
+   * before records that are already archived, and `unavailable` or `not_keeper` if no snapshot can
+   * be signed here.
    */
   async backup({ clusterId, fromEpoch, withSettings }: BackupRequest): Promise<ExportChunks> {
     const { place, core, config, assertEpochs } = this.#options;
-    // A backup location that has only a base names no cluster. The backup job compares the logs'
-    // roots instead.
+    // A backup location that has only a base (full) backup names no cluster. The backup job
+    // compares the logs' roots instead.
     if (fromEpoch > 0 && clusterId !== '' && clusterId !== place.clusterId) {
       const isFormer = core.registry.formers.some((one) => one.clusterId === clusterId);
       const text = isFormer
@@ -97,7 +108,7 @@ export class Exports {
     }
     const epoch = await this.seal(0);
     const { registry } = core;
-    // This replica must know every ledger in which anything was booked before the seal.
+    // This server must know every ledger in which anything was booked before the snapshot.
     if (!(await new Promise((resolve) => registry.confirmCurrent(resolve)))) {
       throw new EvenkeelError('unavailable', "this server does not reach the registry's leader");
     }
@@ -118,8 +129,9 @@ export class Exports {
   }
 
   /**
-   * Returns each unit's audit log head at its seal of `epoch`, from unit 1 on. Throws
-   * `unavailable`, and `overloaded` while a request for another epoch is in progress.
+   * Returns the size and root of each unit's audit log at the cluster-wide snapshot number `epoch`,
+   * from unit 1 on. Throws `unavailable`, and `overloaded` while a request for another snapshot is
+   * in progress.
    */
   async heads(epoch: number): Promise<UnitResults['head'][]> {
     if (this.#heads?.epoch === epoch) return this.#heads.all;
@@ -150,7 +162,7 @@ export class Exports {
     const replica = this.#options.core.unit(unit);
     if (replica === undefined || !this.#options.repairs.isUsable(unit))
       throw new EvenkeelError('unavailable', `this server has no sound replica of unit ${unit}`);
-    // The audit log follows the books, which may not have the newest seal yet.
+    // The audit log is derived from SQLite, which may not have the newest balance snapshot yet.
     replica.writeBackNow();
     const thread = this.#takeSpare() ?? new ExportThread(hostOf(this.#options));
     thread.begin({ ...this.#own, unit, unitRequest: new Uint8Array(request) });

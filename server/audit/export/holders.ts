@@ -27,7 +27,8 @@ const PAUSE_MS = 200;
 /** Maximum size of a compressed request to another server, which accepts no much larger message. */
 const REQUEST_BYTES_MAX = 1_300_000;
 /**
- * The path that marks the last chunks of a response, which hold the result or the error as JSON.
+ * The pseudo file path that marks the last chunks of another server's response, which hold the
+ * result or the error as JSON.
  */
 const OUTCOME = '';
 
@@ -79,8 +80,9 @@ export function* encodeResponse(stream: UnitStream): Generator<BundlePart> {
 }
 
 /**
- * Sends a request to another server, yields the file chunks and returns the result. `send` returns
- * the chunks that `encodeResponse` produces there.
+ * Sends an export's request to another server, yields the file chunks of its response, and returns
+ * the result that follows them. `send` transmits the encoded request, and returns the response's
+ * raw chunks.
  */
 export function* requestRemote(
   request: UnitRequest,

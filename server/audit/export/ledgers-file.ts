@@ -10,8 +10,8 @@ const FILE = 'ledgers.json';
 const fileIn = (dataDir: string) => join(dataDir, 'audit', FILE);
 
 /**
- * Saves the cluster registry's list of ledgers to a file, so that exports can name them even after
- * the cluster has stopped.
+ * Saves the cluster's list of ledgers to a file, so that exports can name them even after the
+ * cluster has stopped.
  */
 export class LedgersFile {
   readonly #file: string;

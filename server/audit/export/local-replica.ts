@@ -12,8 +12,8 @@ import { serveRequest } from './serve-request.ts';
 import type { CrossingsOf, UnitRequest, UnitStream } from './unit-requests.ts';
 
 /**
- * Maximum number of polls for a checkpoint that covers the requested epoch. A follower gets it
- * shortly after the leader.
+ * How often an export polls the local replica for a signed checkpoint that covers the requested
+ * snapshot, before it gives up. A follower gets the checkpoint shortly after the leader.
  */
 const POLLS_MAX = 40;
 const POLL_MS = 50;
@@ -85,8 +85,8 @@ export function reportCorruption(
   log: number,
   server: Pick<LocalServer, 'found'>,
 ): Error {
-  // An error without a code is not a refusal: it means that the store and the books contradict each
-  // other.
+  // An error without a code is not a refusal: it means that the audit log's file and the unit's
+  // database contradict each other.
   const what = blameOf(error) ?? ('code' in error ? null : 'suspect');
   if (what === null) return error;
   server.found({ log, what, message: error.message });

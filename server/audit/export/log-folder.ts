@@ -8,8 +8,8 @@ import { EvenkeelError } from '../../core/error.ts';
 import type { AuditStore } from '../log/store.ts';
 
 /**
- * Produces one log's folder in an audit bundle: a signed checkpoint, and the proofs that lead to
- * it.
+ * Produces one audit log's folder in an export for auditors: a signed checkpoint, and the Merkle
+ * proofs that lead to it.
  */
 export class LogFolder {
   readonly folder: string;

@@ -43,16 +43,16 @@ const NOTHING = new Uint8Array(0);
 export const STILL_SEARCHING: BundlePart = { path: 'README.txt', bytes: NOTHING };
 
 /**
- * Serves an export's requests for the transfer notes that one unit stores, and produces the audit
- * bundle's folder `notes-<unit>`.
+ * Serves an audit export's requests for the remittance information (notes) of transfers that one
+ * unit stores, and produces the export's folder `notes-<unit>`.
  */
 export class NotesFolder {
   readonly #logged: LoggedUnit;
   readonly #name: string;
   #marks: readonly ReadMark[] | null = null;
   /**
-   * Indexes in `#marks` of the ranges of leaves that must be read. Each range runs from its read
-   * position (mark) to the next.
+   * The ranges of the audit log that must be read to find the wanted records. Range i runs from
+   * entry i of the log's sparse index (`#marks`) to the next entry.
    */
   readonly #runs = new Set<number>();
 
@@ -91,8 +91,9 @@ export class NotesFolder {
   }
 
   /**
-   * Yields the files of the notes folder. The checkpoint is chosen after the contents are read, so
-   * that it covers their erasures.
+   * Yields the files with the requested remittance information (notes) and its Merkle proofs. The
+   * checkpoint is chosen after the contents are read, so that it covers the erasure of any note
+   * that was found erased.
    */
   *parts({ epoch, ...request }: UnitRequestOf<'notes'>): UnitStream<'notes'> {
     const logged = this.#logged;
@@ -153,8 +154,9 @@ export class NotesFolder {
   }
 
   /**
-   * Selects for reading the ranges of leaves with the erasures of these transfer notes. `erased`
-   * maps note keys to sequence numbers, in ascending order.
+   * Finds where the audit log records the erasure of these notes (remittance information), and
+   * selects those ranges for reading. `erased` maps note keys to sequence numbers, in ascending
+   * order.
    */
   *#findErasures(erased: ReadonlyMap<string, number>): Generator<BundlePart> {
     const left = new Set(erased.keys());
@@ -174,8 +176,9 @@ export class NotesFolder {
   }
 
   /**
-   * Selects for reading the range of leaves that contains a record: the range after the last stored
-   * read position (mark) for which `isBefore` holds. Throws `archived` if the record is archived.
+   * Selects for reading the range of the audit log that contains a record. The range begins at the
+   * last entry of the log's sparse index (mark) for which `isBefore` holds. Throws `archived` if
+   * the record is archived.
    */
   #addRun(isBefore: (mark: ReadMark) => boolean): void {
     this.#marks ??= this.#logged.store.marks();
@@ -231,8 +234,8 @@ export function wordsOf(key: string): Uint32Array {
 }
 
 /**
- * Encodes a transfer note for contents.bin: the length (u32), then nonce and content. An erased
- * note has the length 0.
+ * Encodes a transfer's remittance information (note) for an audit export: the length (u32), then
+ * nonce and content. An erased note has the length 0.
  */
 function contentItem(note: Uint32Array): Uint8Array {
   const length = isErased(note, 0) ? 0 : NONCE_BYTES + note[NoteWord.contentBytes]!;
@@ -244,8 +247,8 @@ function contentItem(note: Uint32Array): Uint8Array {
 }
 
 /**
- * Wraps a hash store with a cache of the last tile of leaves. A read-only store rehashes a whole
- * tile for each read, and a proof needs many reads.
+ * Wraps a Merkle hash store with a cache of the last tile (256 leaf hashes) that was read. A
+ * read-only store rehashes a whole tile for each read, and a proof needs many reads.
  */
 function cachingTile(tiles: HashStore, size: number): HashStore {
   let first = -1;

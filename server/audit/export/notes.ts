@@ -1,6 +1,6 @@
 /**
- * Exports the notes of an audit bundle's transfers (bundle version 3). A note is stored in the unit
- * that gave the transfer its timestamp, which need not be in the bundle, and it may have been
+ * Adds transfers' remittance information (notes) to an audit export. A note is stored in the unit
+ * that gave the transfer its timestamp, which need not be in the export, and it may have been
  * erased long after the period. So each unit with such notes gets its own folder, whose proofs lead
  * to the newest checkpoint of its log. docs/reference/audit-format.md specifies the files.
  */
@@ -15,16 +15,20 @@ import type { ClusterLogs } from './cluster-logs.ts';
 import { STILL_SEARCHING, wordsOf } from './notes-folder.ts';
 
 /**
- * Maximum number of transfer notes plus older holds in one audit bundle, because exporter and
- * verifier track each in memory.
+ * Limit for one audit export on the number of notes (transfers' remittance information), plus the
+ * earlier pending transfers that must be looked up for their notes. Exporter and verifier track
+ * each in memory.
  */
 export const BUNDLE_NOTES_MAX = 1_000_000;
-/** Maximum number of ids or note keys in one request to a unit. */
+/**
+ * Maximum number of transfers whose remittance information or pending transfer is looked up in one
+ * request to a unit.
+ */
 const KEYS_AT_ONCE = 16_384;
 
 /**
- * Collects an audit bundle's transfers while they are exported, and then yields the files with
- * their notes.
+ * Collects the transfers of an audit export as they are streamed, and then yields the files with
+ * their remittance information (notes).
  */
 export class NotesExport {
   readonly #owed = new OwedNotes();
@@ -35,8 +39,8 @@ export class NotesExport {
   #rest: Uint8Array = new Uint8Array(0);
 
   /**
-   * Processes the next bytes of a unit's entries in the audit bundle. Throws `bad_range` if they
-   * need too many notes.
+   * Scans the next bytes of a unit's exported audit log entries for transfers with remittance
+   * information (notes). Throws `bad_range` if the export would have too many notes.
    */
   add(unit: number, bytes: Uint8Array): void {
     const { notes, holds } = this.#owed;
@@ -53,9 +57,10 @@ export class NotesExport {
   }
 
   /**
-   * Yields the folders of transfer notes, and returns the units that have one. `epoch` is the last
-   * in the bundle's checkpoint of the epochs. Throws `unavailable` if no checkpoint covers a note's
-   * erasure yet.
+   * Yields one folder of remittance information (notes) for each unit that stores some for the
+   * exported transfers, and returns those units. `epoch` is the last snapshot that the export's
+   * cluster-wide checkpoint covers. Throws `unavailable` if no checkpoint covers a note's erasure
+   * yet.
    */
   *parts({ ask, unitsOf }: ClusterLogs, epoch: number): Generator<BundlePart, number[]> {
     const owed = this.#owed;

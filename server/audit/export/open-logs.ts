@@ -26,8 +26,8 @@ export interface LogsLocation {
   readonly clusterId: string;
   readonly units: number;
   /**
-   * The cluster's number of spare units. Needed only to find an account's unit, for an export of
-   * one account.
+   * The number of nearly empty units that the cluster keeps for growth. It affects which unit an
+   * account id hashes to, so it is needed only for an export of one account.
    */
   readonly spareUnits?: number | undefined;
   readonly dataDir: string;
@@ -100,7 +100,10 @@ function furthest<Log extends Closing<object>>(
   throw errors.find(({ code }) => code !== 'no_audit_log') ?? errors[0]!;
 }
 
-/** Opens a server's log of epochs read-only, whether or not the server is running. */
+/**
+ * Opens a server's cluster-wide audit log (one entry for each snapshot of all units) read-only,
+ * whether or not the server is running.
+ */
 export function openEpochs(
   place: LogsLocation,
   connect?: Connect,
@@ -125,7 +128,8 @@ export function openEpochs(
 }
 
 /**
- * Opens a server's audit log and books of one unit read-only, whether or not the server is running.
+ * Opens a server's audit log and database of one unit read-only, whether or not the server is
+ * running.
  */
 export function openUnit(
   place: LogsLocation,
@@ -182,8 +186,8 @@ function openStore(
 }
 
 /**
- * Returns the policy file that an audit bundle carries. It names no cosigners, because the bundle's
- * maker could name any.
+ * Returns the file of public keys (C2SP tlog-policy) that an audit export carries. It names no
+ * cosigners, because the export's maker could name any.
  */
 function ownPolicy(keys: readonly string[]): string {
   return `# The keys that this bundle names itself: they prove nothing of whose books it holds.

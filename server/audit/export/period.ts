@@ -11,27 +11,33 @@ import { isClearing } from './scope.ts';
 import { collect } from './unit-requests.ts';
 
 /**
- * The range of epochs that an audit bundle covers, and the state of the replicas from which it is
- * exported.
+ * The period that an audit export covers, as numbers of cluster-wide snapshots (epochs), and the
+ * state of the replicas from which it is exported.
  */
 export interface ExportPeriod {
-  /** The epoch after which the period starts. 0 means the beginning of the books. */
+  /**
+   * Number of the cluster-wide snapshot after which the period starts. 0 means the very beginning.
+   */
   readonly from: number;
   readonly to: number;
   /**
-   * The newest epoch that signed checkpoints cover, in the log of epochs and in all the exported
-   * units.
+   * Number of the newest cluster-wide snapshot that signed checkpoints cover, in the cluster-wide
+   * audit log and in all the exported units.
    */
   readonly newest: number;
   /** The generation of signing keys that all the exported units have reached. */
   readonly generation: number;
-  /** For each exported unit, the epoch up to which its replica has archived, or 0. */
+  /**
+   * For each exported unit: the number of the snapshot up to which its replica has archived and
+   * deleted transfers, or 0.
+   */
   readonly horizons: readonly number[];
 }
 
 /**
- * Resolves a request's `from` and `to` to epochs for these units, whose replicas must have reached
- * the epoch `sealed`. Throws `no_checkpoint`, `no_seal`, `archived` and `bad_range`.
+ * Resolves the start and end of an audit export to numbers of cluster-wide snapshots (epochs). The
+ * replicas of `units` must have reached the snapshot `sealed`. Throws `no_checkpoint`, `no_seal`,
+ * `archived` and `bad_range`.
  */
 export function periodOf(
   { epochs, ask }: ClusterLogs,
@@ -123,8 +129,8 @@ function unknownLog(origin: string): EvenkeelError {
 }
 
 /**
- * Returns an epoch's entry in the log of epochs. Older releases stored no entries, and then it is
- * rebuilt from all units' log heads.
+ * Returns the cluster-wide audit log's entry for a snapshot (epoch), which has the size and root of
+ * every unit's log. Older releases stored no entries, and then it is rebuilt by querying the units.
  */
 export function entryOf({ epochs, unitsOf, ask }: ClusterLogs, epoch: number): Uint8Array {
   const headOf = (unit: number) => {
@@ -135,8 +141,9 @@ export function entryOf({ epochs, unitsOf, ask }: ClusterLogs, epoch: number): U
 }
 
 /**
- * Returns the first checkpoint that covers an epoch which this server has already reported as
- * sealed. Throws `unavailable` if it is gone, as during a rebuild of the log.
+ * Returns the first checkpoint of the cluster-wide audit log that covers a snapshot (epoch) which
+ * this server has already reported as signed. Throws `unavailable` if it is gone, as during a
+ * rebuild of the log.
  */
 export function promisedCheckpoint(epochs: AuditStore, epoch: number): StoredCheckpoint {
   const checkpoint = epochs.checkpointOver(epoch);
@@ -155,9 +162,9 @@ export function sealAt(store: AuditStore, epoch: number): StoredSeal {
 }
 
 /**
- * Resolves one end of a period to an epoch. A time `from` means the last epoch before it, and a
- * time `to` the first epoch after it, so that the bundle has everything in between. `around` has
- * each unit's candidate.
+ * Resolves one end of an exported period to a snapshot number (epoch). A start time means the last
+ * snapshot before it, and an end time the first after it, so that the export has everything in
+ * between. `around` has that snapshot for each unit, because their times differ.
  */
 function epochOf(
   point: BundleRequest['to'],
@@ -180,15 +187,18 @@ function epochOf(
   throw new EvenkeelError('no_seal', `no_seal: ${what} yet; ${last}`);
 }
 
-/** Returns the newest epoch that checkpoints of all logs cover, or 0 if there is none. */
+/**
+ * Returns the number of the newest cluster-wide snapshot (epoch) that signed checkpoints cover in
+ * all audit logs, or 0 if there is none.
+ */
 export function newestEpoch({ epochs, units }: Pick<ExportedLogs, 'epochs' | 'units'>): number {
   return newestWithin(epochs, Math.min(...units.map(({ store }) => coveredEpoch(store))));
 }
 
 /**
- * Returns the newest epoch under a checkpoint of the log of epochs that ends at or before
- * `covered`. A checkpoint commits to all its epochs, so the units' checkpoints must cover the last
- * one.
+ * Returns the newest snapshot number (epoch), at most `covered`, at which a checkpoint of the
+ * cluster-wide audit log ends, or 0. `covered` is how far the units' own checkpoints reach, and an
+ * export can't use a cluster-wide checkpoint that goes further.
  */
 function newestWithin(epochs: AuditStore, covered: number): number {
   let epoch = Math.min(covered, epochs.checkpointSize);
@@ -197,8 +207,8 @@ function newestWithin(epochs: AuditStore, covered: number): number {
 }
 
 /**
- * Returns the newest epoch whose seal is covered by a checkpoint of the unit's log, or 0 if there
- * is none.
+ * Returns the number (epoch) of the unit's newest balance snapshot that a signed checkpoint of its
+ * audit log covers, or 0 if there is none.
  */
 export function coveredEpoch(store: AuditStore): number {
   if (store.checkpointSize <= (store.base()?.seal.leaf ?? 0)) return 0;

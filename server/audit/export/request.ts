@@ -17,7 +17,7 @@ import { invalid } from '../../core/codec/reader.ts';
 import { bytesOf, u128Of } from '../../core/codec/values.ts';
 import { TIMESTAMP_MAX } from '../../core/reads/source.ts';
 
-/** Converts a request for an audit bundle to its protobuf message. */
+/** Converts a request for an audit export to its protobuf message. */
 export function messageOf({
   scope,
   from,
@@ -59,8 +59,8 @@ function pointMessage(point: BundlePoint): MessageInitShape<typeof ExportPointSc
 }
 
 /**
- * Converts the protobuf message to a request for an audit bundle. Throws `invalid_request` if it is
- * invalid, such as without a scope.
+ * Converts the protobuf message to a request for an audit export. Throws `invalid_request` if it is
+ * invalid, such as when it does not say what to export.
  */
 export function requestOf(message: ExportRequest): BundleRequest {
   const { scope, from, to, since, notes, archived } = message;

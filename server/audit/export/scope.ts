@@ -13,15 +13,12 @@ import { toBigInt } from '../../../ledger/u128.ts';
 const { body } = AuditRecordWord;
 /** The high 64 bits of every clearing account's id. */
 const CLEARING = 2n ** 64n - 1n;
-/**
- * The high 64 bits of every spread (sharded) account's id. Such an account has a part in every
- * unit.
- */
+/** The high 64 bits of the id of every account that is sharded over all units (spread account). */
 const SPREAD = 2n ** 64n - 2n;
 
 /**
- * Whether the packed account state at `states[at]` belongs to an account in the audit bundle's
- * scope.
+ * Whether the packed account state at `states[at]` belongs to an account that the audit export asks
+ * for (`scope`).
  */
 export function includesState(scope: BundleScope, states: Uint32Array, at: number): boolean {
   if (scope.kind === 'ledger') return states[at + SealedAccountWord.ledger] === scope.ledger;
@@ -30,8 +27,8 @@ export function includesState(scope: BundleScope, states: Uint32Array, at: numbe
 }
 
 /**
- * Yields the indexes of the records that create an account in the audit bundle's scope, or change
- * its balances.
+ * Yields the indexes of the audit records that create an account which the export asks for
+ * (`scope`), or change its balances.
  */
 export function* includedRecords(scope: BundleScope, records: Uint32Array): Generator<number> {
   for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS) {

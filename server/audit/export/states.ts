@@ -16,8 +16,8 @@ import { includesState } from './scope.ts';
 const NOTHING = new Uint8Array(0);
 
 /**
- * Yields `path`.bin with the states of the accounts in scope at an epoch seal, and `path`.proof
- * with their Merkle multiproof.
+ * Yields `path`.bin with the states of the requested accounts at a balance snapshot (seal), and
+ * `path`.proof with their Merkle multiproof.
  */
 export function* exportStates(
   logged: LoggedUnit,
@@ -66,8 +66,9 @@ export function* exportStates(
 }
 
 /**
- * Yields the state and Merkle proof of one account. It rehashes only the account's subtree, and
- * uses the stored `roots` of all subtrees.
+ * Yields the state and Merkle proof of one account at a balance snapshot. It rehashes only the
+ * account's subtree, and uses the stored `roots` of all subtrees. `handle` is the account's index
+ * in its unit.
  */
 function* exportOne(
   atSeal: SealStates,
@@ -99,8 +100,9 @@ function* exportOne(
 }
 
 /**
- * Yields an epoch seal's totals by account group, with their Merkle proof. For one ledger it
- * includes the neighbouring group on each side, which proves that none is omitted.
+ * Yields the totals of a balance snapshot (seal) by group of accounts, with their Merkle proof. The
+ * groups are sorted by ledger, so for one ledger it adds the neighbouring group on each side, which
+ * proves that none is omitted.
  */
 export function* exportTotals(
   atSeal: SealStates,

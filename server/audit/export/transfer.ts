@@ -52,9 +52,9 @@ export function findTransfer(
 }
 
 /**
- * Verifies an archived transfer's entry, supplied from a backup, against the unit's own Merkle
- * tree: against the root of its tile, or against its leaf hash if no tile is supplied. Throws
- * `backup_foreign` on a mismatch.
+ * Verifies an archived transfer's audit log entry, supplied from a backup, against the unit's own
+ * Merkle tree. If the backup also supplies the surrounding 256 leaf hashes (tile), their root is
+ * compared, and otherwise the entry's leaf hash. Throws `backup_foreign` on a mismatch.
  */
 export function checkedTransfer(
   { unit, store: { tiles: own } }: LoggedUnit,
