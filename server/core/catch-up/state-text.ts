@@ -21,14 +21,14 @@ const COUNTS = [
 ] as const;
 
 /**
- * The body of the request that opens a part of a snapshot, and of its response: the sender's
- * summary of its books, and options.
+ * The body of the request for the next part of a Raft snapshot, and of its response. `state`
+ * summarizes the rows that the message's sender has.
  */
 export interface SnapshotHandshake {
   readonly state: BooksState;
   /**
-   * In a request: whether the receiver accepts intermediate parts. In a response: whether this is
-   * one.
+   * In a request: whether the receiver accepts just the next batch of rows, instead of all the rest
+   * of the snapshot. In a response: whether only such a batch follows.
    */
   readonly parts: boolean;
   /** Only in a request: the snapshot format that the receiver wants. */

@@ -9,8 +9,8 @@ export interface HealthOptions {
   readonly stallMs: number;
   readonly clock: Clock;
   /**
-   * Whether the server is in a city without leader weight. Such a server leads only if no other
-   * can.
+   * Whether the server is in a remote city, which is configured to lead no units. Such a server
+   * leads only if no other can.
    */
   isRemote(server: ServerId): boolean;
 }
@@ -32,7 +32,10 @@ export interface HealthView {
     readonly isFit: boolean;
     readonly rttMs: number | null;
     readonly clockOffsetMs: number | null;
-    /** The position up to which the peer's log is durable (its `Log.promisedEnd`). */
+    /**
+     * The position up to which the peer's write-ahead log is durable, as a number that never
+     * decreases.
+     */
     readonly logEnd: number;
   }[];
 }
@@ -107,8 +110,8 @@ export class Health {
   }
 
   /**
-   * Records a peer's heartbeat envelope. Returns true if the peer has restarted since its previous
-   * one.
+   * Records a peer's server-to-server heartbeat. Returns true if the peer has restarted since its
+   * previous one.
    */
   heard(from: ServerId, message: EnvelopeMessage): boolean {
     return this.#peers.heard(from, message, this.#nowMs(), wallMs(this.#options.clock));

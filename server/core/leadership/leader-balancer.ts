@@ -28,8 +28,7 @@ export interface LeaderBalancerOptions {
 
 /**
  * Balances leadership on a healthy server, one unit at a time. A unit moves to its preferred server
- * once that has kept up for a while and its books agree with the leader's.
- *
+ * once that has kept up for a while and its state is known to match the leader's.
  * A server that is drained, stopping or losing its replica transfers leadership at once, to any
  * caught-up server if the preferred one is not.
  */
@@ -77,8 +76,8 @@ export class LeaderBalancer {
   }
 
   /**
-   * Cancels the transfer in progress. Call it when this server becomes unhealthy, and StepDown
-   * takes over.
+   * Cancels the leadership transfer in progress. Call it when this server becomes unhealthy, and so
+   * gives away all its units instead of balancing them.
    */
   stop(): void {
     if (this.#current !== null) this.#options.transfers.cancel(this.#current.unit);
@@ -86,8 +85,8 @@ export class LeaderBalancer {
   }
 
   /**
-   * Whether this server is losing its vote in a unit that has a placement: it is no longer a voter,
-   * or was removed from the cluster.
+   * Whether this server is losing its vote in a unit with explicitly assigned servers: it is no
+   * longer a voter, or was removed from the cluster.
    */
   #givesUp({ unit, group }: LedUnit, topology: Topology): boolean {
     const { self } = this.#options;
@@ -186,8 +185,8 @@ function isDrained(topology: Topology, server: ServerId): boolean {
 }
 
 /**
- * Whether the server is a voter of the incoming configuration. Learners and departing voters are
- * not worth waiting for.
+ * Whether the server may take over leadership: it is a voter, and stays one after any membership
+ * change in progress.
  */
 function mayLead({ group }: LedUnit, server: ServerId): boolean {
   return group.raft.membership.voters.includes(server);

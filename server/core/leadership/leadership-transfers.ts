@@ -2,7 +2,9 @@ import { invariant } from '../../../consensus/invariant.ts';
 import type { ServerId } from '../../../consensus/types.ts';
 import type { Group } from '../replication/group.ts';
 
-/** A replica as leadership transfers see it: of a ledger unit or of the cluster registry. */
+/**
+ * What leadership transfers need of a replica, of a ledger unit or of the cluster's metadata group.
+ */
 export interface LedUnit {
   readonly unit: number;
   readonly group: Group;
@@ -14,8 +16,8 @@ export interface LedUnit {
    */
   isPaused: boolean;
   /**
-   * Whether the peer's books are known to agree with this replica's. Absent for the cluster
-   * registry, which has no books.
+   * Whether the peer's applied state is known to match this replica's. Absent for the cluster's
+   * metadata group, which doesn't compare states.
    */
   trusts?(peer: ServerId): boolean;
 }

@@ -12,7 +12,7 @@ import { StepDown } from './step-down.ts';
 
 export interface LeadershipOptions {
   readonly self: ServerId;
-  /** This server's replicas: the cluster registry's first, then the units'. */
+  /** This server's replicas: that of the cluster's metadata group first, then the units'. */
   readonly units: readonly LedUnit[];
   readonly health: Health;
   readonly log: LogLine;
@@ -48,7 +48,7 @@ export class Leadership {
 
   /**
    * Advances leadership transfers and staggered campaigns. Call it in every maintenance step, after
-   * `Health.tick` and before the groups tick. `topology` is null until the cluster registry is
+   * `Health.tick` and before the groups tick. `topology` is null until the cluster's metadata is
    * known.
    */
   step(nowMs: number, topology: Topology | null): void {

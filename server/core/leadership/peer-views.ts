@@ -2,7 +2,7 @@ import type { ServerId } from '../../../consensus/types.ts';
 import { CLOCK_OFF_MS_MAX, CLOCK_RTT_MS_MAX, PEER_FRESH_MS } from '../limits.ts';
 import type { EnvelopeMessage } from '../peers/messages.ts';
 
-/** What this server knows of a peer from its heartbeat envelopes. */
+/** What this server knows of a peer from its server-to-server heartbeats. */
 export interface PeerView {
   readonly server: ServerId;
   /**
@@ -20,7 +20,10 @@ export interface PeerView {
   isUnhealthy: boolean;
   /** The peer's longest recent stall of its disk or event loop. */
   stallMs: number;
-  /** The position up to which the peer's log is durable (its `Log.promisedEnd`). */
+  /**
+   * The position up to which the peer's write-ahead log is durable, as a number that never
+   * decreases.
+   */
   logEnd: number;
   /** The newest cluster version that the peer supports. */
   ruleVersion: number;
@@ -30,8 +33,8 @@ export interface PeerView {
    */
   isMemoryFull: boolean;
   /**
-   * Whether the peer last reported that it has also used up its memory reserve for the accounts of
-   * running loans.
+   * Whether the peer last reported that it has also used up its last memory for accounts: the
+   * reserve that lets existing loans open the accounts they need.
    */
   isReserveSpent: boolean;
   /** The latest round-trip time of at most CLOCK_RTT_MS_MAX, or null until one was measured. */
@@ -41,8 +44,8 @@ export interface PeerView {
 }
 
 /**
- * Tracks the peers' health, clocks and log positions from their heartbeat envelopes. A peer counts
- * as unreachable after PEER_FRESH_MS of silence.
+ * Tracks the peers' health, clocks and log positions from their heartbeats. A peer counts as
+ * unreachable after PEER_FRESH_MS of silence.
  */
 export class PeerViews {
   /** All peers that were ever heard, sorted by server id. */
@@ -53,8 +56,8 @@ export class PeerViews {
   readonly #offsets: number[] = [];
 
   /**
-   * Records a peer's heartbeat envelope. Returns true if the peer has restarted since its previous
-   * one.
+   * Records a peer's server-to-server heartbeat. Returns true if the peer has restarted since its
+   * previous one.
    */
   heard(from: ServerId, message: EnvelopeMessage, nowMs: number, wallMs: number): boolean {
     const view = this.#view(from) ?? this.#add(from);
@@ -82,9 +85,9 @@ export class PeerViews {
   }
 
   /**
-   * Whether a restarted peer reports a shorter log than its previous process did. Its disk was then
-   * restored from an older copy, and it has lost votes and entries. A `logEnd` of 0 doesn't count:
-   * that peer knows of its loss.
+   * Whether a restarted peer (`epoch` identifies its process) reports a shorter log than its
+   * previous process did. Its disk was then restored from an older copy, and it has lost votes and
+   * entries. A `logEnd` of 0 doesn't count: that peer knows of its loss.
    */
   hasOlderLog(peer: ServerId, epoch: number, logEnd: number): boolean {
     const view = this.#view(peer);
@@ -158,9 +161,9 @@ export class PeerViews {
   }
 
   /**
-   * Whether a reachable peer has used up its memory reserve for running loans. A silent peer
-   * doesn't count: it must not block end-of-day processing, and needs more memory to come back
-   * anyway.
+   * Whether a reachable peer has used up even the memory that is reserved for new accounts of
+   * existing loans. A silent peer doesn't count: it must not block end-of-day processing, and needs
+   * more memory to come back anyway.
    */
   isReserveSpent(peer: ServerId, nowMs: number): boolean {
     return this.isInTouch(peer, nowMs) && this.#view(peer)!.isReserveSpent;

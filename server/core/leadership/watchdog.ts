@@ -14,16 +14,16 @@ export interface HealthSignals {
   /** How late the current tick is. */
   readonly lateMs: number;
   readonly isDiskFull: boolean;
-  /** Whether another program's lock blocks writes to a unit's books. */
+  /** Whether another program's lock blocks writes to a unit's SQLite database. */
   readonly areBooksLocked: boolean;
   /**
-   * Whether corrupt books keep a unit from answering, or are about to be replaced, which is
-   * impossible on a leader.
+   * Whether a unit's corrupt SQLite database keeps it from answering, or is about to be replaced,
+   * which is impossible on a leader.
    */
   readonly areBooksCorrupt: boolean;
   /**
-   * Whether this server's copy of the cluster registry is stale: one of its groups has long had a
-   * voter that it doesn't know.
+   * Whether this server's copy of the cluster's metadata (registry) is stale: one of its Raft
+   * groups has long had a voter that the metadata doesn't list.
    */
   readonly isRegistryBehind: boolean;
 }

@@ -48,8 +48,8 @@ export function checkCompacted(unit: UnitLog, mark: SnapshotMeta, error: MakeErr
 }
 
 /**
- * Throws unless a snapshot that is announced for installation is newer than the commit index. Index
- * 0, which withdraws an announcement, always passes.
+ * Throws unless the Raft snapshot that is about to be installed, at the log position `books`, is
+ * newer than the commit index. Index 0, which cancels a pending installation, always passes.
  */
 export function checkInstalling(unit: UnitLog, books: LogPosition, error: MakeError): void {
   const { index, term } = books;

@@ -26,13 +26,14 @@ export class LogContents {
   readonly #disk: Disk;
   readonly #units = new Map<number, UnitLog>();
   /**
-   * Whether the newest segment contains only unit-state records. Some of these may then be missing,
-   * if a crash cut the segment's first flush short.
+   * Whether the newest segment contains only the checkpoints of the units' log metadata with which
+   * each segment starts. Some of these may then be missing, if a crash cut the segment's first
+   * flush short.
    */
   holdsOnlyStates = false;
   /**
-   * Whether the segment being replayed was begun after corruption. Its unit-state records then
-   * override what was read before.
+   * Whether the segment being replayed was begun after corruption. The checkpoints of the units'
+   * log metadata at its start then override what was read before.
    */
   #afterCorruption = false;
 
@@ -66,8 +67,8 @@ export class LogContents {
   }
 
   /**
-   * Returns a state record for every unit. These open each new segment, so that it can be read
-   * without the earlier ones.
+   * Returns a checkpoint record of every unit's Raft log metadata. These open each new segment, so
+   * that it can be read without the earlier ones.
    */
   unitStates(): LogRecord[] {
     return this.units().map((unit) => {
@@ -126,8 +127,8 @@ export class LogContents {
   }
 
   /**
-   * Applies a unit-state record. It must agree with the records read before it, unless corruption
-   * has destroyed some of them.
+   * Replays the checkpoint of a unit's log metadata at the start of a segment. It must agree with
+   * the records read before it, unless corruption has destroyed some of them.
    */
   #replayState(
     unit: UnitLog,

@@ -5,8 +5,8 @@ import type { LogLine } from '../log-line.ts';
 /**
  * Monitors the disk's free space. Below the reserve (`isLow`), the server gives up leadership if it
  * can, and proposes nothing. Below half of it (`isSpent`), it accepts no entries either, which
- * leaves space for votes, durability markers and the write-back of applied entries. One check per
- * second suffices, because a second's entries are far smaller than the reserve.
+ * leaves space for votes, log metadata and writing applied entries to SQLite. One check per second
+ * suffices, because a second's entries are far smaller than the reserve.
  */
 export class DiskMonitor {
   readonly #disk: Pick<Disk, 'freeBytes'>;

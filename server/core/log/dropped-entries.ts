@@ -7,8 +7,8 @@ import type { LogSegments } from './segments.ts';
  */
 export class DroppedEntries {
   /**
-   * The segment whose record dropped all entries because the replica was deleted. 0 if that never
-   * happened.
+   * The log segment that records the deletion of this replica with all its entries, so the last
+   * that may contain any of them. 0 if it was never deleted.
    */
   emptiedIn = 0;
   readonly #segments: LogSegments;
@@ -37,8 +37,8 @@ export class DroppedEntries {
   }
 
   /**
-   * Accounts for records of segment `from` having been rewritten into the newest segment, during
-   * recovery.
+   * Updates the tracked segment numbers after startup has rewritten the possibly unsynced records
+   * of segment `from` into the newest segment.
    */
   rewritten(from: number): void {
     const { newest } = this.#segments;

@@ -28,7 +28,10 @@ const AFTER_CORRUPTION = 1;
 export interface SegmentHeader {
   readonly identity: LogIdentity;
   readonly segment: number;
-  /** The end of the previous segment. The first segment names segment 0. */
+  /**
+   * The position and last CRC at which the previous segment ends, which links the segments into one
+   * checksum chain. In the first segment, it names segment 0.
+   */
   readonly previous: LogEnd;
   /** Whether corruption has destroyed records after `previous`. */
   readonly afterCorruption: boolean;

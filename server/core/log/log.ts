@@ -37,8 +37,8 @@ export interface LogOptions {
   /** Memory limit of the cache of all units' recent entries. The default is 32 MiB. */
   readonly cacheBytes: number;
   /**
-   * Whether other servers may have this log's entries. Only then does a torn last flush leave its
-   * units with an unconfirmed log tail.
+   * Whether other servers may have this log's entries. Only then does startup treat the entries of
+   * a torn last flush as possibly acknowledged and lost.
    */
   readonly hasPeers?: boolean;
 }
@@ -94,8 +94,9 @@ export class Log {
   /** Segments up to this number must be removed, however many live bytes they have. */
   #purgeThrough = 0;
   /**
-   * The log's durable end as of the last completed flush, or from the votes file before the first.
-   * The votes file records its segment.
+   * The log's durable end as of the last completed flush, or as stored at startup. Its segment is
+   * also recorded outside the log, in the file of Raft votes, so that a loss of that segment is
+   * detected.
    */
   #named: LogOffset;
 
@@ -191,8 +192,8 @@ export class Log {
   }
 
   /**
-   * Drops the unit's entries up to `mark.index`, which its books must hold durably. Readers see the
-   * change at once, but a crash before the next flush may bring the entries back.
+   * Drops the unit's entries up to `meta.index`, which its SQLite database must hold durably.
+   * Readers see the change at once, but a crash before the next flush may bring the entries back.
    */
   compact(unitId: number, mark: SnapshotMeta): void {
     this.#checkUsable();
@@ -203,9 +204,9 @@ export class Log {
   }
 
   /**
-   * Records that a snapshot at the position `books` is about to replace the unit's books. It may be
-   * activated only after the next flush, and is followed by `reset`. Index 0 withdraws the
-   * announcement.
+   * Records the intent to replace the unit's database with the Raft snapshot at the given log
+   * position. The snapshot may be activated only after the next flush, and `reset` follows. Index 0
+   * withdraws the intent.
    */
   setInstalling(unitId: number, books: LogPosition): void {
     this.#checkUsable();
@@ -219,8 +220,8 @@ export class Log {
   }
 
   /**
-   * Drops all the unit's entries and restarts its log after `mark`, because a durable snapshot has
-   * replaced its books. Readers see the change at once; it is durable with the next flush.
+   * Drops all the unit's entries and restarts its log after a Raft snapshot, which has durably
+   * replaced its database. Readers see the change at once; it is durable with the next flush.
    */
   reset(unitId: number, mark: SnapshotMeta): void {
     this.#checkUsable();
@@ -231,15 +232,18 @@ export class Log {
   }
 
   /**
-   * Marks a unit with an unconfirmed log tail as `recovering`, given proof that the flush which
-   * looked torn had been durable.
+   * Records that a unit has lost acknowledged entries. Call it on proof that an unreadable last
+   * flush had been durable, and so was corrupted rather than torn by a crash.
    */
   confirmLoss(unitId: number): void {
     this.unit(unitId).recovering = true;
     this.#votesChanged = true;
   }
 
-  /** Ends the unit's recovery: it again has all entries that it may ever have acknowledged. */
+  /**
+   * Ends the unit's recovery from lost log entries: it again has all that it may ever have
+   * acknowledged.
+   */
   finishRecovery(unitId: number): void {
     this.#checkUsable();
     const unit = this.unit(unitId);
@@ -264,8 +268,8 @@ export class Log {
   }
 
   /**
-   * Drops all entries of a unit. It must be `recovering`, so that the votes file remembers how far
-   * they went.
+   * Drops all log entries of a unit. It must already be marked as having lost entries
+   * (`recovering`), so that how far they went stays recorded with its Raft vote.
    */
   empty(unitId: number): void {
     this.#checkUsable();
@@ -279,7 +283,7 @@ export class Log {
 
   /**
    * Records that this server gets a new replica of a unit whose replica it had deleted. The old
-   * entries and books must be durably gone.
+   * entries and database must be durably gone.
    */
   recordReturn(unitId: number): void {
     this.#checkUsable();
@@ -384,9 +388,10 @@ export class Log {
   }
 
   /**
-   * The part of `durableEnd` that peers may expect this log to have after a restart. It excludes a
-   * new segment until the votes file records it, because the segment could vanish undetected before
-   * that. Nothing in such a segment has been acknowledged.
+   * The durable log position that this server reports to peers, which may expect it to have that
+   * much after a restart. It excludes a new segment until that is also recorded outside the log,
+   * because the segment could vanish undetected before. Nothing in such a segment has been
+   * acknowledged.
    */
   get promisedEnd(): number {
     const isNamed = this.#writer.end.segment === this.#named.segment;
@@ -399,15 +404,17 @@ export class Log {
   }
 
   /**
-   * Promises another flush soon after the current one, which then skips its closing durability
-   * marker. Call `withdrawFlush` if none follows.
+   * Promises another flush soon after the current one. That saves the write by which the current
+   * flush would record its completion, because the next flush records it too. Call `withdrawFlush`
+   * if none follows.
    */
   announceFlush(): void {
     if (this.flushing) this.#writer.announceFlush();
   }
 
   /**
-   * Withdraws `announceFlush`, so that the last flush gets its closing durability marker after all.
+   * Withdraws the promise of another flush, so that the last flush's completion is recorded on disk
+   * after all.
    */
   withdrawFlush(): void {
     this.#writer.withdrawFlush();
@@ -474,7 +481,7 @@ export class Log {
     return position;
   }
 
-  /** Starts a new segment, with a state record for every unit. */
+  /** Starts a new segment, with a checkpoint of every unit's Raft log metadata. */
   #beginSegment(afterCorruption: boolean): void {
     this.#buffer.beginSegment(afterCorruption);
     const { segments } = this.#contents;
@@ -484,7 +491,8 @@ export class Log {
   }
 
   /**
-   * Rewrites the records that were read back but may not be durable, at the start of a new segment.
+   * Rewrites the records that startup read back but that may be only in the page cache, at the
+   * start of a new segment.
    */
   #rewriteTail({ unitStates, records }: TailRewrite): void {
     this.#buffer.beginSegment(false);
@@ -512,8 +520,9 @@ export class Log {
   }
 
   /**
-   * Returns the next flush's writes to the votes file. A changed term or vote is written alongside
-   * the records, and the file itself must be durable before the first segment is.
+   * Returns the next flush's writes to the file that duplicates the Raft terms and votes. A changed
+   * term or vote is written alongside the records, and the file itself must be durable before the
+   * first segment is.
    */
   #voteSteps(): FlushSteps {
     const after = this.#reachedStep();
@@ -533,9 +542,10 @@ export class Log {
   }
 
   /**
-   * Returns the step that records the log's end in the votes file, or null. It is needed for a
-   * segment's first flush, and for a flush that announces a snapshot: if that flush were lost, no
-   * durability marker would explain why the books are ahead of the log.
+   * Returns the flush step that records the log's end outside the log, in the file of Raft votes,
+   * or null if none is needed. A segment's first flush needs it, and so does one that announces a
+   * snapshot's installation: if that flush were lost, nothing would explain why the database is
+   * ahead of the log.
    */
   #reachedStep(): FlushSteps['after'] {
     const { end } = this.#buffer;

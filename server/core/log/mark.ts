@@ -4,16 +4,14 @@ import { BLOCK_BYTES, getU53, MARKER_OFFSETS, setU53, viewOf } from './format.ts
 
 /**
  * Records how far a log segment is durable, so that recovery can tell corruption (before that
- * offset) from a torn tail (after it).
- *
+ * offset) from a torn tail (after it). A segment has two slots for markers, which are written
+ * alternately.
  * A flush writes its marker in the same sync as its records, so either may reach the disk without
  * the other. A marker therefore has two offsets: `synced` was durable before the flush began, and
  * `end` is durable if the flush completed. The next marker proves that it did, even if it is torn,
  * because one slot is overwritten only after the other slot's flush has completed.
- *
- * If no flush follows, a closing marker with synced = end is written, without a sync. A crash
- * before that reaches the disk leaves the last flush unconfirmed, and corruption in it then looks
- * like a torn tail (`markUnconfirmed`).
+ * If no flush follows, a closing marker with synced = end is written, without a sync. After a crash
+ * before that reaches the disk, corruption in the last flush looks like a torn tail.
  */
 export interface DurabilityMarker {
   /** Increases with each marker of a segment. */
@@ -44,16 +42,18 @@ export type MarkerSlot = DurabilityMarker | 'blank' | 'bad';
 export type MarkerSlots = readonly [MarkerSlot, MarkerSlot];
 
 /**
- * Size of a marker's fixed part. The units' last log positions follow in the same block, with their
- * own checksum.
+ * Size of the fixed part of a marker, which records how far a log segment is durable. The units'
+ * last log positions follow in the same block, with their own checksum.
  */
 const MARKER_BYTES = 64;
 const ENDS_AT = MARKER_BYTES + 8;
-/** Size of one unit's last log position in a marker: unit u16, term u48, index u48. */
+/**
+ * Size of one unit's last log position, as stored with each flush: unit u16, term u48, index u48.
+ */
 const END_BYTES = 14;
 /**
- * Maximum number of units whose last log positions fit in a marker. With more, none are recorded,
- * and after corruption every unit needs a leader to recover.
+ * Maximum number of units whose last log positions fit in the block that records each flush. With
+ * more, none are recorded, and after corruption every unit needs a leader to recover.
  */
 const ENDS_MAX = Math.floor((BLOCK_BYTES - ENDS_AT) / END_BYTES);
 const U16_MAX = 0xffff;
@@ -62,7 +62,7 @@ const CRC_AT = MARKER_BYTES - 4;
 const MAGIC = 0x6b72616d;
 const SEALED = 1;
 
-/** Returns the whole block for a marker's slot. */
+/** Encodes a marker, which records how far a log segment is durable, as a whole disk block. */
 export function encodeMarker(segment: number, mark: DurabilityMarker): Uint8Array {
   const bytes = new Uint8Array(BLOCK_BYTES);
   const view = viewOf(bytes);
@@ -94,8 +94,8 @@ function putEnds(bytes: Uint8Array, view: DataView, ends: readonly UnitEnd[]): v
 }
 
 /**
- * Returns the checksum of the units' log positions. It is seeded with the marker's own CRC, so that
- * positions left over from another marker don't pass.
+ * Returns the checksum of the units' log positions that are stored with a flush's marker. It is
+ * seeded with the marker's own CRC, so that positions left over from another marker don't pass.
  */
 function endsCrc(bytes: Uint8Array, end: number): number {
   return crc32(bytes.subarray(MARKER_BYTES + 4, end), viewOf(bytes).getUint32(CRC_AT, true));
@@ -127,7 +127,10 @@ function getU48(view: DataView, at: number): number {
   return view.getUint16(at + 4, true) * 2 ** 32 + view.getUint32(at, true);
 }
 
-/** Parses a segment's two durability markers. `file` holds the segment from its start. */
+/**
+ * Parses the two alternately written markers that record how far a segment is durable. `file` holds
+ * the segment from its start.
+ */
 export function decodeSlots(file: Uint8Array, segment: number): MarkerSlots {
   return [
     decodeMarker(file, MARKER_OFFSETS[0], segment),

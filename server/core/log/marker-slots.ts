@@ -4,10 +4,10 @@ import { recordsStart, type SegmentHeader } from './header.ts';
 import type { ChainedOffset, DurabilityMarker, MarkerSlots, UnitEnd } from './mark.ts';
 
 /**
- * Returns the offset up to which a segment's durability markers prove it durable, or an error if
- * they are corrupt. No crash can spoil both slots, because one is always durable while the other is
- * written, and the second is never written before the first is durable. Both are blank before the
- * segment's first flush.
+ * Returns the offset up to which a segment is proven durable by the markers that flushes write
+ * alternately to its two slots, or an error if they are corrupt. No crash can spoil both slots,
+ * because one is always durable while the other is written, and the second is never written before
+ * the first is durable. Both are blank before the segment's first flush.
  */
 export function durableEnd(slots: MarkerSlots, header: SegmentHeader): ChainedOffset | LogError {
   const [first, second] = slots;
@@ -22,9 +22,10 @@ export function durableEnd(slots: MarkerSlots, header: SegmentHeader): ChainedOf
 }
 
 /**
- * Returns the slot for the next durability marker when the log is truncated at `end`: the one that
- * doesn't hold the newest marker that is still true. The marker of a truncated flush must be
- * overwritten first, or a torn write to the other slot would seem to confirm its `end`.
+ * Flushes record their progress in a marker, alternating between two slots. Returns the slot to
+ * write next when the log is truncated at `end`: the one without the newest marker that is still
+ * true. A truncated flush's marker must be overwritten first, or a torn write to the other slot
+ * would seem to confirm that flush.
  */
 export function nextSlot(slots: MarkerSlots, end: LogEnd): 0 | 1 {
   const keep = newestMarker(slots, end.offset);
@@ -36,10 +37,11 @@ export function nextSequence(slots: MarkerSlots): number {
 }
 
 /**
- * Returns each unit's last log position according to each of the newest segment's durability
- * markers (those of the last two flushes). Returns null if an unreadable marker or a missing
- * segment may have recorded more. A single marker counts only if nothing was written after its end
- * (`isBlankFrom`), and the file was not truncated before the other slot.
+ * Returns each unit's last log position as recorded by each of the last two flushes, in the newest
+ * segment's markers. After corruption, that bounds what may have been lost. Returns null if an
+ * unreadable marker or a missing segment may have recorded more. A single marker counts only if
+ * nothing was written after its end (`isBlankFrom`), and the file was not truncated before the
+ * other slot.
  */
 export function endsOf(
   slots: MarkerSlots,
@@ -54,7 +56,8 @@ export function endsOf(
 }
 
 /**
- * Returns the durability marker of a last flush that extends beyond the readable records, or null.
+ * Returns the marker in which the last flush recorded its end, if that is beyond the readable
+ * records (a torn flush), and null otherwise.
  */
 export function tornMarker(slots: MarkerSlots, end: LogEnd): DurabilityMarker | null {
   const newest = newestMarker(slots, Number.POSITIVE_INFINITY);

@@ -54,13 +54,13 @@ export function mergeVotes(
 }
 
 /**
- * Marks a unit as recovering if corruption may have cost it entries. It has lost nothing if its log
- * still ends where both of the newest durability markers say. One marker is not enough, because a
- * log may be truncated and regrow to the same index.
- *
- * `held` is never too low, because a marker is synced with its records before any is acknowledged.
- * Only two independent faults of one disk could defeat that: corruption, plus the silent loss of
- * the newest marker.
+ * Marks a unit as recovering if corruption may have cost it entries, and stores in `unit.held` how
+ * far its log went. It has lost nothing if its log still ends where both of the last two flushes
+ * recorded (`ends`). One is not enough, because a log may be truncated and regrow to the same
+ * index.
+ * `held` is never too low, because a flush syncs these positions with its records before any is
+ * acknowledged. Only two independent faults of one disk could defeat that: corruption, plus the
+ * silent loss of the newest positions.
  */
 function markRecovering(unit: UnitLog, ends: RecoveredLog['ends']): void {
   const reached = ends?.map((marked) => marked.find((end) => end.unit === unit.id) ?? null) ?? [];
@@ -74,9 +74,9 @@ function markRecovering(unit: UnitLog, ends: RecoveredLog['ends']): void {
 }
 
 /**
- * Gives each unit that had entries in an unreadable last flush an unconfirmed log tail
- * (consensus/recover.ts). A flush torn by a crash looks the same as one that was acknowledged and
- * then corrupted.
+ * Records for each unit that had entries in an unreadable last flush that it may have acknowledged
+ * and lost them, up to its position in `ends`. A flush torn by a crash looks the same as one that
+ * was acknowledged and then corrupted.
  */
 export function markUnconfirmed(contents: LogContents, ends: readonly UnitEnd[]): void {
   for (const marked of ends) {
@@ -88,8 +88,8 @@ export function markUnconfirmed(contents: LogContents, ends: readonly UnitEnd[])
 }
 
 /**
- * Remembers in `held` how far the unit's log went, and marks the unit as recovering. Call it before
- * its entries are deleted.
+ * Remembers how far the unit's log went, and marks it as missing acknowledged entries, so that it
+ * won't vote for a candidate without them. Call it before its entries are deleted.
  */
 export function rememberEnd(unit: UnitLog): void {
   if (!unit.recovering) unit.held = further(unit.held ?? unit.end, unit.end);

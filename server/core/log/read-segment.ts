@@ -21,8 +21,8 @@ export interface SegmentResult {
 export const NO_BYTES: UncertainBytes = { from: 0, to: 0 };
 
 /**
- * Replays a segment that has a successor. Its durability markers are ignored, because the
- * successor's header gives its `end`.
+ * Replays a full segment, which must be intact up to the `end` that the next segment's header
+ * records.
  */
 export function readSealed(
   disk: Disk,
@@ -46,8 +46,8 @@ export function readSealed(
 }
 
 /**
- * Replays a segment that has no successor, and uses its durability markers to tell corruption from
- * a torn tail.
+ * Replays the last segment. The durable offset that flushes have recorded in it tells corruption
+ * (before it) from a torn tail (after it).
  */
 export function readLast(disk: Disk, header: SegmentHeader, contents: LogContents): SegmentResult {
   const { segment } = header;

@@ -19,25 +19,25 @@ export const RecordType = {
    */
   hardState: 2,
   /**
-   * Drops the unit's entries up to `index` (of `term`), which its books now hold. The payload is
-   * the Raft membership at that index.
+   * Drops the unit's entries up to `index` (of `term`), which its database now holds. The payload
+   * is the Raft membership at that index.
    */
   compacted: 3,
   /**
-   * A snapshot has replaced the unit's books, so its log is empty and starts after `index`. The
-   * payload is the Raft membership at that index.
+   * A Raft snapshot has replaced the unit's database, so its log is empty and starts after `index`.
+   * The payload is the Raft membership at that index.
    */
   reset: 4,
   /** An existing entry, rewritten so that the segment with its original record can be removed. */
   copied: 5,
   /**
-   * The unit's state at the start of a segment (unit-state.ts). `index` and `term` are its last
-   * entry's.
+   * A checkpoint of the unit's Raft log metadata, at the start of each segment. `index` and `term`
+   * are its last entry's.
    */
   state: 6,
   /**
-   * Announces that a snapshot at `index` and `term` may replace the unit's books from now on. Index
-   * 0 withdraws the announcement.
+   * Intent record: a Raft snapshot at `index` and `term` may replace the unit's database from now
+   * on. Index 0 withdraws the intent.
    */
   installing: 7,
   /** Empties the unit's log, which restarts at index 1. Its term and vote are kept. */

@@ -35,8 +35,8 @@ export interface RecoveredLog {
    */
   readonly tailRewrite: TailRewrite | null;
   /**
-   * The durability marker of a last flush that can't be read back whole, and may never have been
-   * durable. Null if there is none.
+   * The end positions that the last flush recorded, if that flush can't be read back whole, and so
+   * may never have been durable. Null otherwise.
    */
   readonly torn: DurabilityMarker | null;
   /** The byte range of the last segment read that may be only in the OS page cache. */
@@ -54,8 +54,8 @@ export interface RecoveredLog {
   /** Segment files that are not part of the log, and can be removed. */
   readonly unused: readonly number[];
   /**
-   * After corruption: each unit's last log position according to each of the newest durability
-   * markers. Null if that is unknown, or nothing is corrupt.
+   * After corruption: each unit's last log position as recorded by each of the last two flushes,
+   * which bounds what it may have lost. Null if that is unknown, or nothing is corrupt.
    */
   readonly ends: readonly (readonly UnitEnd[])[] | null;
 }
@@ -141,8 +141,9 @@ function slotsOf(disk: Disk, segment: number): MarkerSlots {
 }
 
 /**
- * Returns the units' last log positions from the newest segment's durability markers. These are
- * usable even if its header is corrupt, because each marker names its segment.
+ * Returns the units' last log positions as the last two flushes recorded them in the newest
+ * segment, or null if unknown. They are usable even if its header is corrupt, because they are
+ * stored with the segment's number.
  */
 function endsOfNewest(disk: Disk, numbers: readonly number[]): RecoveredLog['ends'] {
   const newest = numbers.at(-1);
@@ -184,7 +185,8 @@ function readSegments(disk: Disk, headers: readonly SegmentHeader[], from: numbe
 }
 
 /**
- * Returns the slot and sequence for the next durability marker of the segment that ends at `end`.
+ * Returns the state from which the writer continues a segment at `end`: which of two slots records
+ * the next flush's progress, and with which sequence number.
  */
 function tailAt(disk: Disk, end: LogEnd): LogTail {
   const name = segmentName(end.segment);

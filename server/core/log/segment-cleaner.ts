@@ -1,6 +1,6 @@
 import type { UnitLog } from './unit-log.ts';
 
-/** The unit in which a compressed segment is read, however few bytes are wanted. */
+/** Block size in which a compressed segment is read, however few bytes are wanted. */
 const BLOCK_BYTES = 64 << 10;
 /**
  * Maximum number of entries that one cleaning step copies. Small entries cost far more than their

@@ -7,7 +7,8 @@ interface Segment {
 }
 
 /**
- * Number of segments above which small ones are merged by cleaning, because each is an open file.
+ * Number of log segments above which small ones are merged by copying their live entries, because
+ * each is an open file.
  */
 const SMALL_SEGMENTS_MAX = 128;
 

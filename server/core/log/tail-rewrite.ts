@@ -15,7 +15,9 @@ import type { RecordPosition } from './write-buffer.ts';
 export interface TailRewrite {
   /** The last position known to be durable. The new segment continues from it. */
   readonly after: LogEnd;
-  /** State records of all units as of `after`. */
+  /**
+   * Checkpoints of all units' Raft log metadata as of `after`, with which the new segment starts.
+   */
   readonly unitStates: readonly LogRecord[];
   /** All records beyond `after`, in order. */
   readonly records: readonly FoundRecord[];
@@ -42,8 +44,9 @@ export class UncertainRecords {
   }
 
   /**
-   * Collects a record if it is at or after the offset. Call it before the record is replayed.
-   * Unit-state records are skipped, because the new segment gets its own.
+   * Collects a record for rewriting if it is beyond the offset known to be durable. Call it before
+   * the record is replayed. Checkpoints of the units' log metadata are skipped, because the new
+   * segment gets its own.
    */
   add(
     { type, unit, kind, term, index, payloadBytes }: RecordHeader,

@@ -42,13 +42,13 @@ export class UnitLog implements LogStore, CachedUnit {
    */
   recovering = false;
   /**
-   * While `recovering`: how far the log went before the loss, or null if that is unknown. Otherwise
-   * it is null, or the end of an unconfirmed log tail: a last flush that is torn or corrupt.
+   * How far the log went before entries were lost (null if that is unknown), or may have been lost
+   * in an unreadable last flush. Null if nothing is missing.
    */
   held: LogPosition | null = null;
   /**
    * Whether the replica exists here, was deleted, or is being fetched again. In the last two cases
-   * it is also `recovering`, although nothing is corrupt.
+   * it counts as having lost acknowledged entries, although nothing is corrupt.
    */
   copy: ReplicaState = 'here';
   readonly #disk: Disk;
@@ -76,8 +76,8 @@ export class UnitLog implements LogStore, CachedUnit {
   }
 
   /**
-   * Whether the unit may be missing acknowledged entries: it is recovering, or has an unconfirmed
-   * log tail.
+   * Whether the unit may be missing acknowledged entries: they are known to be lost, or were in an
+   * unreadable last flush.
    */
   get mayLack(): boolean {
     return this.recovering || this.held !== null;
@@ -166,14 +166,17 @@ export class UnitLog implements LogStore, CachedUnit {
     return held !== null && held.index >= this.firstIndex() - 1 ? held : this.#start;
   }
 
-  /** Records the log position that the unit's books have reached, which `snapshot` then offers. */
+  /**
+   * Records the log position that the unit's SQLite database has reached, which is offered as a
+   * Raft snapshot to lagging peers.
+   */
   setBooksMark(mark: SnapshotMeta): void {
     this.#booksMark = mark;
   }
 
   /**
-   * Position of an announced snapshot, which may already have replaced the books although the log
-   * was not yet reset to it. Index 0 means none.
+   * Position of a Raft snapshot whose installation has begun: it may already have replaced the
+   * database, although the log was not yet reset to it. Index 0 means none.
    */
   get installing(): LogPosition {
     return this.#installing;
@@ -212,8 +215,8 @@ export class UnitLog implements LogStore, CachedUnit {
   }
 
   /**
-   * Drops all entries up to `mark.index`. If later entries remain, the one at `mark.index` must
-   * have `mark.term`. For use within log/ only.
+   * Compacts the log: drops all entries up to the snapshot's index. If later entries remain, the
+   * one at that index must have the snapshot's term. For use within log/ only.
    */
   startAfter(mark: SnapshotMeta): void {
     const { index } = mark;
@@ -229,7 +232,7 @@ export class UnitLog implements LogStore, CachedUnit {
     this.setHardState({ term, vote, commit: Math.max(commit, index) });
   }
 
-  /** Drops all entries and restarts after `mark`. For use within log/ only. */
+  /** Drops all entries and restarts after the given snapshot. For use within log/ only. */
   reset(mark: SnapshotMeta): void {
     if (this.lastIndex() >= this.firstIndex()) this.#truncate(this.firstIndex());
     this.startAfter(mark);
@@ -250,8 +253,8 @@ export class UnitLog implements LogStore, CachedUnit {
   }
 
   /**
-   * Sets the announced snapshot in memory. Outside log/, call `Log.setInstalling`, which also
-   * writes the record.
+   * Sets, in memory, the position of the Raft snapshot that is being installed. Outside log/, call
+   * `Log.setInstalling`, which also writes it to the log.
    */
   setInstalling(books: LogPosition): void {
     this.#installing = books;
@@ -329,8 +332,8 @@ export class UnitLog implements LogStore, CachedUnit {
   }
 
   /**
-   * Initializes a unit from the state record at the start of a segment. Its entries' disk positions
-   * are unknown until their records are replayed.
+   * Initializes a unit from the checkpoint of its log metadata at the start of a segment. Its
+   * entries' disk positions are unknown until their records are replayed.
    */
   restore(state: UnitLogState): void {
     const { lastIndex, hardState, start, installing, runs } = state;

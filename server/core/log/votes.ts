@@ -38,8 +38,8 @@ export interface UnitVote {
 
 export const VOTES_FILE = 'votes';
 /**
- * Size of each of the votes file's 3 slots: enough for 1,363 units, or half as many if all are
- * recovering.
+ * Size of each of the 3 redundant copies (slots) in the file of Raft votes: enough for 1,363 units,
+ * or half as many if all have lost log entries.
  */
 export const VOTES_SLOT_BYTES = 8 * BLOCK_BYTES;
 export const SLOTS = 3;
@@ -81,8 +81,8 @@ export class VotesFile {
   /** The votes that were read at startup. Null if all slots are corrupt, or there is no file. */
   readonly found: readonly UnitVote[] | null;
   /**
-   * A position up to which the log is known to be durable. It is stored outside the log, because a
-   * truncated segment loses its durability markers along with its records.
+   * A position up to which the log is known to be durable. It is stored here, outside the log,
+   * because a truncated segment can't show that it was once longer.
    */
   reached: LogOffset;
   #votes: readonly UnitVote[] = [];
@@ -136,8 +136,8 @@ export class VotesFile {
   }
 
   /**
-   * Records that the log is durable up to `reached`. One slot suffices, because the segment's
-   * durability markers record it too.
+   * Records that the log is durable up to `reached`. One of the file's 3 copies suffices, because
+   * the log segment records it too.
    */
   recordReached(reached: LogOffset, done: () => void): void {
     this.reached = reached;

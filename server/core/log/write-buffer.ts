@@ -53,7 +53,10 @@ export class WriteBuffer {
   #open: OpenBatch | null = null;
   #full: RecordBatch[] = [];
   #spare: Uint8Array | null = null;
-  /** Whether the newest segment contains only what `addAtStart` wrote. */
+  /**
+   * Whether the newest segment contains only its opening records: checkpoints of the units' log
+   * metadata, and records rewritten at startup.
+   */
   #isAtStart = false;
   /** The highest segment number ever used, including removed segments. */
   #highestNumber: number;
@@ -100,8 +103,8 @@ export class WriteBuffer {
   }
 
   /**
-   * Adds a record that must be at the start of a new segment, ignoring the size limit: a unit's
-   * state, or part of a rewritten tail.
+   * Adds a record that must be at the start of a new segment, ignoring the size limit: a checkpoint
+   * of a unit's log metadata, or a possibly unsynced record that startup rewrites.
    */
   addAtStart({ fields, payload }: LogRecord): RecordPosition {
     check(this.#isAtStart, 'a segment has begun');

@@ -16,7 +16,7 @@ import type { RecordBatch } from './write-buffer.ts';
 export interface LogTail {
   /** The position up to which all records are durable. */
   readonly end: LogEnd;
-  /** The slot for the next durability marker. */
+  /** Which of the segment's two alternating slots gets the next marker of how far it is durable. */
   readonly slot: 0 | 1;
   readonly sequence: number;
 }
@@ -68,8 +68,9 @@ export interface FlushSteps {
 }
 
 /**
- * Writes and syncs record batches and durability markers in a crash-safe order. Each step starts
- * when the previous one has completed, except that nothing waits for closing or sealing markers.
+ * Writes and syncs log records in a crash-safe order, with markers that record how far each segment
+ * is durable. Each step starts when the previous one has completed, except that nothing waits for
+ * the marker that follows a completed flush or a full segment.
  */
 export class LogWriter {
   readonly #disk: Disk;
@@ -78,7 +79,7 @@ export class LogWriter {
   readonly #start: WriterStart;
   /** The position up to which all records are durable. */
   #end: LogEnd;
-  /** The slot for the next durability marker. */
+  /** Which of the segment's two alternating slots gets the next marker of how far it is durable. */
   #slot: 0 | 1;
   #sequence: number;
   /** Each unit's last log position as of the current or last flush. */
@@ -170,8 +171,8 @@ export class LogWriter {
   }
 
   /**
-   * Skips the current flush's closing durability marker, because another flush will probably follow
-   * soon.
+   * Skips the write that would record the current flush's completion, because another flush will
+   * probably follow soon and record it too.
    */
   announceFlush(): void {
     this.#isFollowed = true;
@@ -201,9 +202,9 @@ export class LogWriter {
   }
 
   /**
-   * Rewrites in place the kept part of a corrupt log that may not be durable. If a power cut tears
-   * it, the next startup finds the corruption again, and learns from the durability markers how far
-   * each unit's log went.
+   * Rewrites in place the kept part of a corrupt log that may be only in the page cache. If a power
+   * cut tears it, the next startup finds the corruption again, and can still read how far each
+   * unit's log went.
    */
   #rewriteUncertain(next: () => void): void {
     const { end, uncertain } = this.#start;
@@ -316,8 +317,9 @@ export class LogWriter {
   }
 
   /**
-   * Switches to the other marker slot. Call it only once the marker just written is durable,
-   * because that marker must survive while the other is overwritten.
+   * Switches to the other of the two slots that alternately record how far the segment is durable.
+   * Call it only once the slot just written is durable, because it must survive while the other is
+   * overwritten.
    */
   #switchSlot(): void {
     this.#slot = this.#slot === 0 ? 1 : 0;
