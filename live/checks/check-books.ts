@@ -7,6 +7,7 @@ import {
   RowKind,
 } from '../../ledger/layout.ts';
 import { rowKindOf } from '../../ledger/row-kind.ts';
+import { toBigInt } from '../../ledger/u128.ts';
 import { BaseReader } from '../../server/books/file/base.ts';
 import { CheckedFile } from '../../server/books/file/checked-file.ts';
 import { openToRead } from '../../server/books/file/connection.ts';
@@ -14,7 +15,6 @@ import { eventChunks } from '../../server/books/read/events.ts';
 import { readAccounts, readSmallTable } from '../../server/books/read/image-reader.ts';
 import { converting } from '../../server/books/upgrade/convert.ts';
 import { rowChunks } from '../../server/books/verify/chunk.ts';
-import { u128At } from '../../server/books/verify/words.ts';
 import { rowsOf } from '../../server/core/codec/read-responses.ts';
 import type { LocalCluster } from '../cluster/local-cluster.ts';
 import { booksFilesOf } from './books-files.ts';
@@ -122,10 +122,11 @@ function sumAccounts(file: CheckedFile): { posted: bigint; pending: bigint; exte
   let pending = 0n;
   let external = 0n;
   for (const row of accountsOf(file)) {
-    const debits = u128At(row, AccountWord.debitsPosted) - u128At(row, AccountWord.creditsPosted);
+    const debits =
+      toBigInt(row, AccountWord.debitsPosted) - toBigInt(row, AccountWord.creditsPosted);
     posted += debits;
-    pending += u128At(row, AccountWord.debitsPending) - u128At(row, AccountWord.creditsPending);
-    if (u128At(row, AccountWord.id) >> 64n !== CLEARING_PARTY) external += debits;
+    pending += toBigInt(row, AccountWord.debitsPending) - toBigInt(row, AccountWord.creditsPending);
+    if (toBigInt(row, AccountWord.id) >> 64n !== CLEARING_PARTY) external += debits;
   }
   return { posted, pending, external };
 }
@@ -135,7 +136,7 @@ function countTransfers(rows: Uint32Array, seen: Map<bigint, number>): void {
     // Skip the credit side of a cross-unit transfer, and the higher row kinds, which are not
     // transfers.
     if (rowKindOf(row) >= RowKind.creditSide) continue;
-    const id = u128At(row, 0);
+    const id = toBigInt(row, 0);
     seen.set(id, (seen.get(id) ?? 0) + 1);
   }
 }
