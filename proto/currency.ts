@@ -33,3 +33,32 @@ export function currencyCodeOf({
 export function currencyOf(ledger: Denominated): string {
   return currencyCodeOf(ledger) ?? ledger.currency;
 }
+
+/**
+ * Cyrillic and Greek homoglyphs of the letters at the same positions in LATIN. Names are
+ * lower-cased first, so these also stand for look-alike capitals.
+ */
+const LOOK_ALIKES = 'авекмнорстухіјѕαβεζηικμνορτυχ';
+const LATIN = 'abekmhopctyxijsabezhikmnoptyx';
+
+/**
+ * Normalizes a ledger's name, so that names that look alike compare equal: it ignores case,
+ * invisible characters and homoglyphs, so `eur` is EUR.
+ */
+export function comparableName(currency: string): string {
+  const visible = currency.normalize('NFKC').replace(/\p{Default_Ignorable_Code_Point}/gu, '');
+  return Array.from(visible.toLowerCase().replace(/\s+/gu, ' '), (letter) => {
+    const at = LOOK_ALIKES.indexOf(letter);
+    return at < 0 ? letter : LATIN[at]!;
+  })
+    .join('')
+    .normalize('NFKC');
+}
+
+/**
+ * Whether a ledger name has only digits. Such a name would be mistaken for the ledger of that
+ * number, which may be added later.
+ */
+export function isNumberText(name: string): boolean {
+  return /^\p{Nd}*$/u.test(comparableName(name));
+}

@@ -1,7 +1,7 @@
 import { type Day, daysFrom, partsOf } from '../basics/dates.ts';
 import { type DayCount, partsBetween, YEAR_PARTS } from './day-count.ts';
 import { indexOn, periodAt, type Timing } from './periods.ts';
-import { type Rounding, type Terms, termsOn } from './terms.ts';
+import { divide, type Rounding, type Terms, termsOn } from './terms.ts';
 
 /**
  * Fixed-point scale for unrounded interest: the number of fractions in 1 minor unit. Any day's
@@ -202,16 +202,4 @@ export function endOfCharge({ dueDate }: Pricing, first: Day, last: Day): Day {
   let day = first;
   while (day < last && !dueDatesOn(day + 1).includes(dueDate)) day += 1;
   return day;
-}
-
-/**
- * Divides with the given rounding mode, where `carry` rounds down. The divisor must be positive.
- */
-export function divide(above: bigint, below: bigint, rounding: Rounding): bigint {
-  const towardsZero = above / below;
-  const floor = towardsZero * below > above ? towardsZero - 1n : towardsZero;
-  if (rounding === 'carry') return floor;
-  const twice = 2n * (above - floor * below);
-  const halfGoesUp = rounding === 'nearest' || floor % 2n !== 0n;
-  return twice > below || (twice === below && halfGoesUp) ? floor + 1n : floor;
 }

@@ -1,10 +1,10 @@
 import { type Day, partsOf } from '../basics/dates.ts';
-import { divide, EXACT_UNIT, type PrincipalHistory } from './accrual.ts';
+import { EXACT_UNIT, type PrincipalHistory } from './accrual.ts';
 import { partsBetween } from './day-count.ts';
 import type { DepositRules, Tier } from './deposit-rules.ts';
 import { type DepositContract, termOn } from './deposit-term.ts';
 import { dueDay, indexOn, type Timing } from './periods.ts';
-import { type Terms, termsOn } from './terms.ts';
+import { divide, type Terms, termsOn } from './terms.ts';
 
 /**
  * A deposit product's rules and rates on one day. `length` is that day's year fraction, in

@@ -125,3 +125,15 @@ export function allocate(amount: bigint, owed: Readonly<Debts>, order: readonly 
   }
   return paid;
 }
+
+/**
+ * Divides with the given rounding mode, where `carry` rounds down. The divisor must be positive.
+ */
+export function divide(above: bigint, below: bigint, rounding: Rounding): bigint {
+  const towardsZero = above / below;
+  const floor = towardsZero * below > above ? towardsZero - 1n : towardsZero;
+  if (rounding === 'carry') return floor;
+  const twice = 2n * (above - floor * below);
+  const halfGoesUp = rounding === 'nearest' || floor % 2n !== 0n;
+  return twice > below || (twice === below && halfGoesUp) ? floor + 1n : floor;
+}

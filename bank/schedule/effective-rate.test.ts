@@ -5,8 +5,7 @@
 import { expect, it } from 'vitest';
 import { parseDay } from '../basics/dates.ts';
 import { dueDay } from '../interest/periods.ts';
-import { effectiveRateOf } from './effective-rate.ts';
-import { planLoan } from './plan.ts';
+import { effectiveRateOf, planLoan } from './plan.ts';
 
 const day = (text: string) => parseDay('day', text);
 const MONTHLY = { start: day('2012-01-12'), count: 240, every: 1, step: 'months' } as const;

@@ -1,8 +1,8 @@
 import type { Day } from '../basics/dates.ts';
-import { divide } from '../interest/accrual.ts';
 import { type InterestPeriod, partsBetween, YEAR_PARTS } from '../interest/day-count.ts';
 import { dueDay } from '../interest/periods.ts';
 import type { Rounding } from '../interest/terms.ts';
+import { divide } from '../interest/terms.ts';
 import type { Agreement } from './agreement.ts';
 
 /**

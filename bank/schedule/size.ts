@@ -2,7 +2,7 @@
 // principal, in fractions of a minor unit.
 
 import { max, min } from '../basics/bigint.ts';
-import { divide } from '../interest/accrual.ts';
+import { divide } from '../interest/terms.ts';
 import type { Agreement } from './agreement.ts';
 import type { ExactInterest } from './exact.ts';
 

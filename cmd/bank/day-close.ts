@@ -11,7 +11,8 @@ import {
   type Institution,
 } from '../../bank/index.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
-import { timeText, toJson } from '../../tools/terminal/show.ts';
+import { toJson } from '../../tools/terminal/show.ts';
+import { timeText } from '../../tools/terminal/time.ts';
 import { exitWith } from '../exit-with.ts';
 import { closeByService, needingService } from './day-service.ts';
 import { errorIn, type InstitutionsFlags, idFields } from './institutions.ts';

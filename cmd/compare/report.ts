@@ -9,7 +9,8 @@ import type {
 import type { PostedChange } from '../../tools/migrate/compare/histories.ts';
 import type { OldBalance } from '../../tools/migrate/compare/worksheet.ts';
 import { formatId } from '../../tools/terminal/parse.ts';
-import { amountText, timeText, toJson } from '../../tools/terminal/show.ts';
+import { amountText, toJson } from '../../tools/terminal/show.ts';
+import { timeText } from '../../tools/terminal/time.ts';
 import type { CompareFlags } from './flags.ts';
 
 /** The inputs of a balance comparison that are needed to format its findings. */

@@ -11,7 +11,7 @@ import { EXIT_FAILED, FailedError, MisuseError } from '../../tools/terminal/exit
 import { printing, printLine } from '../../tools/terminal/output.ts';
 import { formatId, parseLedger } from '../../tools/terminal/parse.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
-import { timeText } from '../../tools/terminal/show.ts';
+import { timeText } from '../../tools/terminal/time.ts';
 import { withClient } from '../cluster/connect.ts';
 import {
   type CompareFlags,

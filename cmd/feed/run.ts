@@ -3,7 +3,8 @@ import { metricsOf } from '../../tools/feed/metrics.ts';
 import { ProgressReporter, type ReportProgress } from '../../tools/feed/progress-reporter.ts';
 import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
-import { printOut, timeText } from '../../tools/terminal/show.ts';
+import { printOut } from '../../tools/terminal/show.ts';
+import { timeText } from '../../tools/terminal/time.ts';
 import { serveMetrics } from '../metrics-endpoint.ts';
 
 interface Display {

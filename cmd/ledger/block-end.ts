@@ -1,8 +1,7 @@
 import type { Transfer } from '../../client/index.ts';
 import { NS_PER_MS, NS_PER_SECOND } from '../../proto/time.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
-import { timeText } from '../../tools/terminal/show.ts';
-import { parseTimestamp } from '../../tools/terminal/time.ts';
+import { parseTimestamp, timeText } from '../../tools/terminal/time.ts';
 
 const TIMEOUT_MAX = 0xffff_ffff;
 const UNIT_SECONDS: Readonly<Record<string, number>> = {

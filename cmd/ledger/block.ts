@@ -16,7 +16,8 @@ import {
 import { blockedSidesOf, sidesText } from '../../proto/block.ts';
 import { FailedError, MisuseError } from '../../tools/terminal/exit.ts';
 import { formatId, parseAmount, parseId, parseLedger } from '../../tools/terminal/parse.ts';
-import { amountText, table, timeText, toJson } from '../../tools/terminal/show.ts';
+import { amountText, table, toJson } from '../../tools/terminal/show.ts';
+import { timeText } from '../../tools/terminal/time.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { asList } from '../options/list.ts';
 import { typedNoteProblem } from '../options/note.ts';

@@ -2,7 +2,7 @@ import { type NewTransfer, TransferFlag, type TransferStatus } from '../../clien
 import { isDepositId } from '../../proto/bank/ids.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { formatId } from '../../tools/terminal/parse.ts';
-import { timeText } from '../../tools/terminal/show.ts';
+import { timeText } from '../../tools/terminal/time.ts';
 
 type Subject = 'debit' | 'credit' | 'both' | 'pending' | 'transfer';
 

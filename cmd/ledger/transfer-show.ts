@@ -7,8 +7,9 @@ import {
 } from '../../client/index.ts';
 import { FailedError } from '../../tools/terminal/exit.ts';
 import { formatId } from '../../tools/terminal/parse.ts';
-import { amountText, table, timeText, toJson } from '../../tools/terminal/show.ts';
+import { amountText, table, toJson } from '../../tools/terminal/show.ts';
 import { cellText } from '../../tools/terminal/text.ts';
+import { timeText } from '../../tools/terminal/time.ts';
 import { noTransfer, PROOF_HINT } from './refusal.ts';
 import { kindText } from './transfer-text.ts';
 import { userDataLines } from './user-data.ts';

@@ -13,8 +13,8 @@ import { interruptible } from '../../tools/terminal/interrupt.ts';
 import { noteLine } from '../../tools/terminal/note.ts';
 import { printing, printLine } from '../../tools/terminal/output.ts';
 import { formatId, parseWhole } from '../../tools/terminal/parse.ts';
-import { amountText, pendingTexts, timeText, toJson } from '../../tools/terminal/show.ts';
-import { parseTimestamp } from '../../tools/terminal/time.ts';
+import { amountText, pendingTexts, toJson } from '../../tools/terminal/show.ts';
+import { parseTimestamp, timeText } from '../../tools/terminal/time.ts';
 import { type ConnectionFlags, withClient, withConnection } from '../cluster/connect.ts';
 import { asList } from '../options/list.ts';
 

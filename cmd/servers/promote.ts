@@ -10,7 +10,8 @@ import { AutoPromoter } from '../../tools/promote/when-alone.ts';
 import { MisuseError } from '../../tools/terminal/exit.ts';
 import { parseDuration } from '../../tools/terminal/parse.ts';
 import { Progress } from '../../tools/terminal/progress.ts';
-import { timeText, toJson } from '../../tools/terminal/show.ts';
+import { toJson } from '../../tools/terminal/show.ts';
+import { timeText } from '../../tools/terminal/time.ts';
 
 /**
  * Minimum `--when-alone`, the isolation after which the remote server promotes itself. In a mere

@@ -1,5 +1,6 @@
 import { shortLine } from '../../server/system/text/plain-text.ts';
-import { table, timeText } from '../terminal/show.ts';
+import { table } from '../terminal/show.ts';
+import { timeText } from '../terminal/time.ts';
 import type { PromotionFiles, PromotionOutcome } from './promote.ts';
 import type { PromotionFindings, PromotionReport } from './report.ts';
 

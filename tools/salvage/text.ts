@@ -1,6 +1,7 @@
 import { formatId } from '../../client/id.ts';
 import { type Ledger, TransferFlag } from '../../client/index.ts';
-import { amountText, timeText } from '../terminal/show.ts';
+import { amountText } from '../terminal/show.ts';
+import { timeText } from '../terminal/time.ts';
 import { isBlock, setsOrLiftsBlock } from './blocks.ts';
 import { needsPerson, type SalvageLine, SKIP_TEXTS } from './verdict.ts';
 

@@ -13,8 +13,7 @@ import {
 } from '../../bank/statements/periods.ts';
 import type { Account, EvenkeelClient, Ledger } from '../../client/index.ts';
 import { MisuseError } from '../terminal/exit.ts';
-import { timeText } from '../terminal/show.ts';
-import { type TimeFlags, timesOf } from '../terminal/time.ts';
+import { type TimeFlags, timesOf, timeText } from '../terminal/time.ts';
 import { ifReadable } from './readable.ts';
 
 export interface PeriodFlags extends TimeFlags {

@@ -1,9 +1,8 @@
 import { currencyOf } from '../../client/amount.ts';
 import { parseId as parseU128 } from '../../client/id.ts';
 import type { Ledger } from '../../client/index.ts';
-import { currencyCodeOf } from '../../proto/currency.ts';
+import { comparableName, currencyCodeOf, isNumberText } from '../../proto/currency.ts';
 import { isoNumber } from '../../proto/iso-4217.ts';
-import { comparableName, isNumberText } from '../../server/core/registry/ledger-definition.ts';
 import { MisuseError, misuseOnError } from './exit.ts';
 import { parseMoney } from './money.ts';
 

@@ -2,7 +2,6 @@ import { availableOf, currencyOf } from '../../client/amount.ts';
 import type { Balances, Ledger } from '../../client/index.ts';
 import { jsonReplacer } from '../../client/json.ts';
 import { AccountFlag } from '../../client/types.ts';
-import { NS_PER_SECOND } from '../../proto/time.ts';
 import { formatMoney } from './money.ts';
 
 /** Serializes a value as one line of JSON, with ids in the form that the command line accepts. */
@@ -95,13 +94,4 @@ export function ageText(ageMs: number): string {
   const seconds = ageMs / 1_000;
   if (seconds < 120) return `${seconds.toFixed(1)} s`;
   return seconds < 7_200 ? `${Math.floor(seconds / 60)} min` : `${Math.floor(seconds / 3_600)} h`;
-}
-
-/**
- * Formats a timestamp as ISO 8601 with nanoseconds, because the transfers of a batch share their
- * millisecond. The text can be used to query for the transfer.
- */
-export function timeText(timestampNs: bigint): string {
-  const second = new Date(Number(timestampNs / NS_PER_SECOND) * 1_000).toISOString().slice(0, 19);
-  return `${second}.${(timestampNs % NS_PER_SECOND).toString().padStart(9, '0')}Z`;
 }

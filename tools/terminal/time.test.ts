@@ -1,7 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { timeText } from './show.ts';
-import { parseTimestamp } from './time.ts';
+import { parseTimestamp, timeText } from './time.ts';
 
 const DAY_NS = 86_400_000_000_000n;
 const ns = (text: string) => BigInt(Date.parse(text)) * 1_000_000n;

@@ -104,3 +104,12 @@ export function timesOf({ from, to }: TimeFlags): { from?: bigint; to?: bigint }
     ...(to === undefined ? {} : { to: parseTimestamp('--to', to, 'end') }),
   };
 }
+
+/**
+ * Formats a timestamp as ISO 8601 with nanoseconds, because the transfers of a batch share their
+ * millisecond. The text can be used to query for the transfer.
+ */
+export function timeText(timestampNs: bigint): string {
+  const second = new Date(Number(timestampNs / NS_PER_SECOND) * 1_000).toISOString().slice(0, 19);
+  return `${second}.${(timestampNs % NS_PER_SECOND).toString().padStart(9, '0')}Z`;
+}

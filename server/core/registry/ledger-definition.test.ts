@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { comparableName, isNumberText, ledgerProblem } from './ledger-definition.ts';
+import { comparableName, isNumberText } from '../../../proto/currency.ts';
+import { ledgerProblem } from './ledger-definition.ts';
 
 const EUR = { ledger: 978, currency: 'EUR', scale: 2 };
 

@@ -1,4 +1,5 @@
 import type { ServerId } from '../../../consensus/types.ts';
+import { comparableName, isNumberText } from '../../../proto/currency.ts';
 import { codedError, type EvenkeelError } from '../error.ts';
 import { LAYOUT_REQUESTS_KEPT, LEDGERS_MAX } from '../limits.ts';
 import { isSameSet } from '../placement/lists.ts';
@@ -28,7 +29,7 @@ import { type ClusterChange, changedTopology } from './cluster-change.ts';
 import { plainTopology, type RegistryEntry } from './entry.ts';
 import { type FeedProgress, isBehind } from './feeds.ts';
 import { type ClusterHorizon, horizonRefusal } from './horizon.ts';
-import { comparableName, isNumberText, isSameLedger } from './ledger-definition.ts';
+import { isSameLedger } from './ledger-definition.ts';
 import type { Predecessor } from './predecessor.ts';
 
 /** The outcomes of a request to add a ledger. */

@@ -1,5 +1,6 @@
+import { comparableName } from '../../../proto/currency.ts';
 import { isGroup, LOCAL, NO_GROUP_ADMINISTERS, nameProblem } from '../../core/access/grant.ts';
-import { comparableName, ledgerProblem } from '../../core/registry/ledger-definition.ts';
+import { ledgerProblem } from '../../core/registry/ledger-definition.ts';
 import type { Topology } from '../../core/topology.ts';
 import type { LinkRule } from '../net/emulation.ts';
 import { hostAndPort } from '../net/host-and-port.ts';

@@ -2,7 +2,7 @@ import { formatDay } from '../../../bank/basics/dates.ts';
 import { datesOfLine, utcDayOf } from '../../../bank/statements/line.ts';
 import { balanceOf } from '../../../bank/statements/rows.ts';
 import { limitAccountId } from '../../../client/index.ts';
-import { timeText } from '../../terminal/show.ts';
+import { timeText } from '../../terminal/time.ts';
 import { type Bundle, ledgerOf } from '../bundle/bundle.ts';
 import { periodStart, TransferCursor } from '../bundle/transfer-cursor.ts';
 import { type BankRecords, bookingOf } from './bank-records.ts';

@@ -1,5 +1,5 @@
 import { NS_PER_SECOND } from '../../../proto/time.ts';
-import { timeText } from '../../terminal/show.ts';
+import { timeText } from '../../terminal/time.ts';
 
 /**
  * Formats timestamps as ISO 8601 text. The costly part, up to the second, is cached for the next
