@@ -17,8 +17,8 @@ import { wordsOf } from '../../../ledger/words.ts';
  */
 export const BLOCK_WORDS_MAX = 1_018;
 /**
- * Number of leading words of a BALANCE row (all before the balances), which every packed entry
- * stores in full.
+ * Number of 32-bit words that precede the 4 balances in a record of an account's balances. They are
+ * stored in full, whereas each balance loses its high zero words.
  */
 export const FIXED_WORDS = BalanceRowWord.balances;
 /** Overhead of a block of balances: 1 word for the column widths and 1 for the CRC-32. */
@@ -38,7 +38,10 @@ export function entryWords(widths: number): number {
   );
 }
 
-/** Expands the packed entry at `entries[at]` into a full BALANCE row at `rows[to]`. */
+/**
+ * Expands the compressed record of an account's balances at `entries[at]` to its fixed-width form
+ * at `rows[to]`. `widths` has one byte per balance: its number of stored words.
+ */
 export function unpackEntry(
   widths: number,
   entries: Uint32Array,
@@ -64,14 +67,15 @@ export function unpackEntry(
  */
 export interface AccountBlock {
   /**
-   * Position of the block's first entry, and the block's key. Entries are numbered across blocks
-   * without gaps.
+   * Position of the block's first entry in the append-only log of account balances, and the block's
+   * key. Entries are numbered across blocks without gaps.
    */
   readonly place: number;
   readonly count: number;
   readonly widths: number;
   /**
-   * Length of each entry in `entries`, in words. An entry begins with its account's handle (index).
+   * Length of each entry (one account's balances) in `entries`, in 32-bit words. An entry begins
+   * with the account's index within the unit.
    */
   readonly stride: number;
   readonly entries: Uint32Array;
@@ -121,8 +125,8 @@ export class AccountPacker {
   }
 
   /**
-   * Sets `count` to the number of rows that fit into a block, and returns the widths that their
-   * balances need. Wider entries mean fewer rows.
+   * Sets `count` to the number of rows that fit into a block. Returns one byte for each of the 4
+   * balances: the most non-zero words that it needs in any of those rows.
    */
   #measure(rows: Uint32Array, at: number): number {
     // One byte per balance, with its width in unary, so that `|` yields the wider of two.

@@ -15,8 +15,8 @@ const CLOSED_BYTE = BalanceRowWord.latestTransfer * WORD_BYTES + 7;
 const EACH_COLUMN = Array.from({ length: COLUMNS }, (_, column) => column);
 
 /**
- * SQL for the stored size in bytes of one of the 4 balances. `widths` is the block's 4 width
- * digits, read as one decimal number.
+ * SQL for the stored size in bytes of balance number `column` (0 to 3) of an account. The SQL
+ * column `widths` has one decimal digit per balance: its size in 32-bit words.
  */
 const bytesOf = (column: number): string =>
   `widths / ${10 ** (COLUMNS - 1 - column)} % 10 * ${WORD_BYTES}`;
@@ -54,8 +54,9 @@ const FLAGS = `substr(b, 1 + ((instr(b, substr(row, ${FLAGS_BYTE + 1}, 1)) - 1) 
         + ${AccountFlag.closed} * (substr(entry, ${CLOSED_BYTE + 1}, 1) >= x'80'), 1)`;
 
 /**
- * Subquery with `rowid` and `row` of each account, with the newest balances and `closed` flag from
- * account_block merged in. The bookkeeping words after the account's timestamp may be stale.
+ * Subquery with the `rowid` and packed `row` of each account, into which its newest balances and
+ * `closed` flag from the log of balances (account_block) are merged. Internal fields after the
+ * account's timestamp may be stale.
  */
 export const WITH_BLOCKS = `(
     SELECT older.rowid AS rowid, CASE WHEN entry IS NULL THEN row

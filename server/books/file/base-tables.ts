@@ -1,11 +1,12 @@
 /**
- * Schema of the tables for archiving. The base is the unit's state at the archive horizon.
- * - archive: one row. `horizon` is the unit's horizon and `base` the result of `encodeBase`. Either
- *   may be empty, and both end with a CRC-32. `pruned` is the epoch of the base whose archived rows
- *   have all been deleted.
- * - base_part: the base's parts, as Zstandard frames. The CRC-32 covers key and frame.
- * - kept_row: an index by account of the old rows that a keep rule retains. It is needed because
- *   their links to previous rows may lead to deleted ones.
+ * Schema of the tables for archiving, which deletes the transfers up to some time (horizon) and
+ * keeps a summary in their place (base).
+ * - archive: one row with the encoded horizon and base. Either may be empty, and both end with a
+ *   CRC-32. `pruned` is the snapshot number (epoch) of the last base whose archived rows are all
+ *   deleted.
+ * - base_part: the base's data in chunks, as Zstandard frames. The CRC-32 covers key and frame.
+ * - kept_row: an index by account of the old transfers that are exempt from deletion. It is needed
+ *   because their links to an account's previous transfers may lead to deleted ones.
  */
 export const BASE_TABLES = `
   CREATE TABLE archive (

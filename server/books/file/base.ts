@@ -17,8 +17,8 @@ const FRAME_OPTIONS = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
 type ArchiveRow = [rowid: bigint, horizon: Buffer, base: Buffer, pruned: bigint];
 
 /**
- * Reads the archiving state from a unit's SQLite file: the archive horizon, and the base (the
- * unit's state at a horizon). Every getter reads the file anew.
+ * Reads the archiving state from a unit's SQLite file: the time up to which transfers are archived
+ * (horizon), and the summary that replaces them (base). Every getter reads the file anew.
  */
 export class BaseReader {
   readonly #database: Database;
@@ -38,8 +38,8 @@ export class BaseReader {
   }
 
   /**
-   * Timestamp of the last transfer row that the archive base covers, or 0 without a base. All later
-   * rows are stored.
+   * Booking time of the last archived transfer, or 0 if nothing is archived. All later transfers
+   * are still stored.
    */
   get row(): bigint {
     return this.base?.horizon.row ?? 0n;
@@ -49,16 +49,14 @@ export class BaseReader {
     return this.#stripCrc(this.#row[1])?.slice();
   }
 
-  /**
-   * Whether all archived rows up to the current base have been deleted. True if there is no base.
-   */
+  /** Whether the deletion of archived transfers has finished. True if nothing is archived. */
   get isPruned(): boolean {
     return Number(this.#row[3]) === (this.base?.horizon.epoch ?? 0);
   }
 
   /**
-   * Returns a reader for the stored parts of an archive base. Don't keep it: the parts are deleted
-   * some time after a newer base replaces this one.
+   * Returns a reader for the stored chunks of a summary that replaces archived rows (base). Don't
+   * keep it: the chunks are deleted some time after a newer summary is stored.
    */
   stored({ horizon, sealEpoch }: BooksBase): StoredBase {
     const read = (kind: number, epoch: number, number: number): Uint32Array | null => {
@@ -92,15 +90,18 @@ export function putHorizon(database: Database, words: Uint32Array): void {
 }
 
 /**
- * Makes `base` the current archive base. Its parts and its entries in kept_row must already be
- * stored.
+ * Makes `base` the current summary that replaces archived rows. Its chunks (base_part) and its
+ * index of transfers exempt from deletion (kept_row) must already be stored.
  */
 export function putBase(database: Database, base: BooksBase): void {
   const words = encodeBase(base);
   putColumn(database, 2, appendCrc(words, words.length));
 }
 
-/** Records that all archived rows up to the base with this epoch have been deleted. */
+/**
+ * Records that all transfers archived up to the cluster-wide snapshot with number `epoch` have been
+ * deleted.
+ */
 export function putPruned(database: Database, epoch: number): void {
   putColumn(database, 3, epoch);
 }
@@ -124,8 +125,8 @@ export function putParts(database: Database, parts: Iterable<BasePart>): void {
 }
 
 /**
- * Yields the kept_row entries (account id, row timestamp) for transfer rows: one for each local
- * account for which a keep rule exempts the row from archiving.
+ * Yields index entries (account id, booking time) for the transfers in `rows` that archiving must
+ * not delete: one for each of this unit's accounts whose retention rule keeps the transfer.
  */
 export function* keptEntries(rows: Uint32Array, horizon: Horizon): Generator<[Buffer, bigint]> {
   for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS) {

@@ -6,17 +6,15 @@ import { u64At } from '../../core/words.ts';
 import { tableOf } from './checksums/tables.ts';
 
 /**
- * Schema of the index of account blocks (freezes): the row timestamp of every transfer that has
- * blocked an account. At startup it finds the blocks in force without a scan of all pending
- * transfers. It is derived from the transfer rows, so snapshots don't carry it.
+ * Schema of the index of account freezes. A freeze is a pending transfer, and the index has its
+ * booking time, so that startup finds the freezes in force without scanning all pending transfers.
+ * Snapshots omit it, because it is derived from the transfers.
  */
 export const BLOCKING_ROWS = `
   CREATE TABLE blocking_row (timestamp INTEGER PRIMARY KEY) STRICT;
 `;
 
-/**
- * Returns the row timestamps of the pending transfers among `rows` that block (freeze) an account.
- */
+/** Returns the booking times of the pending transfers among `rows` that freeze an account. */
 export function blockingRowsOf(rows: Uint32Array): bigint[] {
   const timestamps: bigint[] = [];
   for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS) {
@@ -32,8 +30,8 @@ export function indexBlockingRows(database: Database, rows: Uint32Array): void {
 }
 
 /**
- * Returns the row timestamps of account blocks (freezes), ascending: all, or only those still in
- * force ('standing').
+ * Returns the booking times of the transfers that freeze accounts, ascending: all, or only those
+ * still in force ('standing').
  */
 export function readBlockingRows(database: Database, which: 'all' | 'standing'): bigint[] {
   const all = tableOf(database, 'blocking_row').rows<[bigint]>().flat();

@@ -16,8 +16,8 @@ export class CheckedFile {
   }
 
   /**
-   * Runs `read`. An error that doesn't already name the file is wrapped in a `BooksDamage` with the
-   * file and `table`.
+   * Runs `read`. An error that doesn't already name the file is wrapped in a corruption error that
+   * names the file and `table`.
    */
   reading<T>(table: string, read: () => T): T {
     try {

@@ -18,8 +18,9 @@ const POWER_22_OF_2 = 2 ** 22;
 const FOUR_DIGITS = makeFourDigits();
 
 /**
- * Writes a u64 below 2^63 as 20 ASCII digits into slot `row` of a bulk-insert blob. Every product
- * stays below 2^53, so doubles are exact.
+ * Writes the u64 (`lo`, `hi`), which must be below 2^63, as 20 ASCII digits into slot `row` of a
+ * blob that a bulk INSERT splits into rows. Intermediate results stay below 2^53, so doubles are
+ * exact.
  */
 export function putNumber(column: Uint32Array, row: number, lo: number, hi: number): void {
   const upper = hi * 2 ** 10 + (lo >>> 22);

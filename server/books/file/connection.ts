@@ -9,8 +9,8 @@ import { isCorruption } from './corruption.ts';
 import { assertIdentity, createSchema, hasSchema, readMeta } from './schema.ts';
 
 /**
- * SQLite page size. File systems and disks write a page of this size whole, and one random id
- * dirties one page.
+ * SQLite page size. It is small so that file systems and disks write a page whole, and so that an
+ * insert with a random key, which dirties a page, writes little.
  */
 export const PAGE_BYTES = 8_192;
 
@@ -138,8 +138,8 @@ function open(file: string, readonly: boolean, setUp: (database: Database) => un
 }
 
 /**
- * Number of rows in the temporary table `numbers`, and thus the maximum rows per bulk insert. That
- * many fit into the processor's cache.
+ * Number of rows in the temporary table `numbers` (0, 1, 2, …), with which a bulk INSERT splits a
+ * blob into rows. It is thus the maximum rows per statement, chosen to fit the processor's cache.
  */
 export const NUMBERS = 1_024;
 const FEW = 32;

@@ -1,7 +1,7 @@
 /**
  * Error codes that indicate corruption. Our SQL is fixed, so a statement that SQLite refuses has
  * met a corrupt schema or row. SQLITE_READONLY counts because a flipped header bit causes it, and
- * `assertWritable` has ruled out missing permissions.
+ * file permissions are checked before opening.
  */
 const CORRUPT =
   /^(books_rotten|copy_differs|SQLITE_(CORRUPT|NOTADB|IOERR_((SHORT_)?READ|CORRUPTFS)|ERROR|CONSTRAINT|MISMATCH|TOOBIG|READONLY$))/;

@@ -1,8 +1,8 @@
 /**
  * Delta encoding for fixed-width rows that differ little from each other. The first row is stored
  * whole. Each further row has, for every 32 words, a bit mask of the words that differ from the
- * previous row, followed by those words. A CRC-32 ends the block, so a block of one row equals the
- * result of `appendCrc`.
+ * previous row, followed by those words. A CRC-32 ends the block, so a block of one row is just
+ * that row and its CRC-32.
  */
 import { crc32 } from 'node:zlib';
 import { WORD_BYTES } from '../../../ledger/layout.ts';

@@ -79,8 +79,8 @@ export async function removeAllGenerations(file: string): Promise<void> {
 }
 
 /**
- * Returns the number in the name of the generation that `file` links to, or 0 if `file` is not a
- * link.
+ * Returns the version number of a unit's SQLite file, which each installed snapshot increments. It
+ * is parsed from the name of the symlink's target, and is 0 if `file` is not a symlink.
  */
 function generationOf(file: string): number {
   if (!isLink(file)) return 0;

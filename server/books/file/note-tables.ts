@@ -14,8 +14,8 @@ import { ERASURE_REASON_WORD, ErasureReason, NoteWord } from '../../../ledger/no
 import { IS_ASKED_ERASURE } from './checksums/layouts.ts';
 
 /**
- * Whether the audit event at `at` is the erasure of a note at a user's request. The partial index
- * event_erasure has exactly these events.
+ * Whether the audit event at `events[at]` records that a user had a transfer's remittance
+ * information (note) erased. The partial index event_erasure has exactly these events.
  */
 export function isAskedErasure(events: Uint32Array, at: number): boolean {
   return (
@@ -25,10 +25,10 @@ export function isAskedErasure(events: Uint32Array, at: number): boolean {
 }
 
 /**
- * Schema of the tables for transfer notes.
+ * Schema of the tables for transfers' remittance information (notes).
  * - note_row: blocks of notes, from which their audit events are derived (notes/block.ts).
- * - note_part, note_reference: the index of notes by reference (notes/references.ts).
- * - note_erasure: at most one row, with the log index `Books.erasedIndex`.
+ * - note_part, note_reference: the index of notes by payment reference (notes/references.ts).
+ * - note_erasure: at most one row, with the Raft log index of the latest erasure of a note.
  * - event_erasure: a partial index of the erasure events that users have requested.
  */
 export const NOTE_TABLES = `
@@ -55,9 +55,13 @@ export const NOTE_TABLES = `
   CREATE INDEX event_erasure ON event (sequence) WHERE ${IS_ASKED_ERASURE};
 `;
 
-/** Position of the content in a packed transfer note, as a 1-based byte offset for SQL's substr. */
+/**
+ * Position of the content in a packed note (a transfer's remittance information), as a 1-based byte
+ * offset for SQL's substr.
+ */
 export const CONTENT_BYTE = NoteWord.content * WORD_BYTES + 1;
 /**
- * Length of the trailer of a block of notes: 2 words for the row timestamp and 1 for the CRC-32.
+ * Length in 32-bit words of the trailer of a stored block of remittance notes: 2 for a timestamp
+ * that orders them among the transfers, and 1 for the CRC-32.
  */
 export const TRAILER_WORDS = 3;

@@ -18,11 +18,14 @@ export interface PageDamage {
   /** Distance in bytes between the starts of consecutive pages. Defaults to `pageBytes`. */
   readonly stride?: number;
   /**
-   * Earlier contents of the file, from which a 'stale' page is taken. If none has a different page
-   * there, zeros are used.
+   * Earlier contents of the file, from which the fault 'stale' (a lost write) takes its page. If
+   * none has a different page there, zeros are used.
    */
   readonly older: readonly Buffer[];
-  /** Contents of other files, from which a 'misplaced' page may be taken. */
+  /**
+   * Contents of other files, from which the fault 'misplaced' (a misdirected write) may take its
+   * page.
+   */
   readonly others?: readonly Buffer[];
   /** Returns a random integer from 0 to `end` - 1. */
   below(end: number): number;

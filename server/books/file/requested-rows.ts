@@ -43,8 +43,9 @@ export function insertRequested(database: Database, rows: Uint32Array): void {
 }
 
 /**
- * Returns up to `limit` rows of requested amounts (where another amount was booked) with timestamps
- * in (`after`, `through`], ascending.
+ * Returns up to `limit` records of the amount that a transfer requested, for booking times in
+ * (`after`, `through`], ascending. Only transfers that booked a different amount have such a
+ * record.
  */
 export function requestedBetween(
   file: CheckedFile,
@@ -58,8 +59,8 @@ export function requestedBetween(
 }
 
 /**
- * Returns, for each transfer row timestamp (2 words each), the row with its requested amount, or
- * null if none is stored because it equals the booked amount.
+ * For each booking time in `timestamps` (2 words each), returns the record of the amount that the
+ * transfer requested, or null if it booked exactly that amount.
  */
 export function requestedAt(file: CheckedFile, timestamps: Uint32Array): (Uint32Array | null)[] {
   const at = (_: unknown, i: number): Uint32Array | null => {

@@ -28,8 +28,8 @@ export const HEADER_WORDS = TRANSFER_ROW_WORDS / WORD_BYTES + 1;
 export const BLOCK_ROWS_MAX = 120;
 
 /**
- * Returns the length in words, CRC-32 included, of a block of `count` transfer rows in which
- * `width` words vary.
+ * Returns the length in 32-bit words, CRC-32 included, of a stored block of `count` transfers.
+ * `width` words differ between them and are stored per transfer; the others are stored once.
  */
 export function blockWords(count: number, width: number): number {
   return HEADER_WORDS + TRANSFER_ROW_WORDS + (count - 1) * width + 1;
@@ -87,7 +87,7 @@ export class RowBlock {
     return (BigInt(this.#word(row, TIMESTAMP + 1)) << 32n) | BigInt(this.#word(row, TIMESTAMP));
   }
 
-  /** Returns the number of rows in the block with a row timestamp below `timestamp`. */
+  /** Returns the number of transfers in the block that were booked before `timestamp`. */
   countBefore(timestamp: bigint): number {
     if (timestamp <= 0n) return 0;
     const [lo, hi] = [Number(timestamp & 0xffff_ffffn), Number(timestamp >> 32n)];
@@ -122,8 +122,8 @@ export class RowBlock {
   }
 
   /**
-   * Sum of the CRC-32s of the block's rows, computed without unpacking them. It corresponds to
-   * `transfersSum` of the rows.
+   * Sum of the CRC-32s of the block's transfers, computed without unpacking them. It is the block's
+   * share of the order-independent checksum over all stored transfers.
    */
   get crcSum(): number {
     const { count } = this;
@@ -151,8 +151,8 @@ export class RowBlock {
   }
 
   /**
-   * Returns the distance between this word's values in consecutive rows: 0 if all rows share it,
-   * otherwise the block's width.
+   * Returns the stride from one row's value of field word `word` to the next row's: 0 if the block
+   * stores it once for all rows, otherwise the number of words stored per row.
    */
   #stepOf(word: number): number {
     return this.#places[word]! > ROW_WORDS - this.#width ? this.#width : 0;

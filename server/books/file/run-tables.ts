@@ -4,9 +4,9 @@ const EMPTY = JSON.stringify({ nextNumber: 1, runs: {} });
 
 /**
  * Schema of the LSM indexes' sorted runs.
- * - run_list: one row, with a `RunList` as JSON. It repeats meta.transfer_count, so that a stale
- *   list is detected.
- * - run_segment: maps a run and a big-endian key to a segment, which describes several blocks
+ * - run_list: one row, with the manifest of all runs as JSON. It repeats meta.transfer_count, so
+ *   that a stale manifest is detected.
+ * - run_segment: by run and big-endian key, the fence pointers and Bloom filters of several blocks
  *   (runs/segment.ts).
  * - run_block: the blocks of sorted entries (runs/block.ts).
  */

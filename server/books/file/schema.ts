@@ -145,8 +145,8 @@ export interface Meta extends RowSums {
   ruleVersion: number;
   transferCount: number;
   /**
-   * Number of requested amounts ever stored. Like the other counts, it reveals a row that a
-   * snapshot has lost.
+   * Number of records ever stored for transfers that booked another amount than they requested. The
+   * receiver of a snapshot compares it, to detect a lost record.
    */
   requestedCount: number;
   burntCount: number;
@@ -154,7 +154,10 @@ export interface Meta extends RowSums {
   /** Number of audit event rows ever stored, which is also the sequence number of the newest. */
   eventCount: number;
   keyGeneration: number;
-  /** Epoch of the newest seal (balance snapshot), or 0 if there is none. */
+  /**
+   * Number of the newest cluster-wide snapshot for which this unit has recorded its balances, or 0
+   * if there is none.
+   */
   epoch: number;
   membership: Uint8Array | null;
   slots: Uint8Array | null;

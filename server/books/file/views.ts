@@ -67,8 +67,8 @@ const transferColumns = (): string[] => [
 ];
 
 /**
- * Returns the CREATE VIEW statement for `transfer`. It leaves out reservations, releases and
- * expiries, which only move pending amounts.
+ * Returns the CREATE VIEW statement for `transfer`, which shows stored transfers as ordinary
+ * columns. It omits internal rows that only reserve, release or expire pending amounts.
  */
 function transferView(table: string): string {
   const columns = [

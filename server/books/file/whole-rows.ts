@@ -21,14 +21,14 @@ export const WITH_BYTES = `WITH bytes(b) AS (SELECT x'${ALL_BYTES}')`;
 
 const HEADER_BYTES = HEADER_WORDS * WORD_BYTES;
 /**
- * Layout of a 96-byte short form of a transfer row, which omits zeros at byte 56. No file has such
- * rows, but the views' fixed SQL handles them.
+ * A 96-byte short form of a stored transfer, which omits a run of zeros at byte 56. No file has
+ * such rows, but the SQL views decode them, and the views' text is part of the file format.
  */
 const [GAP_BYTE, SHORT_ROW_BYTES] = [56, 96];
 const IS_BLOCK = `length(row) > ${WHOLE_ROW_BYTES}`;
 /**
- * SQL for the number of bytes that vary per row in a block of transfers. `ifnull` is needed because
- * `unicode` returns NULL for the width 0 of a one-row block.
+ * SQL for the number of bytes that a block of transfers stores per transfer (the rest is common to
+ * all). `ifnull` is needed because `unicode` returns NULL for the 0 of a one-row block.
  */
 const WIDTH_BYTES = `(ifnull(unicode(substr(row, ${WIDTH_BYTE + 1}, 1)), 0) * ${WORD_BYTES})`;
 const SHARED_BYTES = `(${TRANSFER_ROW_WORDS * WORD_BYTES} - ${WIDTH_BYTES})`;
@@ -42,8 +42,9 @@ export function numbersBelow(count: number): string {
 const NUMBERS = numbersBelow(BLOCK_ROWS_MAX);
 
 /**
- * Select list for row `i` of a stored block of transfers: its `words`, and their positions in
- * `places`. `places` is NULL for a row stored alone, whose words are in order.
+ * SQL select list that extracts transfer `i` from a stored block. `words` is its 32-bit words,
+ * those common to the block first, and `places` maps each field to its position in `words`.
+ * `places` is NULL for a transfer stored alone, whose words are in order.
  */
 const WORDS_AND_PLACES = `transfer_row.timestamp AS key,
       CASE WHEN ${IS_BLOCK} THEN substr(row, 1, ${TRANSFER_ROW_WORDS}) END AS places,
@@ -53,7 +54,11 @@ const WORDS_AND_PLACES = `transfer_row.timestamp AS key,
           || zeroblob(${WHOLE_ROW_BYTES - SHORT_ROW_BYTES}) || substr(row, ${GAP_BYTE + 1})
         ELSE row END AS BLOB) AS words`;
 
-/** Returns SQL for `count` bytes, from byte `byte`, of word `word` of a transfer row in a block. */
+/**
+ * Returns SQL for `count` bytes, from byte `byte`, of 32-bit word number `word` of a packed
+ * transfer. The SQL column `words` has the words out of order, and `places` has the position of
+ * each.
+ */
 function bytesAt(word: number, byte: number, count: number): string {
   const end = `unicode(substr(places, ${word + 1}, 1)) * ${WORD_BYTES}`;
   return `substr(words, ${end} - ${WORD_BYTES - 1 - byte}, ${count})`;

@@ -26,12 +26,15 @@ export function stripCrc(blob: Uint8Array, rowWords: number): Uint32Array | null
   return words.subarray(0, rowWords);
 }
 
-/** Number of words of a failed id's row that its CRC-32 covers: the id and the timestamp. */
+/**
+ * Number of 32-bit words that the CRC-32 of a failed transfer id's tombstone covers: the id and the
+ * timestamp.
+ */
 const FAILED_ID_CRC_WORDS = FailedIdRowWord.timestamp + 2;
 
 /**
- * Returns the checksum that the column transfer_id.burnt stores for the failed id (tombstone) at
- * `at`: 2^32 + its CRC-32.
+ * Returns the stored checksum, 2^32 + CRC-32, of the tombstone at `rows[at]`. A tombstone records a
+ * transfer id that failed and may never be used again.
  */
 export function failedIdCrc(rows: Uint32Array, at: number): number {
   return 2 ** 32 + crc32OfWords(rows, at, FAILED_ID_CRC_WORDS);

@@ -1,10 +1,10 @@
 /**
- * Format of a value in note_row: a block of transfer notes ascending by event sequence, then the
- * row timestamp that their audit events share, then a CRC-32. The high 16 bits of the first note's
- * `form` are the block's length in words. Notes are packed as in ledger/note.ts, except that an
- * erased one keeps its size, with zeros for nonce and content.
- *
- * Earlier releases stored each note alone, without length and row timestamp. Such a value stays as
+ * Format of a value in note_row: a block of notes (transfers' remittance information) in the order
+ * of their audit events, then a timestamp that orders those events among the transfers, then a
+ * CRC-32. The high 16 bits of the first note's field `form` are the block's length in words. Notes
+ * are packed as in ledger/note.ts, except that an erased one keeps its size, with zeros for nonce
+ * and content.
+ * Earlier releases stored each note alone, without length and that timestamp. Such a value stays as
  * it is, and its event has a row in the table `event`.
  */
 
@@ -27,14 +27,15 @@ import { TRAILER_WORDS } from '../file/note-tables.ts';
 const LENGTH_SHIFT = 16;
 
 /**
- * Mask of the low bits in which the timestamps of one block's notes may differ, so that one entry
- * of the index note_time finds them all. The transfers of a batch have consecutive timestamps.
+ * Mask of the low bits in which the transfer timestamps of one block's remittance notes may differ,
+ * so that one entry of the index by time finds them all. The transfers of a batch have consecutive
+ * timestamps.
  */
 const WINDOW_BITS = 31;
 
 /**
- * Returns the key, in the index note_time, of the blocks that may contain a note with this
- * timestamp.
+ * Rounds a transfer's timestamp up to the end of its 32 ns window. The result is the index key of
+ * the blocks that may contain that transfer's remittance note.
  */
 export function windowOf(timestamp: bigint): bigint {
   return timestamp | BigInt(WINDOW_BITS);
@@ -49,21 +50,25 @@ export function shareWindow(notes: Uint32Array, a: number, b: number): boolean {
 }
 
 /**
- * Returns the stored length in words of the note at `at`. An erased note keeps its original length.
+ * Returns the stored length in 32-bit words of the remittance note at `notes[at]`. An erased note
+ * keeps its original length.
  */
 export function storedWords(notes: Uint32Array, at: number): number {
   return noteWords(notes[at + NoteWord.contentBytes]!);
 }
 
 /**
- * Returns the length in words of the note_row value (a block of notes, or a legacy single note)
- * that starts at `at`.
+ * Returns the length in 32-bit words of the stored value that starts at `values[at]`: a block of
+ * remittance notes, or a single note of an earlier release.
  */
 export function valueWords(values: Uint32Array, at: number): number {
   return values[at + NoteWord.form]! >>> LENGTH_SHIFT || storedWords(values, at) + 1;
 }
 
-/** A decoded value of the table note_row: transfer notes that are stored together. */
+/**
+ * A decoded value of the table note_row: the remittance information (notes) of several transfers,
+ * stored together.
+ */
 export class NoteBlock {
   /**
    * The block as it is stored, except that its length field is cleared and its CRC-32 is not kept
@@ -79,8 +84,8 @@ export class NoteBlock {
   readonly hasEvents: boolean;
 
   /**
-   * Builds a block from the notes that start at `offsets` in `notes`, which is either packed notes
-   * or another block's words.
+   * Builds a block from the remittance notes that start at `offsets` in `notes`, which may be
+   * another block's words. `rowTimestamp` orders their audit events among the transfers.
    */
   static of(notes: Uint32Array, offsets: readonly number[], rowTimestamp: Uint32Array): NoteBlock {
     const length = offsets.reduce((sum, at) => sum + storedWords(notes, at), 0);
@@ -123,21 +128,26 @@ export class NoteBlock {
     return value;
   }
 
-  /** The block's key in note_row: the event sequence number of its last note. */
+  /**
+   * The block's primary key: the sequence number of the audit event that recorded its last note.
+   */
   get sequence(): number {
     return sequenceOfNote(this.words, this.offsets.at(-1)!);
   }
 
   /**
-   * The block's key in the index note_time: the last timestamp of its notes' time window, or a
-   * legacy single note's own timestamp.
+   * The block's key in the index by time: the end of the 32 ns window in which its notes' transfers
+   * lie, or the transfer's own timestamp for a single note of an earlier release.
    */
   get timestamp(): bigint {
     const first = u64At(this.words, NoteWord.timestamp);
     return this.hasEvents ? windowOf(first) : first;
   }
 
-  /** Returns the offsets of the notes whose sequence numbers are in (`after`, `through`]. */
+  /**
+   * Returns the offsets of the block's notes whose audit event sequence numbers are in (`after`,
+   * `through`].
+   */
   between(after: number, through: number): number[] {
     return this.offsets.filter((at) => {
       const sequence = sequenceOfNote(this.words, at);
@@ -160,7 +170,10 @@ export class NoteBlock {
     return views;
   }
 
-  /** Returns a new block with only the notes at `offsets`. Requires `hasEvents`. */
+  /**
+   * Returns a new block with only the notes at `offsets`. Not for a single note stored by an
+   * earlier release.
+   */
   only(offsets: readonly number[]): NoteBlock {
     return NoteBlock.of(this.words, offsets, this.words.subarray(-TRAILER_WORDS, -1));
   }
@@ -174,8 +187,8 @@ export class NoteBlock {
   }
 
   /**
-   * Derives the audit EVENT row of the note at `at`, and writes it to `rows[to]`. The target must
-   * be zeros, or another note's event.
+   * Derives the audit event that records the note at offset `at`, and writes it to `rows[to]`.
+   * Unused fields are not cleared, so the target must be zeros or another note's event.
    */
   copyEvent(at: number, rows: Uint32Array, to: number): void {
     const { words } = this;

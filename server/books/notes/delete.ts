@@ -18,8 +18,8 @@ const NEIGHBOUR_BYTES = 4 * PAGE_BYTES;
 type Row = [key: bigint, ...columns: bigint[], value: Buffer];
 
 /**
- * Deletes those of the given stored notes for which `stays` is false, and removes them from the
- * index of references.
+ * Deletes the stored remittance notes among `notes` for which `stays` is false, and removes them
+ * from the index by payment reference.
  */
 export function deleteNotes(
   database: Database,
@@ -48,8 +48,8 @@ export function deleteNotes(
 }
 
 /**
- * Deletes the notes with these ascending sequence numbers. A block that keeps some of its notes is
- * replaced by a smaller one.
+ * Deletes the remittance notes with these ascending audit event sequence numbers. A stored block
+ * that keeps some of its notes is replaced by a smaller one.
  */
 function deleteFromBlocks(database: Database, sequences: readonly number[]): void {
   const gone = new Set(sequences);

@@ -23,8 +23,9 @@ import { appendCrc, stripCrc } from '../file/with-crc.ts';
 import { readNotes } from './rows.ts';
 
 /**
- * Number of event sequence numbers that one part (partition) of the index of notes by reference
- * covers.
+ * Size of one partition of the index that finds transfers' remittance notes by payment reference.
+ * Notes are partitioned by the sequence numbers of their audit events, and a partition covers this
+ * many.
  */
 export const PART_SEQUENCES = 1 << 13;
 const POSITION_MASK = PART_SEQUENCES - 1;
@@ -43,8 +44,8 @@ export function partOf(sequence: number): number {
 }
 
 /**
- * Computes, from the stored notes, one part (partition) of the index of notes by reference. The
- * part must have notes.
+ * Computes partition `number` of the index that finds remittance notes by payment reference, from
+ * the stored notes. The partition must have notes.
  */
 export function computePart(database: Database, number: number): IndexPart {
   const first = number * PART_SEQUENCES;
@@ -55,11 +56,13 @@ export function computePart(database: Database, number: number): IndexPart {
 }
 
 /**
- * Builds one part (partition) of the index of notes by reference. Add all of the part's notes in
- * order, then call `finish`.
+ * Builds one partition of the index that finds remittance notes by payment reference. Add all of
+ * the partition's notes in order, then call `finish`.
  */
 export class PartBuilder {
-  /** Event sequence number of the note added last, or 0 if there is none. */
+  /**
+   * Sequence number of the audit event of the remittance note added last, or 0 if none was added.
+   */
   sequence = 0;
   readonly #entries = new Uint32Array(PART_SEQUENCES);
   #count = 0;
@@ -84,8 +87,8 @@ export class PartBuilder {
 }
 
 /**
- * Stores one part (partition) of the index of notes by reference. Call it once the part can get no
- * more notes.
+ * Stores one partition of the index that finds remittance notes by payment reference. Call it once
+ * the partition can get no more notes.
  */
 export function addPart(
   database: Database,
@@ -98,8 +101,8 @@ export function addPart(
 }
 
 /**
- * Removes the notes with these sequence numbers from part `number` of the index by reference. The
- * part must be stored, and keeps its size.
+ * Removes the remittance notes with these audit event sequence numbers from partition `number` of
+ * the index by payment reference. The partition must be stored, and keeps its size.
  */
 export function removeEntries(database: Database, number: number, sequences: number[]): void {
   const places = new Set(sequences.map((sequence) => sequence % PART_SEQUENCES));
@@ -112,8 +115,8 @@ export function removeEntries(database: Database, number: number, sequences: num
 }
 
 /**
- * Returns the sequence numbers of the notes in index part `number` whose reference hash matches
- * `reference`. There may be false positives.
+ * Searches partition `number` of the hash index of remittance notes for a payment reference.
+ * Returns the matching notes' audit event sequence numbers, with possible false positives.
  */
 export function candidatesIn(
   database: Database,
@@ -136,8 +139,8 @@ export function candidatesIn(
 }
 
 /**
- * Reads the entries of one part of the index of notes by reference: its chunks `from` through `to`,
- * or to the end if `to` is null.
+ * Reads the sorted entries of partition `number` of the index of remittance notes by payment
+ * reference: its stored chunks `from` through `to`, or to the end if `to` is null.
  */
 export function readEntries(
   database: Database,
@@ -155,8 +158,8 @@ export function readEntries(
 }
 
 /**
- * Returns the fence pointers for a part's sorted index entries, as note_part.fences stores them:
- * the first entry of each chunk, then a CRC-32.
+ * Returns the fence pointers that lead a search to the right chunk of an index partition's sorted
+ * `entries`: the first entry of each chunk, then a CRC-32.
  */
 export function fencesOf(entries: Uint32Array): Uint32Array {
   const length = Math.ceil(entries.length / CHUNK_ENTRIES);

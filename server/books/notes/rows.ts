@@ -13,8 +13,8 @@ import { NoteBlock, storedWords, valueWords, windowOf } from './block.ts';
 const BLOCKS_AT_ONCE = 256;
 
 /**
- * Returns the first `limit` packed transfer notes whose event sequence numbers are in (`after`,
- * `through`]. Erased notes come without content.
+ * Returns the first `limit` packed notes (transfers' remittance information) whose audit event
+ * sequence numbers are in (`after`, `through`]. Erased notes come without content.
  */
 export function readNotes(
   database: Database,
@@ -34,8 +34,8 @@ export function readNotes(
 }
 
 /**
- * Yields the blocks that may contain notes with sequence numbers in (`after`, `through`]. Reads
- * double in size, so a caller who stops early wastes few.
+ * Yields the stored blocks that may contain remittance notes with audit event sequence numbers in
+ * (`after`, `through`]. Reads double in size, so a caller who stops early wastes few.
  */
 export function* blocksBetween(
   database: Database,
@@ -56,9 +56,9 @@ export function* blocksBetween(
 }
 
 /**
- * Returns all blocks of notes from sequence number `first` on, concatenated, and the offset of each
- * note. Only the Merkle tree verifies them, because decoding many small blocks would double the
- * time of a search.
+ * Returns all stored blocks of remittance notes from audit event number `first` on, concatenated,
+ * and the offset of each note. The table's Merkle tree verifies them; their CRC-32s are skipped,
+ * because decoding many small blocks would double the time of a search.
  */
 export function scanNotes(database: Database, first: number): [Uint32Array, number[]] {
   const values = tableOf(database, 'note_row').joined({ start: [first] }, valueWords);
@@ -70,20 +70,24 @@ export function scanNotes(database: Database, first: number): [Uint32Array, numb
   return [values, offsets];
 }
 
-/** Returns the event sequence number of the newest stored note, or 0 if there is none. */
+/**
+ * Returns the audit event sequence number of the newest stored remittance note, or 0 if there is
+ * none.
+ */
 export function lastSequence(database: Database): number {
   return Number(tableOf(database, 'note_row').last()?.[0] ?? 0);
 }
 
 /**
- * Finds transfer notes by their transfer's id and timestamp. It caches blocks, so it must not
- * outlive its transaction.
+ * Finds a transfer's remittance information (note) by the transfer's id and timestamp. It caches
+ * blocks, so it must not outlive its SQLite transaction.
  */
 export class NoteFinder {
   readonly #database: Database;
   /**
-   * Cache of the blocks of the time window read last. Notes that are requested together are usually
-   * stored together.
+   * The stored blocks of notes that were read last, and the key of the short range of transfer
+   * timestamps (window) that they cover. Cached because notes that are requested together are
+   * usually stored together.
    */
   #last: { readonly window: bigint; readonly blocks: readonly NoteBlock[] } | null = null;
 
@@ -92,8 +96,8 @@ export class NoteFinder {
   }
 
   /**
-   * Returns the block and offset of every note whose id and timestamp equal those at `keys[key]`,
-   * ascending by sequence number.
+   * Returns the stored block and offset of every note of one transfer, oldest first. The transfer's
+   * id and timestamp are read from the note-shaped record at `keys[key]`.
    */
   find(keys: Uint32Array, key: number): [block: NoteBlock, at: number][] {
     const timestamp = u64At(keys, key + NoteWord.timestamp);

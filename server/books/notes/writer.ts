@@ -23,8 +23,8 @@ const NO_ROW_TIMESTAMP = new Uint32Array(2);
 const derivedEvent = new Uint32Array(EVENT_ROW_WORDS);
 
 /**
- * Writes transfer notes and their index by reference, and applies erasures. The caller must roll
- * back after an error.
+ * Writes transfers' remittance information (notes) and its index by payment reference to SQLite,
+ * and applies erasures. The caller must roll back after an error.
  */
 export class NoteWriter {
   readonly #database: Database;
@@ -34,8 +34,8 @@ export class NoteWriter {
    */
   #freeWords = 0;
   /**
-   * Index by reference for the newest part (partition) of notes, built as they arrive. If null,
-   * that part is read back from the file once it is complete.
+   * The newest partition of the index of notes by payment reference, built in memory as notes
+   * arrive. If null, the partition is computed from the stored notes once it is complete.
    */
   #newest: PartBuilder | null = null;
 
@@ -44,9 +44,9 @@ export class NoteWriter {
   }
 
   /**
-   * Stores the notes and applies the erasures in `notes`, packed as in a write batch. `events` are
-   * consecutive audit EVENT rows that include those of the notes, or null for notes kept from
-   * before the archive horizon.
+   * Stores the remittance notes and applies the erasure records that are packed in `notes`.
+   * `events` are consecutive audit events that include those of the notes, or null for old notes
+   * whose events are archived.
    */
   put(notes: Uint32Array, events: Uint32Array | null): void {
     const database = this.#database;
@@ -85,14 +85,18 @@ export class NoteWriter {
     }
   }
 
-  /** Discards the in-memory index of the newest notes. Call it before notes are deleted. */
+  /**
+   * Discards the in-memory index of the newest notes by payment reference. Call it before notes are
+   * deleted.
+   */
   forgetIndex(): void {
     this.#newest = null;
   }
 
   /**
-   * Builds a block from the notes at `offsets[from]` onwards: as many as fit into the page and
-   * share a time window, an index part and a row timestamp.
+   * Builds the next block to store from the notes at `offsets[from]` onwards. It takes as many as
+   * fit into the SQLite page and agree in what a block has only once: its keys in the indexes by
+   * time and by reference, and the timestamp of its audit events.
    */
   #nextBlock(
     notes: Uint32Array,
@@ -141,7 +145,10 @@ export class NoteWriter {
   }
 }
 
-/** Inserts `value` into note_row under the keys of `block`, and updates the Merkle trees. */
+/**
+ * Inserts `value`, a block of remittance notes or a zero-filled placeholder for it, under the keys
+ * of `block`. Also updates the Merkle trees that verify the table.
+ */
 export function insertBlock(database: Database, block: NoteBlock, value: Uint32Array): void {
   const { sequence, timestamp } = block;
   prepared(database, INSERT).run(sequence, timestamp, value);

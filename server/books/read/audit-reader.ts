@@ -36,16 +36,16 @@ import { StoredRows } from './stored-rows.ts';
 const CACHE_KIB = 512;
 
 /**
- * Number of events in the first read of a batch. Events are rare among transfers, so more are read
- * only if these don't reach far enough.
+ * Number of non-transfer audit events to read at first for a batch of audit records. They are rare
+ * among transfers, so more are read only if these don't span the batch.
  */
 const FIRST_EVENTS = 16;
 
 /**
  * Reads the audit log's records from a unit's SQLite file, in any thread, while the file is being
- * written. It throws `BooksDamage` for a corrupt row, and `archived` for a cursor before the
- * archive horizon. Close it before the writer, because the WAL is removed only if a writer closes
- * last.
+ * written. It throws for a corrupt row, and throws `archived` for a cursor among records that
+ * archiving has deleted. Close it before the writer, because the WAL is removed only if a writer
+ * closes last.
  */
 export class AuditReader implements AuditSource {
   readonly #path: string;
@@ -69,23 +69,26 @@ export class AuditReader implements AuditSource {
     return (this.#open ?? this.#current()).transfers();
   }
 
-  /** Returns the number of transfer rows after the row timestamp `row`, unverified. */
+  /**
+   * Returns the number of stored transfers booked after the timestamp `row`. The count is not
+   * verified by checksums.
+   */
   transfersAfter(row: bigint): number {
     if (row === 0n) return this.transfers();
     return this.#current().rows.countAfter(row);
   }
 
   /**
-   * Reader of transfer notes for the current file. Don't keep it, because a snapshot may replace
-   * the file.
+   * Reader of transfers' remittance information (notes) in the current SQLite file. Don't keep it,
+   * because a snapshot may replace the file.
    */
   get notes(): NoteReader {
     return this.#current().notes;
   }
 
   /**
-   * Returns the current archive base (the unit's state at the archive horizon), or null if there is
-   * none. Don't keep it, because it may be replaced.
+   * Returns the summary that replaces archived rows (base), with the point up to which they are
+   * archived (horizon), or null if nothing is archived. Don't keep it, because it may be replaced.
    */
   base(): (StoredBase & { readonly horizon: Horizon }) | null {
     const { archive } = this.#current();
@@ -103,8 +106,8 @@ export class AuditReader implements AuditSource {
   }
 
   /**
-   * Reader of the archive horizon and base for the current file. Don't keep it, because a snapshot
-   * may replace the file.
+   * Reader of the archiving state: up to when transfers are archived, and the summary that replaces
+   * them. Don't keep it, because a snapshot may replace the file.
    */
   get archive(): BaseReader {
     return this.#current().archive;
@@ -158,7 +161,8 @@ class OpenFile {
       const time = new Date(Number(base.horizon.time / NS_PER_MS)).toISOString();
       throw new EvenkeelError('archived', `archived: the records up to ${time} are in the backup`);
     }
-    // A seal ends its batch, so read rows only as far as the events show that no seal comes first.
+    // A balance snapshot (seal) ends its batch, so read transfers only as far as the events read so
+    // far show that none comes first.
     let events: Uint32Array = new Uint32Array(0);
     const chunks: Uint32Array[] = [];
     let [last, rowCount] = [after.row, 0];
@@ -185,14 +189,17 @@ class OpenFile {
 interface WholeEvents {
   readonly rows: Uint32Array;
   readonly count: number;
-  /** Timestamp of the transfer row that precedes the last event, or 0 if there is no event. */
+  /**
+   * Booking time of the transfer that precedes the last of these audit events, or 0 if there is no
+   * event.
+   */
   readonly lastRow: bigint;
   readonly isSealed: boolean;
 }
 
 /**
- * Returns the leading audit events whose rows are all in `rows` (an event may span several), up to
- * and including the first seal.
+ * Returns the leading audit events that are complete in `rows` (an event may span several rows). It
+ * stops after the first balance snapshot (seal), because that ends a batch of audit records.
  */
 function wholeEvents(rows: Uint32Array): WholeEvents {
   let [end, count, isSealed] = [0, 0, false];

@@ -12,9 +12,9 @@ const STORED_WORDS = EVENT_ROW_WORDS + 1;
 const CHUNK_ROWS = 4_096;
 
 /**
- * Returns up to `count` audit EVENT rows that follow the sequence number `after`, which must not be
- * before the archive base. Events of notes are derived from note blocks (notes/block.ts), and all
- * others come from the table `event`.
+ * Returns up to `count` packed audit events that follow the sequence number `after`; they must not
+ * have been archived. Events that record remittance notes are derived from the stored notes, and
+ * all others come from the table `event`.
  */
 export function readEvents(file: CheckedFile, after: number, count: number): Uint32Array {
   const rows = new Uint32Array(count * EVENT_ROW_WORDS);
@@ -32,7 +32,7 @@ export function readEvents(file: CheckedFile, after: number, count: number): Uin
   return rows.subarray(0, found * EVENT_ROW_WORDS);
 }
 
-/** Yields all audit EVENT rows after the sequence number `after`, in chunks. */
+/** Yields all packed audit events after the sequence number `after`, in chunks. */
 export function* eventChunks(file: CheckedFile, after: number): Generator<Uint32Array> {
   for (let last = after; ; ) {
     const rows = readEvents(file, last, CHUNK_ROWS);

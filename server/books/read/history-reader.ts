@@ -8,8 +8,8 @@ import { keyOf, type RunReader } from '../runs/reader.ts';
 import { probeAccount } from './image-reader.ts';
 
 /**
- * Reads accounts' past balances from the history index. It is sparse: an entry for every
- * HISTORY_EVERY rows of an account, or for every row if the account has the `history` flag.
+ * Reads accounts' past balances from the history index. It is sparse: it has the balances after
+ * every 64th transfer of an account, or after each one if the account has the `history` flag.
  */
 export class HistoryReader {
   readonly #file: CheckedFile;
@@ -21,8 +21,9 @@ export class HistoryReader {
   }
 
   /**
-   * Returns the timestamp of an entry in the account's balance history that is at least `rows` of
-   * its rows after `from`, or null if there is none.
+   * Returns a timestamp from which to walk backwards through an account's transfers, to get the
+   * first `rows` of them from the time `from` on. It is taken from the sparse balance history; null
+   * if that has no entry so late.
    */
   timestampFrom(accountId: Uint32Array, from: bigint, rows: number): bigint | null {
     if (from > TIMESTAMP_MAX) return null;

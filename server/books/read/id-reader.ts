@@ -13,8 +13,8 @@ const ID_WORDS = 4;
 const LAST_KEY = Buffer.alloc(16, 0xff);
 
 /**
- * Lists the transfer ids in use in ascending order: those of booked transfers, and failed ids
- * (tombstones).
+ * Lists the transfer ids in use in ascending order: those of booked transfers, and those of failed
+ * transfers that may not be used again.
  */
 export class IdReader {
   readonly #file: CheckedFile;
@@ -54,8 +54,8 @@ export class IdReader {
   }
 
   /**
-   * Yields chunks of (id, row timestamp) pairs for all transfers up to the timestamp `until`, and
-   * possibly some later ones. No transaction stays open between chunks.
+   * Yields chunks of (id, booking time) pairs for all transfers booked up to `until`, and possibly
+   * some later ones. No transaction stays open between chunks.
    */
   *entries(until: bigint): Generator<Uint32Array> {
     for (let start: Uint32Array = new Uint32Array(IDS.keyWords); ; ) {

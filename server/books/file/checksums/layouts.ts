@@ -23,8 +23,8 @@ const eventByteIs = (word: number, value: number): string =>
   `substr(row, ${word * WORD_BYTES + 1}, 1) = x'${value.toString(16).padStart(2, '0')}'`;
 
 /**
- * SQL condition of the partial index event_erasure: erasures of notes that users requested. A query
- * must repeat it exactly to use the index.
+ * SQL condition of the partial index event_erasure: audit events for a user's erasure of a
+ * transfer's remittance information. A query must repeat it exactly to use the index.
  */
 export const IS_ASKED_ERASURE = `${eventByteIs(EventRowWord.kind, RECORD_KIND.erasure)}
     AND ${eventByteIs(EventRowWord.body + ERASURE_REASON_WORD, ErasureReason.requested)}`;

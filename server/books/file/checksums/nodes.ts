@@ -5,9 +5,10 @@ import { hashWords } from './hash.ts';
 import { prepared } from './prepared.ts';
 
 /**
- * Schema of the table that stores the Merkle trees. Row 0 is the common root, followed by each
- * tree's top node. Every other row is a tree node or a free node. Rows keep their size and are
- * never deleted, so SQLite leaves no stale copy of an erased note's checksum (file/note-tables.ts).
+ * Schema of the table that stores the Merkle trees of all other tables. Row 0 is the common root,
+ * followed by each tree's top node. Every other row is a tree node or a free node. Rows keep their
+ * size and are never deleted, so that SQLite leaves no stale copy of a checksum of erased personal
+ * data.
  */
 export const NODE_TABLE = `
   CREATE TABLE checksum_node (number INTEGER PRIMARY KEY, words BLOB NOT NULL) STRICT;
@@ -65,7 +66,8 @@ export class NodeStore {
   }
 
   /**
-   * Verifies and adopts `stored`, the value of row 0, as the root. Discards all unsaved changes.
+   * Verifies `stored`, the Merkle trees' common root as read from SQLite, and adopts it. Discards
+   * all unsaved changes.
    */
   open(stored: unknown): void {
     const root = nodeOf(stored);
@@ -90,16 +92,16 @@ export class NodeStore {
   }
 
   /**
-   * Returns the node that the link at `words[at]` leads to, marked dirty so that the caller can
-   * modify it. `words` must be the root or another dirty node.
+   * Returns the Merkle tree node that the link (node number and checksum) at `words[at]` leads to,
+   * marked dirty so that the caller can modify it. `words` must be the root or another dirty node.
    */
   change(words: Uint32Array, at: number): Uint32Array {
     return this.#changed.get(words[at]!) ?? this.#asChanged(words[at]!, this.read(words, at));
   }
 
   /**
-   * Allocates an empty node of the same kind as `like`, and writes its number into the link at
-   * `words[at]`.
+   * Allocates an empty Merkle tree node, leaf or inner like the node `like`, and writes its number
+   * into the parent's link at `words[at]`.
    */
   create(words: Uint32Array, at: number, like: Uint32Array): Uint32Array {
     const { root } = this;
@@ -119,8 +121,8 @@ export class NodeStore {
   }
 
   /**
-   * Puts a node on the free list. It must be dirty (see `change`), and the caller must remove the
-   * link to it.
+   * Puts a Merkle tree node on the free list. It must already be marked dirty, and the caller must
+   * remove the link to it.
    */
   free(number: number): void {
     const node = new Uint32Array(NODE_WORDS);

@@ -228,8 +228,8 @@ export class CheckedTable {
   }
 
   /**
-   * Records in the Merkle tree only a row with an integer key, whose value is the `count` words
-   * from `words[at]`.
+   * Adds a row to the table's Merkle tree without writing it to SQLite, for callers that insert it
+   * with their own SQL. Its key is an integer, and its value is the `count` words from `words[at]`.
    */
   trackWords(key: number | bigint, words: Uint32Array, at: number, count: number): void {
     this.#track([key], hashWords(words, at, count));
@@ -327,8 +327,8 @@ export class CheckedTable {
   }
 
   /**
-   * Whether a row from SQLite matches the key and checksum of the tree entry at `words[at]`. A
-   * `number` in it is a float, which no table has.
+   * Whether a row from SQLite matches the key and checksum of the Merkle tree entry at `words[at]`.
+   * Integers are read as bigint, so a `number` is a float, which only corruption can cause.
    */
   #isRow(row: TableKey, words: Uint32Array, at: number): boolean {
     return (
