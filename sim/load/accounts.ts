@@ -5,7 +5,10 @@ import { putImportTime } from './import-time.ts';
 
 /** The ledger of the load's accounts: the ISO 4217 number of EUR. */
 export const LEDGER = 978;
-/** A second ledger (USD). A contended load has one account in it, to provoke refusals. */
+/**
+ * A second ledger (USD). The high-contention load has one account in it, so that transfers between
+ * ledgers are tried and refused.
+ */
 export const OTHER_LEDGER = 840;
 export const CODE = 1;
 /**
@@ -22,16 +25,16 @@ const LIMITED_FIRST = 3;
 const { debitsMustNotExceedCredits: NO_OVERDRAFT, creditsMustNotExceedDebits: NO_CREDIT } =
   AccountFlag;
 /**
- * Balance limits that the accounts of a contended load get in rotation. The rotation starts again
- * at the first private account.
+ * Balance limits that the accounts of the high-contention load get in rotation. The rotation starts
+ * again at the accounts that only one request at a time uses.
  */
 const CONTENDED_LIMITS = [0, NO_OVERDRAFT, NO_OVERDRAFT, NO_CREDIT, NO_OVERDRAFT];
 const PRIVATE_ACCOUNTS = 4;
 
 /**
- * Number of accounts, from the first on, that may be steered into the spare units, which few ids
- * hash to by chance. Two of every three get an id, from CHOSEN_IDS_FROM up, that maps to a spare
- * unit.
+ * A nearly empty unit kept for growth (spare unit) gets few accounts by hashing alone. So 2 of
+ * every 3 accounts numbered below this limit get an id, from CHOSEN_IDS_FROM up, that hashes to
+ * such a unit.
  */
 const CHOSEN_AMONG = 1_500;
 const UNCHOSEN_EVERY = 3;
@@ -41,8 +44,8 @@ const SPREAD_ID = [0, 0, 0xffff_fffe, 0xffff_ffff];
 
 /**
  * The accounts of a simulated load, identified by number. Customers have the numbers 0 to `count` -
- * 1, and their id is the number + 1 unless it was chosen to map to a spare unit. The next numbers
- * are the parts of one spread (sharded) account, one per unit.
+ * 1, and their id is the number + 1 unless it was chosen to hash to a nearly empty (spare) unit.
+ * The next numbers are the parts of one account that is sharded over all units.
  */
 export class LoadAccounts {
   readonly count: number;
@@ -113,20 +116,27 @@ export class LoadAccounts {
     return this.#chosenIds.get(account) ?? account + 1;
   }
 
-  /** Returns `account`, or a nearby ordinary account if `account` was steered into a spare unit. */
+  /**
+   * Returns `account`, unless its id was chosen to put it in a nearly empty unit kept for growth.
+   * Then returns a nearby account with an ordinary id.
+   */
   unchosen(account: number): number {
     return this.#chosenIds.has(account) ? account - (account % UNCHOSEN_EVERY) : account;
   }
 
   /**
-   * If `account` was steered into a spare unit, increments the high word of `id`, in place, until
-   * `id` maps to that unit too. Otherwise leaves `id` alone.
+   * Places a new account beside an existing one: if the id of `account` was chosen to put it in a
+   * nearly empty unit kept for growth, increments the high word of `id`, in place, until it hashes
+   * to that unit too.
    */
   chooseBeside(account: number, id: Uint32Array): void {
     if (this.#chosenIds.has(account)) this.#countUp(id, 3, this.unitOf[account]!);
   }
 
-  /** Returns the account number of the spread (sharded) account's part in `unit`. */
+  /**
+   * The load has one account that is sharded over all units. Returns the account number of its part
+   * in `unit`.
+   */
   partIn(unit: number): number {
     return this.count + unit - 1;
   }

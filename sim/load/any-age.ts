@@ -77,9 +77,9 @@ export class AnyAgeMix implements RequestSource {
   }
 
   /**
-   * Draws a post or void of a random transfer of the request `row`, or returns null if that was not
-   * sent as pending. It may be open, resolved or refused by now. Sometimes a payment precedes the
-   * post or void in a chain.
+   * Draws a post or void of a random transfer of the earlier request with index `row`, or returns
+   * null if that was not sent as pending. It may be open, resolved or refused by now. Sometimes a
+   * payment precedes the post or void in a chain.
    */
   #resolve(row: number): NewRequest | null {
     const [{ requests, wire }, random] = [this.#load, this.#random];

@@ -232,7 +232,8 @@ export class UnaryCalls {
         }));
       this.#deliver(call, attempt, (later) => later.readNotes(rows, shown));
     };
-    // A page may end early at the archive horizon. Then fetch the next one, which must fail.
+    // A page may end early where the archived transfers begin. Then fetch the next one, which must
+    // fail.
     const paged =
       (
         wordsMax: number,

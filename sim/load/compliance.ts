@@ -14,7 +14,7 @@ import {
   requestOf,
 } from './requests.ts';
 
-/** Fraction of requests that read transfer notes. */
+/** Fraction of requests that read the remittance information (notes) of transfers. */
 const READS = 0.15;
 /**
  * Number of newest writes, possibly still in flight, that most of the mixed-in requests refer to.
@@ -29,8 +29,8 @@ interface Block extends NewEvent {
 }
 
 /**
- * Wraps another request source, and mixes in account blocks (freezes), and erasures and reads of
- * transfer notes.
+ * Wraps another request source, and mixes in account freezes (blocks), and erasures and reads of
+ * transfers' remittance information (notes).
  */
 export class ComplianceMix implements RequestSource {
   readonly #inner: RequestSource;
@@ -40,7 +40,9 @@ export class ComplianceMix implements RequestSource {
   readonly #random: Random;
   /** Request indexes of all writes so far. */
   readonly #writes: number[] = [];
-  /** Request indexes of the writes whose notes an erasure was drawn for. */
+  /**
+   * Request indexes of the writes whose remittance information (notes) the load has asked to erase.
+   */
   readonly #erased: number[] = [];
   readonly #blocks: Block[] = [];
 
@@ -88,8 +90,9 @@ export class ComplianceMix implements RequestSource {
   }
 
   /**
-   * Picks the debit or credit account of a request. One that not every client may use, such as a
-   * private or missing account, is mapped to an ordinary one.
+   * Picks the debit or credit account of a request. One that not every client may use, such as an
+   * account that does not exist or is reserved for one request at a time, is mapped to an ordinary
+   * one.
    */
   #accountOf(row: number): number {
     const { debit, credit } = this.#requests;

@@ -27,8 +27,9 @@ const LAST_MOMENT_MS = 12;
 const RECENT = 6;
 const HOLDS_MAX = 8;
 /**
- * A batch gets no further transaction once it has more events than this limit. An id has only 4
- * bits for the index in its request, and a transaction may add 3 events and as many voids.
+ * A request gets no further transfer or chain once it has more transfers than this limit. An id has
+ * only 4 bits for the index in its request, and one more chain may add 3 transfers and as many
+ * voids.
  */
 const EVENTS_BEFORE_LAST_MAX = 4;
 
@@ -172,8 +173,9 @@ export class ContendedMix {
   }
 
   /**
-   * Draws a batch on the private accounts, which nothing else touches until it is answered. Its
-   * pending transfers get no timeout, because an expiry would touch them.
+   * Draws a request of several transfers and chains on accounts that nothing else touches until it
+   * is answered, so that they must apply in order. Its pending transfers get no timeout, because an
+   * expiry would touch those accounts.
    */
   #isolatedBatch(): NewRequest {
     this.#lastAlone = this.#requests.count;

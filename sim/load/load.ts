@@ -23,7 +23,10 @@ import { type ClientOptions, TransferStream } from './stream.ts';
 import { WireEncoder } from './wire.ts';
 
 const READY_MS_MAX = 60_000;
-/** Time after which a commit has reached the far city, if nothing fails. */
+/**
+ * Time within which a commit reaches the remote city, if nothing fails. A multi-city run waits this
+ * long after creating its accounts.
+ */
 const FAR_MS = 50;
 const MS_US = 1_000;
 
@@ -50,15 +53,21 @@ export interface RunningLoad {
   readonly idle: boolean;
   /** Stops new requests. Unanswered ones continue until they are answered or given up. */
   stop(): void;
-  /** Number of requests that clients resent after a disaster promotion. */
+  /**
+   * Number of requests that clients resent because the failover to a surviving server may have lost
+   * them.
+   */
   readonly sentAgain: number;
   /**
-   * Tells the clients of the disaster promotion of `server`. Those in its city switch to it at
-   * once, the others when they next reach it, and none switches back. Reads that the predecessor
-   * cluster answered from `lostMs` on are discarded, because they may show lost data.
+   * Tells the clients that `server` has founded a new cluster after a disaster. Those in its city
+   * switch to it at once, the others when they next reach it, and none switches back. Reads that
+   * the old cluster answered from `lostMs` on are discarded, because they may show lost data.
    */
   promoted(server: ServerId, notice: PromotionNotice, lostMs: number): void;
-  /** Makes all remaining clients switch to the promoted server now. */
+  /**
+   * Makes all remaining clients switch now to the server that has founded a new cluster after a
+   * disaster.
+   */
   switchAllClients(): void;
 }
 
@@ -103,7 +112,10 @@ class Load implements RunningLoad {
   readonly readings: LoadReadResult[] = [];
   readonly #world: World;
   readonly #arrivals: Arrivals;
-  /** Arrivals of the plan's surge, which come on top of the usual ones. Null without a surge. */
+  /**
+   * Arrivals of the planned load spike, which come on top of the usual ones. Null if the run has
+   * none.
+   */
   readonly #surge: Arrivals | null;
   #nextOfSurgeMs: number;
   readonly #mix: RequestSource;
@@ -111,9 +123,15 @@ class Load implements RunningLoad {
   readonly #random: Random;
   readonly #clients: readonly Client[];
   #successor: { readonly server: ServerId; readonly lostMs: number } | null = null;
-  /** The clients that have switched to the promoted server. */
+  /**
+   * Numbers of the clients that have switched to the server that founded a new cluster after a
+   * disaster.
+   */
   readonly #switched = new Set<number>();
-  /** Requests to resend at the next tick, because a disaster promotion may have lost them. */
+  /**
+   * Requests to resend at the next tick, because the failover to a surviving server may have lost
+   * them.
+   */
   readonly #resends: NewRequest[] = [];
   sentAgain = 0;
   #nextUsualMs: number;
@@ -121,8 +139,8 @@ class Load implements RunningLoad {
   /** Simulated time of the next scheduled tick, or Infinity if none is scheduled. */
   #tickUs = Infinity;
   /**
-   * Running hash of all responses. It goes into the run hash, so that runs with different responses
-   * differ.
+   * Running hash of all responses. It goes into the hash by which two runs of one seed are compared
+   * for determinism.
    */
   #hash = 0;
 

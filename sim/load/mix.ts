@@ -192,7 +192,7 @@ export class RequestMix {
 
   /**
    * Draws an import of a historical transfer. One client sends them all in order, because a unit
-   * refuses an import that is older than its newest row.
+   * refuses an import that is older than its newest booking.
    */
   #import(): NewRequest {
     const requests = this.#requests;
@@ -357,8 +357,8 @@ export class RequestMix {
   }
 
   /**
-   * Draws a request that creates 2 or more accounts. Its `debit` is an existing account, whose
-   * spare unit, if it has one, gets some of the new ones.
+   * Draws a request that creates 2 or more accounts. Its `debit` is an existing account: if that
+   * was placed in a nearly empty unit kept for growth, so are some of the new ones.
    */
   #newAccounts(): NewRequest {
     const account = this.#drawDebit();

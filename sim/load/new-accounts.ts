@@ -4,7 +4,9 @@ import { NO_ROW, type RequestTable } from './requests.ts';
 
 /** Maximum number of new accounts in one chain. */
 export const NEW_ACCOUNTS_MAX = 4;
-/** Every 5th chain of new accounts starts with a spread (sharded) account. */
+/**
+ * Every 5th chain of new accounts starts with an account that is sharded over all units (spread).
+ */
 const SPREAD_EVERY = 5;
 /**
  * Every 4th chain of new accounts ends with an id that already exists with other fields, so that
@@ -36,8 +38,9 @@ export interface NewAccount {
 
 /**
  * Returns the accounts that the request with index `origin` creates, which are derived from that
- * index. Each has its own party (customer), and so an arbitrary unit. If the request's `debit`
- * account was steered into a spare unit, every second new account goes there too.
+ * index. Each belongs to a different customer, and so to an arbitrary unit. If the request's
+ * `debit` account was placed in a nearly empty unit kept for growth, every second new account goes
+ * there too.
  */
 export function newAccountsOf(
   { amount, debit }: RequestTable,
@@ -82,8 +85,8 @@ export function isOneByOne(requests: RequestTable, row: number): boolean {
 }
 
 /**
- * Returns the packed records of a request for new accounts. A rival sends them in reverse, so that
- * its chain may start in another unit.
+ * Returns the packed records of a request for new accounts. A request that races an earlier one for
+ * the same accounts sends them in reverse, so that its chain may start in another unit.
  */
 export function newAccountRecords(
   requests: RequestTable,

@@ -9,22 +9,29 @@ import { TRANSIENT_ERRORS } from './client-policy.ts';
 import { NO_ROW, type RequestTable } from './requests.ts';
 import type { WireEncoder } from './wire.ts';
 
-/** Fraction of repeated requests whose transfer notes differ from those of the original. */
+/**
+ * Fraction of repeated requests whose remittance information (notes) differs from that of the
+ * original.
+ */
 const OTHER_NOTES = 0.4;
-/** Number of consecutive requests whose transfer notes share a payment reference. */
+/** Number of consecutive requests whose transfers share a payment reference. */
 const REFERENCE_ROWS = 8;
 const PADDING_MAX = 80;
 const VALUE_DAY = 2026_01_01;
 const NAMES = /note \d+\.\d+;/g;
 
-/** Returns the unique names of all transfer notes whose texts occur in the bytes. */
+/**
+ * Returns the marker strings, such as `note 12.0;`, that occur in the bytes. Each identifies one
+ * remittance text (note) that the load has sent.
+ */
 export function noteNamesIn({ buffer, byteOffset, byteLength }: ArrayBufferView): string[] {
   return Buffer.from(buffer, byteOffset, byteLength).toString('latin1').match(NAMES) ?? [];
 }
 
 /**
- * Returns the unique name that the text of a transfer note contains. It consists of the index of
- * the request that wrote the note, and the index of the transfer in that request.
+ * Returns the unique marker string that the load puts in a transfer's remittance text (note), so
+ * that it can be found in responses and files. `row` is the index of the request, and `member` that
+ * of the transfer in it.
  */
 export function noteName(row: number, member: number): string {
   return `note ${row}.${member};`;
@@ -53,8 +60,8 @@ export class LoadNotes {
   }
 
   /**
-   * Packs the transfers of the requests `rows` into one message, with their notes after all the
-   * records.
+   * Packs the transfers of the requests with the indexes `rows` into one message, with their
+   * remittance information (notes) after all the records.
    */
   request(rows: readonly number[]): Uint32Array {
     const records = rows.map((row) => this.#wire.records(row));
@@ -69,8 +76,9 @@ export class LoadNotes {
   }
 
   /**
-   * Returns the indexes of a request's transfers that have a note. An account block always has one.
-   * Otherwise it depends on the id, so two transfers with one id both have a note or neither.
+   * Returns the indexes of a request's transfers that carry remittance information (a note). An
+   * account freeze always does. Otherwise it depends on the id, so two transfers with one id both
+   * have a note or neither.
    */
   notedMembers(row: number): number[] {
     const records = this.#wire.records(row);
@@ -84,8 +92,8 @@ export class LoadNotes {
   }
 
   /**
-   * Returns the index of the request whose notes `row` sends: usually the original for a repeat,
-   * and otherwise `row` itself.
+   * Returns the index of the request whose remittance texts (notes) the request `row` sends: for a
+   * repeat usually the original, and otherwise `row` itself.
    */
   authorOf(row: number): number {
     const again = this.#requests.again[row]!;
@@ -97,8 +105,8 @@ export class LoadNotes {
   }
 
   /**
-   * Returns the packed note that the request `author` wrote for its transfer `member`. The gateway
-   * adds the nonce and the hash.
+   * Returns the packed remittance information (note) that the request with index `author` wrote for
+   * its transfer with index `member`. The gateway adds the nonce and the hash.
    */
   packed(author: number, member: number): Uint32Array {
     const padding = '.'.repeat(this.#draw(author, member + 16) * PADDING_MAX);

@@ -1,25 +1,31 @@
 import { isServed } from './request-log.ts';
 import type { NewRequest, RequestTable } from './requests.ts';
 
-/** What a disaster promotion tells client programs about the writes that may be lost. */
+/**
+ * What client programs are told about the writes that may be lost when a surviving server founds a
+ * new cluster after a disaster.
+ */
 export interface PromotionNotice {
   /**
-   * Timestamp in ns. Every write that the predecessor cluster acknowledged with an earlier
-   * timestamp is kept, and later ones must be resent.
+   * Timestamp in ns. Every write that the old cluster acknowledged with an earlier timestamp
+   * survives the failover, and later ones must be resent.
    */
   readonly resendFrom: bigint;
-  /** Whether every write that the predecessor cluster acknowledged is kept. */
+  /** Whether every write that the old cluster acknowledged survives the failover. */
   readonly isLossless: boolean;
 }
 
 /**
- * Decides which responses of the predecessor cluster still count after a disaster promotion. The
- * checks treat a request whose response does not count as unanswered: it may have been applied or
- * not.
+ * Decides which responses of the old cluster still count after a surviving server has founded a new
+ * one (promotion). The checks treat a request whose response does not count as unanswered: it may
+ * have been applied or not.
  */
 export class PromotionCutover {
   readonly promised: PromotionNotice;
-  /** Indexes of the requests that the predecessor cluster answered. */
+  /**
+   * Indexes of the requests that the old cluster answered, before their clients failed over to the
+   * new one.
+   */
   readonly formerRows = new Set<number>();
   readonly #requests: RequestTable;
 
@@ -41,22 +47,25 @@ export class PromotionCutover {
   }
 
   /**
-   * Whether the response still counts for the transfer or chain that starts at index `first` of the
-   * request `row`.
+   * Whether the response is still guaranteed after the failover, for the transfer or chain that
+   * starts at index `first` of the request `row`.
    */
   counts(row: number, first: number): boolean {
     if (this.promised.isLossless || !this.formerRows.has(row)) return true;
     return this.#isKept(row, this.#requests.timestampsOf(row)[first]!);
   }
 
-  /** Whether the responses to all events of the request `row` still count. */
+  /**
+   * Whether the results of all transfers or accounts of the request `row` are still guaranteed
+   * after the failover.
+   */
   countsWhole(row: number): boolean {
     return this.#requests.timestampsOf(row).every((_, event) => this.counts(row, event));
   }
 
   /**
-   * Returns the repeat that a client must send of a request that the predecessor cluster answered.
-   * Null if it is a read, or older than `resendFrom`.
+   * Returns the repeat that a client must send after the failover, of a request that the old
+   * cluster answered. Null if it is a read, or old enough to be guaranteed to survive.
    */
   toSendAgain(row: number): NewRequest | null {
     const requests = this.#requests;
@@ -71,8 +80,9 @@ export class PromotionCutover {
   }
 
   /**
-   * Whether a response's timestamp is before `resendFrom`. Never true for an import, whose
-   * timestamp is historical, or for a response without a timestamp.
+   * Whether a response's timestamp is early enough to guarantee that the write survives the
+   * failover. Never true for an import, whose timestamp is historical, or for a response without a
+   * timestamp.
    */
   #isKept(row: number, timestamp: bigint): boolean {
     const isImport = this.#requests.origin(row) < this.#requests.firstOfNow;

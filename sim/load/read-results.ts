@@ -27,14 +27,17 @@ export interface LoadReadResult {
   readonly accounts: readonly SeenAccount[];
   readonly transfers: readonly SeenTransfer[];
   /**
-   * For a read of transfer notes: each transfer found, with its packed note or null. `accounts` and
-   * `transfers` are then empty.
+   * For a read of remittance information (notes): each transfer found, with its packed note or
+   * null. `accounts` and `transfers` are then empty.
    */
   readonly noted?: readonly {
     readonly transfer: TransferFields;
     readonly note: Uint32Array | null;
   }[];
-  /** For an erasure of transfer notes: the `ErasureStatus` of each id. */
+  /**
+   * For a request that erases transfers' remittance information: the `ErasureStatus` of each
+   * transfer id.
+   */
   readonly erasures?: readonly number[];
 }
 

@@ -35,13 +35,13 @@ export const RequestKind = {
   bothPhases: 15,
   /** A request whose transfers are listed explicitly in its `events`. */
   events: 16,
-  /** A lookup of an earlier request's transfers with their notes. */
+  /** A lookup of an earlier request's transfers with their remittance information (notes). */
   notesById: 17,
-  /** A statement of an account with the notes of its transfers. */
+  /** A statement of an account with the remittance information (notes) of its transfers. */
   notesOfAccount: 18,
   /** A query for transfers and notes by the payment reference of an earlier request. */
   byReference: 19,
-  /** An erasure of the notes of an earlier request's transfers. */
+  /** An erasure of the remittance information of an earlier request's transfers. */
   erasure: 20,
 } as const;
 export type RequestKind = (typeof RequestKind)[keyof typeof RequestKind];
@@ -209,11 +209,14 @@ export class RequestTable {
   readonly timestamps = new Map<number, readonly bigint[]>();
   /** Indexes of the reads and erasures whose response said that something is archived. */
   readonly archived = new Set<number>();
-  /** Decides which responses still count after a disaster promotion. Null until there is one. */
+  /**
+   * Decides which responses still count after a surviving server has founded a new cluster. Null
+   * until that happens.
+   */
   succession: PromotionCutover | null = null;
   /**
-   * The full `NewRequest`, by request index, where the columns don't suffice: for explicit events,
-   * consistent reads and statements with a start time.
+   * The full `NewRequest`, by request index, where the columns don't suffice: for explicitly listed
+   * transfers, consistent reads and statements with a start time.
    */
   readonly asked = new Map<number, NewRequest>();
 
@@ -271,8 +274,8 @@ export class RequestTable {
   }
 
   /**
-   * Returns a request that repeats the original request `row`, with the same ids. It has the values
-   * of the columns, and nothing from `asked`.
+   * Returns a request that repeats the original request `row`, with the same ids. It has only the
+   * fields that the table stores in columns, so no explicit list of transfers.
    */
   repeatOf(row: number): NewRequest {
     return {

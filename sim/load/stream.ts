@@ -52,13 +52,13 @@ export interface ClientOptions {
    */
   readonly batchMs: number;
   /**
-   * The map from hash slots to units, by which a server splits a coalesced request (independent
-   * single transfers sent together). Null if the client does not coalesce.
+   * The map from hash slots to units, by which independent single transfers are grouped into one
+   * request per route (coalesced). Null if the client does not coalesce.
    */
   readonly coalesceSlots: Uint16Array | null;
   /**
-   * The servers to try, nearest first. After a disaster promotion the promoted server is the only
-   * one.
+   * The servers to try, nearest first. After a disaster failover, only the server that has founded
+   * the new cluster.
    */
   readonly addresses: readonly ServerId[];
   /** Called when the client has connected to a running server. */
@@ -313,8 +313,9 @@ export class TransferStream {
   }
 
   /**
-   * Submits transfers to the gateway as one request. A transfer that a coalesced request leaves
-   * without a result is resent alone, as in server/api/services/submit.ts.
+   * Submits transfers to the gateway as one request. If they are independent single transfers that
+   * were merged (coalesced), any that is left without a result is resent alone, as a real server's
+   * API layer does.
    */
   #request(gateway: Gateway, connection: Connection, all: InFlight[], balances: boolean): void {
     const count = all.length;

@@ -44,8 +44,9 @@ export class WireEncoder {
   readonly #scratch = new Uint32Array(4);
 
   /**
-   * `startMs` is the simulated time at which the load started. With `hasTimeless`, 1 id in 4 has no
-   * time in its high bits.
+   * `startMs` is the simulated time at which the load started. Transfer ids normally begin with
+   * their creation time; with `hasTimeless`, 1 in 4 does not, so that archiving is tested with both
+   * forms.
    */
   constructor(
     requests: RequestTable,

@@ -3,8 +3,8 @@ import type { ClientHistory } from './history.ts';
 import { ConflictKeys, type HistoryStep, newModel, stepsOf, tryStep } from './steps.ts';
 
 /**
- * Work budget of the search for a serial order, in steps examined, after which it gives up.
- * Following the hinted order is free.
+ * Work budget of the search for a serial order, in steps examined, after which it gives up. Trying
+ * the order that the stored transfers suggest is free.
  */
 export const WORK_MAX = 2_000_000;
 /**
@@ -30,7 +30,7 @@ export type SearchResult =
  */
 export interface SearchFailure {
   readonly verdict: 'impossible' | 'gave up';
-  /** The step that no serial order got past. */
+  /** The client operation or expiry that no serial order could include. */
   readonly step: HistoryStep;
   /** The first partial order that got as far as the failing step. */
   readonly order: readonly HistoryStep[];
@@ -45,20 +45,23 @@ interface Node {
   readonly mark: number;
   readonly taken: number;
   /**
-   * Index, in order of end time, of the first step not yet taken. No step that starts after its end
-   * can come next.
+   * Index, in order of end time, of the first operation that is not yet in the serial order. No
+   * operation that starts after its end can come next.
    */
   readonly due: number;
   /**
-   * Number of steps, in order of start time, that start by the end of the step `due`, and so may
-   * come next.
+   * Number of operations, in order of start time, that start before or when the earliest-ending
+   * unplaced operation ends, and so may come next in the serial order.
    */
   readonly begun: number;
-  /** Index, in hinted order, of the first booking not yet taken. */
+  /** Index of the first booking not yet taken, in the order that the stored transfers suggest. */
   readonly hinted: number;
   /** Steps that have started and move no money, but whose result the model does not return yet. */
   readonly waiting: readonly HistoryStep[];
-  /** Alternatives still to try from this state. Null until the hinted step has failed. */
+  /**
+   * Alternatives still to try from this state. Null until the first guess, the next booking in the
+   * suggested order, has failed.
+   */
   others: HistoryStep[] | null;
   hasTriedHint: boolean;
 }
@@ -130,8 +133,9 @@ class Search {
   }
 
   /**
-   * Returns the bookings not yet taken that may precede the step due next and can affect it,
-   * directly or through other steps, in hinted order.
+   * Returns the candidates for the next position in the serial order, likeliest first: the unplaced
+   * bookings that may precede the earliest-ending unplaced operation and can affect it, directly or
+   * through others.
    */
   #connected({ due, begun }: Node): HistoryStep[] {
     let rest = this.#byStart.slice(0, begun).filter(({ isDone }) => !isDone);

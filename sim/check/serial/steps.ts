@@ -165,9 +165,10 @@ function stepsOfTransaction(
 }
 
 /**
- * Returns the steps that make an id fail permanently, and adds one where only an
- * `id_already_failed` response reveals the failure. Each is ordered after all steps that found its
- * id still usable, so that the search can take it as soon as the model agrees.
+ * A transfer that is refused for a transient reason, such as insufficient funds, makes its id fail
+ * for good. Returns the steps that do so, and adds one where only a later `id_already_failed`
+ * reveals it. Each is ordered after all steps that found its id still usable, so that the search
+ * can take it as soon as the model agrees.
  */
 function idFailuresOf(
   transactions: readonly Transaction[],
@@ -209,7 +210,8 @@ function idFailuresOf(
 }
 
 /**
- * Returns the step's transfers whose ids cannot yet have been marked as failed when the step ran.
+ * Returns the step's transfers whose ids were still usable when it ran. Any refusal that makes one
+ * of these ids fail for good must be ordered later.
  */
 function passedBy(step: HistoryStep): readonly TransferFields[] {
   if (step.kind === 'burning' && step.tries.length === 1)
