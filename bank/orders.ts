@@ -1,6 +1,6 @@
-// The public commands on a loan (loan orders). Credit lines (loans/) and instalment loans
-// (instalments/) accept the same orders but book them differently, so this file validates each
-// order and dispatches it by the loan's kind.
+// The public commands on a loan (orders), such as a draw or a repayment. Credit lines (loans/) and
+// instalment loans (instalments/) accept the same commands but book them differently, so this file
+// validates each one and dispatches it by the loan's kind.
 
 import { arrearsAgainst } from './arrears/borrower.ts';
 import { pastDueOf } from './arrears/past-due.ts';
@@ -71,7 +71,8 @@ const LOANS_AT_ONCE = 4;
  */
 export async function bookDraw(loan: Loan, order: Order): Promise<Receipt> {
   assertOrder(order);
-  // Refresh the control records: another program may have added numbered loans or `graceDays`.
+  // Refresh the bank's cached settings for the arrears check: another program may have allowed
+  // several loans per borrower, or set `graceDays`.
   const { today } = await loan.institution.present();
   await assertMayDraw(loan, order);
   return isLine(loan)
@@ -80,9 +81,10 @@ export async function bookDraw(loan: Loan, order: Order): Promise<Receipt> {
 }
 
 /**
- * Disburses the amount like `bookDraw`, but returns no receipt and skips refreshing the
- * institution's settings. So the arrears check sees the institution's first numbered loan, or first
- * `graceDays`, only after another call has read it.
+ * Disburses the amount into the borrower's current account. Cheaper than `bookDraw`: it returns no
+ * receipt and doesn't refresh the bank's cached settings. So the check that refuses borrowers in
+ * arrears may miss that another program has just enabled several loans per borrower, or a grace
+ * period.
  */
 export async function draw(loan: Loan, order: Order): Promise<void> {
   assertOrder(order);
@@ -329,8 +331,8 @@ function assertSchedule(loan: Loan, field: string): void {
 
 /**
  * Throws `account_closed` if the borrower's current account is closed, because it could not repay a
- * new debt. The ledger would not refuse an order that does not touch that account. A retry of the
- * booked order `id` passes.
+ * new debt. The ledger alone would accept a booking that doesn't touch that account. Passes if
+ * transfer `id` exists, so that a retry of a booked command still succeeds.
  */
 async function assertMayOwe(loan: Loan, id: bigint): Promise<void> {
   const { client } = loan.institution;
@@ -353,9 +355,9 @@ async function receiptOnly(booking: Promise<Receipt>): Promise<Receipt> {
 }
 
 /**
- * Awaits a booking, and then applies any backdated rates to the loan, because the booking may add
- * days to which such a rate was not yet applied. If this step is interrupted, a retry of the order
- * completes it.
+ * Awaits a booking on a loan, and then books the interest difference of any backdated rate changes,
+ * because the booking may have added past days that such a rate covers. If that is interrupted, a
+ * retry of the command completes it.
  */
 async function repriced(loan: Loan, booking: Promise<Receipt>): Promise<Receipt> {
   const receipt = await receiptOnly(booking);

@@ -8,10 +8,10 @@ import { pastDueOf } from './past-due.ts';
 
 /**
  * Returns an `in_arrears` error if the borrower may not draw on `loan`, or else null. A draw is
- * refused if any of the borrower's loans is more days past due than the `graceDays` of this loan's
- * product, or another loan is written off and not recovered. Credit line 0 under terms without
- * `graceDays` ignores its own arrears, so it needs no read until the institution is known to have
- * numbered loans.
+ * refused if any of the borrower's loans is more days past due than this loan's product allows
+ * (`graceDays`), or another loan is written off and not recovered.
+ * Exception: if the product has no `graceDays`, a draw on the borrower's loan number 0 ignores that
+ * loan's own arrears. So a bank that has only such loans (version 0) needs no read.
  */
 export async function arrearsAgainst(loan: Loan): Promise<BankError | null> {
   const { institution, party, contract } = loan;

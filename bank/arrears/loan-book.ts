@@ -101,8 +101,8 @@ export async function loanBook(
 }
 
 /**
- * Whether a written-off claim's account belongs to a real loan: its user data must hold a loan
- * contract from which its id derives.
+ * Whether an account that tracks a written-off debt belongs to one of the bank's loans, and was not
+ * made by another program. Its user data must hold a loan contract from which its id derives.
  */
 function isClaimOfLoan(institution: Institution, account: Account): boolean {
   const code = BorrowerCode.principal;

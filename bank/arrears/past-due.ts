@@ -22,8 +22,8 @@ export interface PastDue {
 
 const NOT_POSTED = TransferFlag.pending | TransferFlag.voidPendingTransfer;
 /**
- * Size of the first page read of a credit line's interest charges. Most have nothing due, or only
- * their newest charge.
+ * Page size of the first read of a credit line's interest charges, newest first, to find the unpaid
+ * ones. It is small, because usually at most the newest is unpaid.
  */
 const FIRST_ROWS = 4;
 

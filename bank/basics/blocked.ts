@@ -2,9 +2,9 @@ import { type Account, AccountFlag, type NewTransfer } from '../../client/index.
 import { type BankError, refused } from './error.ts';
 
 /**
- * Returns an `account_blocked` error if a block (freeze) on one of `accounts` would stop one of
- * `transfers`, or else null. Checked before sending, because a refusal by the ledger would make the
- * transfer's id fail for good.
+ * Returns an `account_blocked` error if one of `transfers` debits or credits one of `accounts` that
+ * is frozen for that side, or else null. Call it before sending, because the id of a transfer that
+ * the ledger has refused can never be used again.
  */
 export function blockOn(
   what: string,

@@ -15,8 +15,8 @@ export const SAMPLE_AGE_MS_MAX = 60_000;
 const STEP_MS_MAX = 1_000;
 
 /**
- * One instant on 3 clocks: the cluster's clock, and the local wall and monotonic (`steadyMs`)
- * clocks.
+ * One instant as read on 3 clocks: the cluster's, and the local wall and monotonic (`steadyMs`)
+ * clocks. The cluster's current time is extrapolated from it.
  */
 interface ClockSample {
   readonly clusterMs: number;
@@ -78,8 +78,8 @@ export class ClusterClock {
   }
 
   /**
-   * Returns a new transfer id based on the cluster's time. An id from a local clock that is far
-   * behind could be refused with `id_too_old`.
+   * Returns a new transfer id, which begins with the cluster's current time. The local clock is not
+   * used, because the ledger may refuse an id whose time is far in the past (`id_too_old`).
    */
   newId(): bigint {
     return this.#ids.next();

@@ -9,8 +9,9 @@ import { BankError, reasonOf, refused } from './error.ts';
 
 /**
  * Creates accounts atomically and idempotently. Returns false if a different account already has
- * one of the ids. A writer limited to one ledger gets `permission_denied` in that case, which
- * counts as taken too, unless the ids are the unguessable fallback ones (`isSpare`).
+ * one of the ids. All ledgers share one id space, so `permission_denied` also counts as taken: the
+ * id may belong to a ledger that the caller can't access. With `isSpare` the ids are secret
+ * fallback ids, which no other ledger can have taken, so that error is thrown.
  */
 export async function createUnlessTaken(
   client: EvenkeelClient,
@@ -32,8 +33,9 @@ export async function createUnlessTaken(
 }
 
 /**
- * Idempotently creates accounts with fallback (spare) ids, which only readers of the ledger can
- * derive. Throws `ids_taken` if a different account has one of the ids.
+ * Idempotently creates accounts under secret fallback (spare) ids, for when another ledger has
+ * taken their usual, predictable ids. Throws `ids_taken` if a different account has one of these
+ * too.
  */
 export async function createSpare(
   client: EvenkeelClient,

@@ -19,13 +19,13 @@ import { findRow } from './find-row.ts';
 // has taken one, everybody falls back to ids that also depend on the institution's secret. A taken
 // or failed id stays so, hence all runners end up at the same id.
 
-/** What idempotent booking needs of an institution. */
+/** What is needed to derive a booking's transfer id from its idempotency key, and to send it. */
 export interface IdContext {
   readonly client: EvenkeelClient;
   /**
-   * The salt for transfer ids that writers of other ledgers must not guess: the random id of the
-   * institution's first time-zone record (code 9002), which only readers of its ledger see. Null
-   * until that record exists.
+   * A random salt for fallback transfer ids, used if a writer of another ledger has taken the
+   * predictable ones. It is stored in the bank's ledger (as the id of the first transfer with code
+   * 9002), so only that ledger's readers know it. Null while the bank is not yet set up.
    */
   readonly secret: bigint | null;
 }
@@ -35,8 +35,8 @@ export interface OnceKey {
   readonly day: Day;
   readonly name: string;
   /**
-   * An account that the transfer touches. Its statement shows whether an existing id is this
-   * booking's or an unrelated transfer's.
+   * An account that the transfer debits or credits. If the derived id already exists, this
+   * account's statement shows whether it is this booking or an unrelated transfer.
    */
   readonly account: bigint;
 }
@@ -48,13 +48,15 @@ export interface OnceKey {
 export type OnceResult = 'created' | 'exists' | 'differs';
 
 /**
- * Number of derived ids tried for a booking without the institution's secret, and again with it.
+ * Maximum number of transfer ids that are derived from one idempotency key, because the id of a
+ * refused transfer can't be reused. The limit applies once to the predictable ids, and again to the
+ * secret fallback ids.
  */
 export const ATTEMPTS_MAX = 64;
 
 /**
- * Maximum length of a linked chain. Its transfers have consecutive timestamps, so this also bounds
- * their distance.
+ * Maximum number of linked transfers in one atomic chain. They get consecutive timestamps, so the
+ * whole chain lies within this distance of any of its timestamps.
  */
 export const CHAIN_MAX = 8_190n;
 
@@ -69,8 +71,8 @@ export function derivedId(day: Day, name: string, attempt: number): bigint {
 }
 
 /**
- * Replaces the time prefix (top 48 bits) of an id with the start of `day`, so that `isDerivedFrom`
- * accepts it.
+ * Replaces the time prefix (top 48 bits) of a transfer id with the start of `day`. The bank
+ * recognizes its own bookings for a day by that prefix.
  */
 export function withDay(id: bigint, day: Day): bigint {
   return (BigInt(day * DAY_MS) << 80n) | BigInt.asUintN(80, id);
@@ -135,8 +137,8 @@ export async function sendOnce(
 }
 
 /**
- * Throws if one of the transfer's accounts is closed or blocked. Otherwise each retry would use up
- * another of the booking's limited derived ids, until none is left.
+ * Throws if one of the transfer's accounts is closed or frozen. A booking has a limited number of
+ * ids and each refused attempt uses one up, so retries must stop here.
  */
 async function assertOpen(
   client: EvenkeelClient,
@@ -144,7 +146,8 @@ async function assertOpen(
   target: NewTransfer,
 ): Promise<void> {
   const { debitAccountId, creditAccountId } = target;
-  // A spread account can't be closed or blocked, and reading it would need all units.
+  // Skip accounts that are sharded over all units: they can't be closed or frozen, and reading one
+  // needs every unit.
   const ids = [debitAccountId, creditAccountId].filter(
     (id) => id !== spreadAccountId(BigInt.asUintN(64, id)),
   );

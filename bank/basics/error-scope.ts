@@ -14,9 +14,9 @@ const SHARED_FAULTS: readonly ClientErrorCode[] = [
 ];
 
 /**
- * Whether an error may be specific to one institution, so that a job can go on with the others.
- * False for failures of the cluster or connection. Any other error may come from bad control
- * records, which the ledger's writers can book.
+ * Whether an error may be specific to one institution (bank), so that a job over several can go on
+ * with the others. False only for failures of the cluster or the connection, because bad data in
+ * one bank's ledger can cause any other error.
  */
 export function isOfOneInstitution(error: unknown): error is Error {
   if (!(error instanceof ClientError)) return error instanceof Error;

@@ -135,8 +135,8 @@ export function refused(what: string, results: readonly { readonly status: strin
 export class HiddenCodeError extends BankError {}
 
 /**
- * Returns the error for accounts with this code that must exist but are missing from a response, as
- * when the caller's access grant hides the code.
+ * Returns the error for accounts with this account code that must exist but are missing from a
+ * response. That happens if the caller's permissions are limited to other account codes.
  */
 export function hiddenCode(code: number): BankError {
   return new HiddenCodeError(

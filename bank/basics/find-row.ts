@@ -1,7 +1,8 @@
 import type { AccountTransfer, AccountTransfersQuery, EvenkeelClient } from '../../client/index.ts';
 
 /**
- * Size of the first statement page. It is small, because the wanted row is usually among the first.
+ * Page size of the first read when searching an account's statement. It is small, because the
+ * wanted transfer is usually among the first.
  */
 const FIRST_ROWS = 8;
 const LATER_ROWS = 1_000;

@@ -33,7 +33,7 @@ import { readFunds } from '../overdrafts/limit.ts';
 import { obstaclesOf } from './obstacles.ts';
 
 export interface AccountClosing {
-  /** The customer's party number. */
+  /** The customer's number, which is the high 64 bits of the customer's account ids. */
   readonly party: bigint;
   /**
    * The account, in the same ledger, that receives the remaining balance. Defaults to the
@@ -61,8 +61,9 @@ const WHAT = 'closing the account';
  */
 const PAUSE_SECONDS = 60;
 /**
- * Transfer statuses that mean a lost race, so the closing is retried: another closing, an account
- * block, end-of-day processing or the temporary hold's expiry came first.
+ * Transfer statuses that mean that closing an account lost a race, and is retried: with another
+ * closing, an account freeze, end-of-day processing, or the expiry of the hold that suspends the
+ * account meanwhile.
  */
 const RACES = /^(exists|id_already_failed|pending_transfer_|debit_account_)/;
 

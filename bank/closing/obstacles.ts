@@ -12,14 +12,14 @@ import { standingOfLine } from '../loans/standing.ts';
 import { nextVersion } from '../loans/version.ts';
 
 /**
- * Maximum number of an account's newest statement rows that are searched for open holds, which have
- * no index by account.
+ * Maximum number of an account's newest transfers that are searched for open holds, to name those
+ * that prevent closing it. Holds have no index by account.
  */
 const ROWS_MAX = 10_000;
 const HOLDS_NAMED_MAX = 100;
 
 /**
- * Returns a message for each loan, deposit, hold or block that prevents closing a current account,
+ * Returns a message for each loan, deposit, hold or freeze that prevents closing a current account,
  * with its remedy.
  */
 export async function obstaclesOf(institution: Institution, account: Account): Promise<string[]> {
@@ -32,8 +32,8 @@ async function loansAgainst(institution: Institution, { id }: Account): Promise<
   const found: string[] = [];
   for (const loan of await loansOf(institution, id >> 64n)) {
     const name = `loan ${loan.number}`;
-    // An imported loan has no transfer that grants its limit, and begins with its first version
-    // record.
+    // A loan is fully opened once a transfer has granted its limit. An imported loan has no such
+    // transfer, and is open once it has a version number.
     const isOpen = loan.contract.isImported
       ? (await nextVersion(loan)).number > 0
       : (await findGrant(loan)) !== undefined;

@@ -31,17 +31,18 @@ import { hasFormOfRecord, recordsIn } from './records.ts';
 export interface ClosedDay {
   readonly day: Day;
   /**
-   * The day whose cut-off and balances this day uses. Usually `day` itself, but a missed date that
-   * is closed late can share those of an earlier day.
+   * The day whose cut-off and closing balances this day uses. Usually `day` itself, but several
+   * overdue days that are closed together can share those of the first.
    */
   readonly cutDay: Day;
   readonly epoch: number;
   readonly cuts: readonly CutOff[];
   /**
-   * Closing balances by account code. Code 0 holds the amounts that were in transit between units.
+   * Closing balances by account code. Code 0 holds the amounts of cross-unit transfers that were
+   * booked on only one side at the cut-off.
    */
   readonly balances: readonly ClosingBalance[];
-  /** Ledger timestamp of the control record that closed the day. */
+  /** Ledger timestamp at which the day's close was recorded. */
   readonly enteredTimestamp: bigint;
 }
 
@@ -57,17 +58,18 @@ const SET_UP_CODES = [
 const DAY_CODES = ['closed', 'cut', 'closingBalance', 'worked'] as const;
 
 /**
- * Returns the unit that stores every institution's control records: transfers between two spread
- * (sharded) accounts are all booked there.
+ * Returns the unit in which every bank's settings and closed days (control records) are stored.
+ * They are transfers between 2 accounts that are sharded over all units, and such transfers are
+ * always booked in this one unit.
  */
 export function controlUnitOf(units: Topology['units']): number {
   return unitOfAccount(units, ownAccountId(1, OwnCode.diary));
 }
 
 /**
- * Returns the transfers of one page of an institution's control records (a day's, or
- * `SET_UP_PAGE`), in booking order. Includes those that other programs booked on the control
- * account.
+ * Returns, in booking order, the zero-amount transfers that store one day's close (`page` is the
+ * day) or the bank's settings (`page` is 0). The result is unverified: it includes transfers that
+ * other programs booked in the same format.
  */
 export async function readPage(
   client: EvenkeelClient,
@@ -78,7 +80,8 @@ export async function readPage(
   const query = { ledger, userData64: pageKey(ledger, page) };
   const read = (more: TransferQuery) =>
     Array.fromAsync(client.queryTransfers({ ...query, ...more, unit }));
-  // Up to the archive horizon, a query must name a code that archiving keeps.
+  // In the time range that has been archived, a query must name a transfer code that is exempt from
+  // archiving.
   const around = async (horizon: bigint): Promise<Transfer[]> => {
     try {
       const codes = horizon === 0n ? [] : page === SET_UP_PAGE ? SET_UP_CODES : DAY_CODES;
@@ -107,13 +110,13 @@ export class ControlRecords {
   /** Cache of closed days, which never change. */
   readonly #closed = new Map<Day, Promise<ClosedDay>>();
   /**
-   * Control records of closed days that `since` has already read, by day. `closed` takes them from
-   * here to save a query.
+   * The stored records of closed days that were read while catching up (`since`) and are not
+   * decoded yet, by day. Saves a query when the day is first requested.
    */
   readonly #pages = new Map<Day, readonly Transfer[]>();
   /**
-   * Timestamps of the genuine control records near the last day-close record whose chain had to be
-   * read. Saves `#genuine` reading that range again.
+   * Timestamps of the transfers that the latest range read verified as the bank's own records. A
+   * cache, so that verifying several day closes from one linked chain reads that chain only once.
    */
   #around: ReadonlySet<bigint> = new Set();
 
@@ -130,8 +133,8 @@ export class ControlRecords {
   }
 
   /**
-   * Atomically books control records together with `transfers`. Idempotent: `day` and `name` are
-   * the key.
+   * Atomically stores `entries` as zero-amount transfers, and books `transfers` with them.
+   * Idempotent: `day` and `name` are the key.
    */
   enter(
     day: Day,
@@ -149,23 +152,24 @@ export class ControlRecords {
   }
 
   /**
-   * Returns the bank's control records of one page (a day's, or `SET_UP_PAGE`), in booking order.
+   * Returns, in booking order, the records of one day's close (`page` is the day) or of the bank's
+   * settings (`page` is 0). Transfers that other programs booked are left out.
    */
   async page(page: Day): Promise<Transfer[]> {
     return this.#genuine(await this.rowsOf(page));
   }
 
   /**
-   * Returns the transfers of one page of control records (a day's, or `SET_UP_PAGE`) in booking
-   * order, including those that other programs booked.
+   * Returns, in booking order, the records of one day's close (`page` is the day) or of the bank's
+   * settings (`page` is 0), including transfers that other programs booked in the same format.
    */
   rowsOf(page: Day): Promise<Transfer[]> {
     return readPage(this.#books.client, this.#unit, this.#ledger, page);
   }
 
   /**
-   * Returns the last day recorded as closed, or as fully processed (`worked`), or null if there is
-   * none.
+   * Returns the last business day that is recorded as closed, or whose end-of-day processing is
+   * recorded as complete (`worked`). Null if there is none.
    */
   async newest(code: typeof TransferCode.closed | typeof TransferCode.worked): Promise<Day | null> {
     return (await this.newestEntry(code))?.userData32 ?? null;
@@ -185,16 +189,17 @@ export class ControlRecords {
   }
 
   /**
-   * Returns the bank's control records that match the query. The query must match whole chains,
-   * because a record is recognized by the first transfer of its chain.
+   * Returns the stored records (zero-amount transfers) that match the query, except those that
+   * other programs booked. The query must match whole chains of linked transfers, because the bank
+   * recognizes its own by the first transfer's id.
    */
   async entries(query: AccountTransfersQuery): Promise<Transfer[]> {
     return this.#genuine(await Array.fromAsync(this.#rows(query)));
   }
 
   /**
-   * Returns the transfers that other programs booked on the control account in this time range. The
-   * bank ignores them.
+   * Returns the transfers in this time range that other programs booked on the account where the
+   * bank stores its settings and closed days. The bank ignores them.
    */
   async strays(range: Pick<AccountTransfersQuery, 'from' | 'to'>): Promise<Transfer[]> {
     const rows = await Array.fromAsync(this.#rows(range));
@@ -203,8 +208,8 @@ export class ControlRecords {
   }
 
   /**
-   * Returns all control records from timestamp `from` on, and the timestamp at which to continue.
-   * Caches the records of the days that they close.
+   * Returns the records of settings and closed days that were stored from timestamp `from` on, and
+   * the timestamp at which to continue. Caches the records of each closed day among them.
    */
   async since(from: bigint): Promise<{ entries: Transfer[]; next: bigint }> {
     const rows = await Array.fromAsync(this.#rows({ from }));
@@ -262,9 +267,9 @@ export class ControlRecords {
   }
 
   /**
-   * Filters rows down to the control records that the bank itself booked. A missed date's close
-   * record sits inside an earlier date's chain, so that chain is read if its start is missing from
-   * `rows`.
+   * Returns those `rows` that the bank itself booked, and not another program. It recognizes its
+   * own by the first transfer of their linked chain. One chain can close several days, so if a
+   * day's close comes without the start of its chain, the transfers around it are read.
    */
   async #genuine(rows: readonly Transfer[]): Promise<Transfer[]> {
     const records = new Set(recordsIn(rows));

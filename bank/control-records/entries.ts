@@ -11,14 +11,15 @@ import { recordsOfRules } from '../interest/deposit-rules.ts';
 import { DEBTS, EARLY, type LateRules, ROUNDINGS, type Terms } from '../interest/terms.ts';
 
 /**
- * The page (group of control records) that holds an institution's settings. Each closed day has its
- * own page, numbered by the day.
+ * The key (page number) under which the records of a bank's settings are stored. The records of a
+ * closed day use the day's number instead, so that one index lookup finds either group.
  */
 export const SET_UP_PAGE = 0;
 
 /**
- * The content of a control record, which is stored as a transfer of 0. `page` groups the records
- * that are read together.
+ * One record of a bank's settings or closed days, to be stored as a zero-amount transfer. `code`
+ * says what the user data means. `page` groups the records that are read together: 0 for settings,
+ * or a day's number.
  */
 export interface ControlEntry {
   readonly code: number;
@@ -43,35 +44,36 @@ export interface ClosingBalance {
 }
 
 /**
- * A reserved product number that no institution can define. It has deliberately invalid terms,
- * which stop release 0.2.0 from processing an institution that it would get wrong.
+ * A reserved product number that no bank can define. Deliberately invalid terms are stored under
+ * it, so that release 0.2.0 fails on a bank that uses newer features instead of computing wrong
+ * interest.
  */
 export const GUARD_PRODUCT = 0;
 
 const TEXT_BYTES = 16;
 /**
- * The chunk index (`userData32`) of time-zone records that hold an upgrade notice for release
- * 0.2.0. No chunk of a real zone name has it.
+ * A reserved chunk index. The time zone's name is stored in numbered 16-byte chunks, and chunks
+ * with this index hold an upgrade notice instead, which release 0.2.0 prints and later releases
+ * skip.
  */
 const NOTICE = 0xffff_ffff;
 /**
- * Set in the day-count byte of stored terms if the rate is negative. A release without negative
- * rates then fails on an unknown day count.
+ * Flag bit for a negative interest rate in a product's stored terms. It is in the byte of the
+ * day-count convention, so that a release without negative rates fails on an unknown convention.
  */
 const NEGATIVE = 0x80;
 /**
- * Set in the day-count byte of stored terms if the rounding is `even`. A release without that
- * rounding then fails on an unknown day count, instead of rounding wrongly.
+ * Flag bit for round-half-even in a product's stored terms. It is in the byte of the day-count
+ * convention, so that a release without that rounding fails on an unknown convention instead of
+ * rounding wrongly.
  */
 const EVEN = 0x40;
 
 /**
- * The highest version of an institution's stored data that this release supports.
- * - 0: no version record.
- * - 1: numbered loans.
- * - 2: version 2 of the schedule rules (schedule/amortization.ts), deposits, year-end closing and
- *   loan servicing.
- * - 3: version 3 of the rules for late charges and new terms, overdrafts, and renewing or imported
+ * The highest version of a bank's stored data that this release supports. Each version adds:
+ * - 1: several loans per borrower. A bank with no stored version is at 0.
+ * - 2: revised amortization rules, deposits, year-end closing and loan servicing.
+ * - 3: revised rules for late charges and changes of terms, overdrafts, and renewing or imported
  *   deposits.
  */
 export const BOOKS_VERSION = 3;
@@ -98,7 +100,7 @@ export function transferOf(
 }
 
 /**
- * Returns the control record that sets an institution's first business day. The newest such record
+ * Returns the settings record that stores a bank's first business day. The newest such record
  * applies. After one with `isFixed`, the first day can't be corrected.
  */
 export function openingEntry(firstDay: Day, isFixed: boolean): ControlEntry {
@@ -121,8 +123,8 @@ export function timeZoneEntries(timeZone: string): ControlEntry[] {
 }
 
 /**
- * Decodes an institution's time zone from its set-up control records, given in booking order. The
- * newest name applies.
+ * Decodes a bank's time zone from the transfers that store its settings, given in booking order. A
+ * name is stored in numbered 16-byte chunks, and the newest name applies.
  */
 export function timeZoneOf(
   page: readonly Pick<Transfer, 'code' | 'userData32' | 'userData128'>[],
@@ -138,9 +140,9 @@ export function timeZoneOf(
 }
 
 /**
- * Encodes a product's terms as a control record. `userData128` has, from the lowest bit up: 32 bits
- * each for the rate and the product, a byte for each enumerated choice, and 16 bits for `graceDays`
- * + 1.
+ * Encodes a product's terms for storage in a zero-amount transfer. `userData128` has, from the
+ * lowest bit up: 32 bits each for the rate and the product, a byte for each enumerated choice, and
+ * 16 bits for `graceDays` + 1.
  */
 export function termsEntry(terms: Terms): ControlEntry {
   const {
@@ -166,15 +168,15 @@ export function termsEntry(terms: Terms): ControlEntry {
 }
 
 /**
- * Bit layout of the `userData128` of a late-payment rules record. The late fee is in the bits above
- * these fields.
+ * Bit widths with which a loan product's late-payment rules are packed into a transfer's
+ * `userData128`. The late fee is in the bits above these fields.
  */
 const LATE_FIELDS = { penaltyRate: 24, feeDays: 14, nonAccrualDays: 14 } as const;
 const LATE_FEE_SHIFT = 52n;
 
 /**
- * Returns the control records of a product's terms: the terms record, followed by any deposit rules
- * and late-payment rules.
+ * Encodes a product's terms as records to store in the ledger: one for the terms, followed by any
+ * for deposit rules and late-payment rules.
  */
 export function termsEntries(terms: Terms): ControlEntry[] {
   const { deposit, late } = terms;
@@ -192,8 +194,9 @@ export function lateRulesOf({ userData128 }: Pick<ControlEntry, 'userData128'>):
 }
 
 /**
- * Returns the control record that marks the preceding terms as backdated: their rate applies from
- * their own, already closed day, although `today` was the open day.
+ * Returns the record that is stored right after a product's terms to mark them as backdated: their
+ * rate applies from a day that is already closed. `today` is the business day on which they are
+ * entered.
  */
 export function backdatedEntry(today: Day): ControlEntry {
   return { code: TransferCode.backdated, page: SET_UP_PAGE, userData32: today, userData128: 0n };
@@ -218,8 +221,8 @@ export function termsOf({
 }
 
 /**
- * Returns a control record with deliberately invalid terms for `GUARD_PRODUCT`, so that release
- * 0.2.0 fails instead of computing wrong interest.
+ * Returns a record of deliberately invalid terms for the reserved product 0. It makes release 0.2.0
+ * fail on a bank that uses newer features, instead of computing wrong interest.
  */
 export function guardEntry(from: Day): ControlEntry {
   const userData128 = 0xff_ffff_ffffn << 64n;
@@ -227,8 +230,9 @@ export function guardEntry(from: Day): ControlEntry {
 }
 
 /**
- * Returns control records with an upgrade notice. Release 0.2.0 reads it as the end of the time
- * zone's name, so it refuses to close a day and prints the text.
+ * Returns settings records that stop release 0.2.0 from closing a day of a bank with newer
+ * features. That release reads their text as part of the time zone's name, fails on it, and so
+ * prints the advice to upgrade.
  */
 export function noticeEntries(): ControlEntry[] {
   const text =
@@ -237,8 +241,8 @@ export function noticeEntries(): ControlEntry[] {
 }
 
 /**
- * Returns the control record that raises the version of an institution's stored data. From version
- * 2 on, `day` is the business day that was open at the time.
+ * Returns the settings record that upgrades a bank's stored data to `version`. From version 2 on,
+ * `day` is the business day that is open at the upgrade.
  */
 export function versionEntry(version: number, day: Day = 0): ControlEntry {
   const code = TransferCode.version;
@@ -246,8 +250,9 @@ export function versionEntry(version: number, day: Day = 0): ControlEntry {
 }
 
 /**
- * Returns the control record that closes a day, using the trial balance of `epoch`. The cut-off
- * timestamps and balances are stored with the records of `cutDay`.
+ * Returns the record that marks a business day as closed. `epoch` is the number of the cluster-wide
+ * snapshot from which its balances were computed. `cutDay` is the day whose stored cut-off and
+ * balances it uses: itself, or an earlier day that shares them.
  */
 export function closedEntry(day: Day, cutDay: Day, epoch: number): ControlEntry {
   return {
@@ -272,8 +277,8 @@ export function cutsOf(page: readonly Transfer[]): CutOff[] {
 }
 
 /**
- * Returns the control record with one account code's closing balance on the day `page`, in two's
- * complement.
+ * Returns the record that stores one account code's closing balance, in two's complement. `page` is
+ * the business day.
  */
 export function balanceEntry(page: Day, { code, balance }: ClosingBalance): ControlEntry {
   return {
@@ -293,8 +298,8 @@ export function balancesOf(page: readonly Transfer[]): ClosingBalance[] {
 }
 
 /**
- * Returns the control record that marks a day's end-of-day processing as complete: all interest
- * totals and charges are booked.
+ * Returns the record that marks a day's end-of-day processing as complete: all interest accruals
+ * and charges are booked.
  */
 export function workedEntry(day: Day): ControlEntry {
   return { code: TransferCode.worked, page: day, userData32: day, userData128: 0n };

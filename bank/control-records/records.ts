@@ -1,6 +1,7 @@
-// Separates the bank's control records from foreign ones. In a ledger that is not reserved, any
-// writer can book on the control accounts. All releases begin each chain of records with a derived
-// id, so the bank trusts no other chain.
+// Separates the zero-amount transfers that store the bank's settings and closed days (control
+// records) from those that other programs booked on the same accounts, as any writer can unless the
+// ledger is reserved. All releases begin each chain of records with an id derived from a day and a
+// name, so the bank trusts no other chain.
 import { type Transfer, TransferFlag } from '../../client/index.ts';
 import {
   hasOwnId,
@@ -15,20 +16,22 @@ import { derivedId, isDerivedFrom } from '../basics/derived-id.ts';
 type Row = TransferFields & Pick<Transfer, 'id' | 'timestamp'>;
 
 /**
- * Ids below this fit in 64 bits, as those of many other programs do. The ids of set-up records are
- * bare 80-bit hashes, so 1 in 65,536 is this short too. A short id is therefore checked against the
- * exact list from `shortIdsOf`.
+ * Transfer ids below this fit in 64 bits, which usually means that another program chose them. But
+ * the ids of the bank's settings records are 80-bit hashes, of which 1 in 65,536 is this short too,
+ * so a short id is checked against the list of those.
  */
 const SHORT_ID_END = 2n ** 64n;
 /**
- * Number of sequence numbers that `shortIdsOf` tries in idempotency keys such as "terms after 3".
+ * Number of changes to a setting for which the transfer ids are recomputed, to recognize the bank's
+ * own. Each id is a hash of a name with a sequence number, such as "terms after 3".
  */
 const COUNT_MAX = 10_000;
 const shortIds = new Map<number, readonly bigint[]>();
 
 /**
- * Returns the rows of the control account that the bank itself booked. The rows must be whole
- * chains, in booking order.
+ * Returns those transfers that are the bank's own records of settings and closed days, and drops
+ * what other programs booked on the same account. `rows` must be whole chains of linked transfers,
+ * in booking order.
  */
 export function recordsIn<Some extends Row>(rows: readonly Some[]): Some[] {
   const records: Some[] = [];
@@ -60,8 +63,8 @@ function startsChain({ id, code, ledger, userData32 }: Row): boolean {
 }
 
 /**
- * Returns the few ids derived for a ledger's set-up records that happen to fit in 64 bits. All
- * releases derive them from the names listed here.
+ * Returns the few hashed transfer ids of a bank's settings records that happen to fit in 64 bits,
+ * to distinguish them from other programs' short ids. All releases hash the names listed here.
  */
 function shortIdsOf(ledger: number): readonly bigint[] {
   let ids = shortIds.get(ledger);

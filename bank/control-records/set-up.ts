@@ -15,7 +15,8 @@ export interface EnteredTerms {
 }
 
 /**
- * An institution's settings, decoded from its set-up control records with all corrections applied.
+ * A bank's settings, decoded from the zero-amount transfers that store them, with all later
+ * corrections applied.
  */
 export interface SetUp {
   readonly firstDay: Day;
@@ -28,37 +29,42 @@ export interface SetUp {
   readonly isFixed: boolean;
   readonly timeZone: string;
   /**
-   * Version of the institution's stored data, from 0 to `BOOKS_VERSION`. It decides which features
-   * and loan rules apply.
+   * Version of the bank's stored data, from 0 to 3. It decides which features and loan rules apply.
    */
   readonly version: number;
-  /** The control record that upgraded the institution to version 2, if any. */
+  /**
+   * The transfer that recorded the upgrade of the bank's stored data to version 2, if any. Its time
+   * marks where that version's loan rules begin.
+   */
   readonly revision: Transfer | undefined;
-  /** The control record that upgraded the institution to version 3, if any. */
+  /**
+   * The transfer that recorded the upgrade of the bank's stored data to version 3, if any. Its time
+   * marks where that version's loan rules begin.
+   */
   readonly amendment: Transfer | undefined;
   /** All product terms ever entered, in booking order. */
   readonly entered: readonly EnteredTerms[];
   /**
-   * The rules of each deposit product, by product number. Taken from one of its terms, preferring
-   * those that name a tax account code.
+   * The rules of each deposit product, by product number. If a product has had several sets of
+   * terms, the rules come from one that has an account code for withholding tax, if any does.
    */
   readonly deposits: ReadonlyMap<number, DepositRules>;
   /**
-   * Idempotency key for the next opening record. It contains the count of such records, so of 2
-   * changes based on the same read only the first is booked (optimistic concurrency). The count
-   * includes foreign records, as in earlier releases.
+   * Idempotency key for the next change of the bank's first business day. It contains the number of
+   * such changes so far (counting other programs' transfers with that code), so of 2 changes based
+   * on the same read only the first is booked.
    */
   readonly nextOpening: string;
   /**
-   * Idempotency key for the next terms record. It contains the count of such records, so of 2
-   * changes based on the same read only the first is booked.
+   * Idempotency key for the next change of any product's terms. It contains the number of such
+   * changes so far, so of 2 changes based on the same read only the first is booked.
    */
   readonly nextTerms: string;
 }
 
 /**
- * Decodes an institution's settings from the transfers of its set-up page, given in booking order.
- * They must include an opening record.
+ * Decodes a bank's settings from the zero-amount transfers that store them, given in booking order.
+ * They must include the one that sets the first business day.
  */
 export function setUpOf(rows: readonly Transfer[]): SetUp {
   const page = recordsIn(rows);

@@ -20,13 +20,13 @@ export interface Footprint {
   readonly accounts: number;
   readonly transfers: number;
   /**
-   * The archive horizon, if reading met it. Transfers up to this timestamp that touch only the
-   * current account are archived and not counted.
+   * The timestamp up to which transfers have been archived and deleted, if the count reached it.
+   * Older transfers that touch only the current account are not counted.
    */
   readonly horizon?: bigint;
   /**
-   * Daily interest totals and control records booked since the loan began. All the institution's
-   * loans share their cost.
+   * Number of bank-wide transfers since the loan began: each product's daily interest accrual, and
+   * the records of settings and closed days. All of the bank's loans share their cost.
    */
   readonly commonTransfers: number;
   readonly institutionLoans: number;
@@ -38,7 +38,7 @@ export interface Measured {
   readonly cpuSecondsPerRow: number;
   readonly cpuSecondsPerReading: number;
   /**
-   * Disk bytes per account or transfer, summed over all replicas of the books and the audit log.
+   * Disk bytes per account or transfer, in the databases and audit logs of all replicas together.
    */
   readonly bytesPerRow: number;
   readonly cores: number;

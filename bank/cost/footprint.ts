@@ -36,7 +36,8 @@ export async function footprintOf(loan: Loan): Promise<Footprint> {
     count(client.statement(institution.own('interestIncome'), { from, code: TransferCode.total })),
     ...own.map(read),
   ]);
-  // The dummy account that stops release 0.2.0 has a loan's code, and must not be counted.
+  // From version 1 on, the bank has one dummy account with a loan's code, which makes release 0.2.0
+  // fail. Don't count it.
   const guards = Number(institution.version > 0);
   return {
     closedDays: today - contract.firstDay,
@@ -56,8 +57,8 @@ async function count(rows: AsyncIterable<AccountTransfer>): Promise<number> {
 }
 
 /**
- * Counts the loans in a trial balance. Skips ledgers without a control account, which are not
- * institutions whatever codes they use.
+ * Counts the loans in a trial balance, by their principal accounts. Skips ledgers that lack the
+ * account for a bank's settings, because they are not banks, whatever codes they use.
  */
 function loansIn(ledgers: TrialBalance['ledgers']): number {
   return ledgers

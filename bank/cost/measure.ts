@@ -14,9 +14,9 @@ const READING_MS = 1_000;
 const PAGE_ROWS = 2_048;
 
 /**
- * Measures the cluster's CPU and disk use per stored row, and the CPU time to read one loan as
- * end-of-day processing does. A server can't attribute its usage to callers, so the results include
- * all its other work.
+ * Measures the cluster's CPU and disk use per stored account or transfer, and the CPU time to read
+ * one loan as end-of-day processing does. A server can't attribute its usage to callers, so the
+ * results include all its other work.
  */
 export async function measure(loan: Loan, ask: FetchTopologies): Promise<Measured> {
   const before = await ask();
@@ -29,8 +29,8 @@ export async function measure(loan: Loan, ask: FetchTopologies): Promise<Measure
 }
 
 /**
- * Computes the cluster's CPU and disk use per row, and its capacity, from each server's report.
- * `unit` determines the number of replicas.
+ * Computes the cluster's CPU and disk use per stored account or transfer, and its cores and disk
+ * size, from each server's report. Disk use is multiplied by the number of replicas of `unit`.
  */
 export function ratesOf(
   views: readonly Topology[],
@@ -55,8 +55,8 @@ export function ratesOf(
 }
 
 /**
- * Repeatedly scans the institution's loans in this loan's unit for `READING_MS`, and returns the
- * number read, at least 1.
+ * Generates load for measuring the CPU cost of reading a loan: scans the bank's loans in this
+ * loan's unit repeatedly for 1 s. Returns the number read, at least 1.
  */
 async function readLoans({ institution, unit, contract }: Loan): Promise<number> {
   const { client, controlRecords, ledger } = institution;

@@ -24,8 +24,9 @@ export function assertOpen(field: string, current: Account | undefined): void {
 }
 
 /**
- * Returns the bank's pending transfer that keeps a current account closed, which is never archived.
- * Returns null if the account has been reopened meanwhile, and throws if another program closed it.
+ * Returns the pending transfer with which the bank closed a current account, and whose voiding
+ * reopens it. Returns null if the account has been reopened meanwhile, and throws if another
+ * program closed it.
  */
 export async function closingOf(
   institution: Institution,

@@ -18,7 +18,7 @@ import { assertOpen, closingOf, isClosed, voidClosing } from './closed.ts';
 
 export interface NewCurrentAccount {
   /**
-   * The customer's party number: the high 64 bits of all the customer's account ids, which places
+   * The customer's number. It is the high 64 bits of all the customer's account ids, which places
    * them in one unit.
    */
   readonly party: bigint;
@@ -76,9 +76,9 @@ export async function openAccount(
 }
 
 /**
- * Returns the usual id of a borrower's principal account, and the fallback id for when another
- * ledger has taken it. The fallback id is salted with the institution's secret, and reveals nothing
- * about other borrowers' ids.
+ * Returns the 2 possible ids of a borrower's principal account: the usual one, and a fallback for
+ * when another ledger has taken it (all ledgers share one id space). The fallback is a salted hash,
+ * so other ledgers' writers can't predict it.
  */
 export function principalIdsOf({ ledger, secret }: Institution, party: bigint): [bigint, bigint] {
   const usual = borrowerAccountId(ledger.number, party, BorrowerCode.principal);
@@ -91,8 +91,8 @@ export function principalIdsOf({ ledger, secret }: Institution, party: bigint): 
 }
 
 /**
- * Returns the usual id of a customer's current account, and the fallback id for when another ledger
- * has taken it.
+ * Returns the 2 possible ids of a customer's current account: the usual one, and a fallback for
+ * when another ledger has taken it (all ledgers share one id space).
  */
 export function currentIdsOf(institution: Institution, party: bigint): [bigint, bigint] {
   const [usual, spare] = principalIdsOf(institution, party);

@@ -28,11 +28,11 @@ interface Scan {
 }
 
 /**
- * Scans the institution's accounts, or those with one code, with their balances at the end of a
- * closed day. Units are read in parallel, and each waits for `take` before its next page.
- * For a day older than the archive horizon, posted balances are computed backwards from the current
- * ones. Accounts whose transfers are archived are then skipped, and their codes are returned. Loan
- * and deposit accounts are never skipped.
+ * Scans the bank's accounts, or those with one code, with their balances at the end of a closed
+ * day. Units are read in parallel, and each waits for `take` before its next page.
+ * If the day's history has been archived and deleted, posted balances are computed backwards from
+ * the current ones. Accounts whose transfers are gone are then skipped, and their codes are
+ * returned. Loan and deposit accounts are never skipped.
  */
 export async function forAccountsAt(
   { client, controlRecords, ledger, units }: Institution,

@@ -3,22 +3,27 @@ import type { Deposit } from '../deposits/deposit.ts';
 import type { Loan } from '../loans/loan.ts';
 
 /**
- * By product, the state of the daily interest totals at a cut-off: the last day accrued, and the
- * fraction of a minor unit carried forward.
+ * How far interest had been accrued at a day's cut-off, by product. It is accrued daily for a whole
+ * product: `through` is the last day accrued, and `carried` the fraction of a minor unit left for
+ * the next.
  */
 export type AccrualState = ReadonlyMap<number, { readonly through: Day; readonly carried: bigint }>;
 
 /**
- * Returns the days, inclusive, between an account's last charged day and the last day that the
- * daily totals have accrued. `sign` is 1 if these days are accrued and not yet charged, and -1 if
- * they were charged ahead of the totals.
+ * Interest is accrued daily for a whole product, but charged per account. Returns the days,
+ * inclusive, between an account's last `charged` day and its product's last accrued day
+ * (`totalled`). `sign` is 1 if these days are accrued and not yet charged, and -1 if they are
+ * charged and not yet accrued.
  */
 export function accrualGap(charged: Day, totalled: Day): { first: Day; last: Day; sign: bigint } {
   if (totalled > charged) return { first: charged + 1, last: totalled, sign: 1n };
   return { first: totalled + 1, last: charged, sign: -1n };
 }
 
-/** Returns the last day that the daily totals have accrued for a loan or deposit. */
+/**
+ * Returns the last day for which the daily interest accrual of a loan's or deposit's product is
+ * booked, but at least the day before its contract began.
+ */
 export function lastTotalled(accrued: AccrualState, { contract }: Loan | Deposit): Day {
   return Math.max(accrued.get(contract.product)?.through ?? 0, contract.firstDay - 1);
 }

@@ -47,7 +47,8 @@ export class DayTally {
   loans = 0;
   deposits = 0;
   /**
-   * Charges and collections booked by this call, excluding those that a concurrent runner booked.
+   * Number of interest charges and collections that this call booked, excluding those of another
+   * process that handles the same day.
    */
   charges = 0;
   postings = 0;

@@ -25,18 +25,27 @@ export interface DayCheck {
   readonly deposits?: number;
   /** A readable message for each discrepancy. Empty if the day reconciles. */
   readonly wrong: readonly string[];
-  /** Account codes whose sums could not be compared, because the day's transfers are archived. */
+  /**
+   * Account codes whose sums could not be checked, because the transfers needed for that have been
+   * archived and deleted.
+   */
   readonly archivedCodes?: readonly number[];
-  /** Whether the day's interest totals are booked yet. The day must reconcile either way. */
+  /**
+   * Whether the day's interest accruals (one for each product) are booked yet. The day must
+   * reconcile either way.
+   */
   readonly isInterestBooked: boolean;
   /**
-   * What the check skipped because another program made it: accounts of this day, and control
-   * records of any day.
+   * Accounts and transfers that the check skipped, because they have the bank's format but another
+   * program made them.
    */
   readonly strays?: NamedStrays;
 }
 
-/** Maximum number of overdrafts reported whose recorded usage differs from their balance. */
+/**
+ * Maximum number of overdrafts that a reconciliation reports because the amount on which they bear
+ * interest differs from their overdrawn balance.
+ */
 const WRONG_USES_MAX = 20;
 
 /**
@@ -78,7 +87,7 @@ export async function checkDay(
     }
     const deposits = await payable.add(accounts);
     seen.deposits += deposits;
-    // Every unit lists its part of a spread account.
+    // An account that is sharded over all units is listed by each of them, so count it once.
     const isFirstSight = ({ id, flags }: Account) =>
       (flags & AccountFlag.spread) === 0 || (!spread.has(id) && spread.add(id));
     seen.accounts += accounts.filter(isFirstSight).length;
@@ -114,8 +123,8 @@ export async function checkDay(
 }
 
 /**
- * Returns, per product, the last interest total that was booked by `day`'s cut-off. Totals can be
- * booked long after their day, so it searches backwards.
+ * Returns, per product, the last day whose interest accrual had been booked by `day`'s cut-off, and
+ * its rounding remainder. An accrual can be booked long after its day, so this searches backwards.
  */
 async function accruedAt(
   institution: Institution,
@@ -143,9 +152,9 @@ async function accruedAt(
 }
 
 /**
- * Returns the interest, in fractions of a minor unit, that the daily totals had accrued for these
- * loans and that was not yet charged at the end of `day`. A loan charged ahead of the totals counts
- * as negative. The loans must all be in one unit.
+ * Returns these loans' share of the accrued interest account at the end of `day`, in fractions of a
+ * minor unit: interest accrued for their product and not yet charged to them. Interest that was
+ * charged before it was accrued counts as negative. The loans must all be in one unit.
  */
 async function exactUncharged(
   loans: readonly Loan[],

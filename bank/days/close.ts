@@ -66,8 +66,8 @@ export interface CloseResults {
 
 const INSTITUTIONS_AT_ONCE = 32;
 /**
- * Maximum number of missed dates that one call can close. Dates that share a cut-off are booked in
- * one linked chain, whose length is limited.
+ * Maximum number of overdue business days that one call can close. Days that share a cut-off are
+ * recorded in one atomic chain of transfers, whose length is limited.
  */
 export const MISSED_DATES_MAX = 1_000;
 
@@ -136,9 +136,9 @@ async function closeDate(
 }
 
 /**
- * Closes every date that has ended in its institution's time zone, and returns each institution's
- * last. Only reads if there is none. One institution's failure does not stop the others. `nowMs`
- * applies only if it is earlier than the cluster's clock.
+ * Closes every business day that has ended in its institution's time zone, and returns each
+ * institution's last closed day. Writes nothing if no day has ended. One institution's failure does
+ * not stop the others. `nowMs` applies only if it is earlier than the cluster's clock.
  */
 export async function closeEndedDays(
   institutions: readonly Institution[],
@@ -169,8 +169,8 @@ function dateNow({ clock, timeZone }: Institution, nowMs = Number.POSITIVE_INFIN
 }
 
 /**
- * Returns the date, in the institution's time zone, that all units had reached at the trial
- * balance. Any other clock may be ahead of theirs.
+ * Returns the date, in the bank's time zone, of the earliest of the units' timestamps in a trial
+ * balance. No later date can be closed with that trial balance, whatever other clocks say.
  */
 function sealedDate({ timeZone }: Institution, { cuts }: TrialBalance): Day {
   return dateIn(timeZone, Math.min(...cuts.map(({ timestamp }) => Number(timestamp / MS_NS))));
@@ -248,9 +248,9 @@ async function assertNext(
 }
 
 /**
- * Takes one trial balance for the institutions that have dates to close. Returns null if there are
- * none, or if it fails. A failure goes to `refuse`, because a caller without the right to take one
- * may still have other work to do.
+ * Takes one trial balance for all institutions that have days to close. Returns null if there are
+ * none, or if it fails. A failure is passed to `refuse` for each institution instead of being
+ * thrown, because a caller that may not take trial balances can still have other work.
  */
 async function sealFor(due: readonly DatesToClose[], refuse: Refuse): Promise<TrialBalance | null> {
   if (due.length === 0) return null;
@@ -282,9 +282,9 @@ async function closeDates(
 }
 
 /**
- * Computes the cut-offs and closing balances of all institutions' dates in one pass over the
- * ledger's events. If the pass meets the archive horizon, it restarts without the institutions that
- * need archived events. Each restart has a later horizon, so there are few.
+ * Computes the cut-offs and closing balances of all institutions' days to close, in one pass over
+ * the ledger's events. If it needs events that have been archived and deleted, it refuses the
+ * institutions that depend on them and restarts after the archived range (`passed`) with the rest.
  */
 async function withCuts(
   all: readonly DatesToClose[],
@@ -315,9 +315,9 @@ async function withCuts(
 }
 
 /**
- * Books the control records that close these dates, in order. Returns true if this call closed the
- * last one, because concurrent callers may close some. Every iteration advances by at least one
- * date or throws.
+ * Records these business days as closed in the ledger, in order, with their cut-offs and balances.
+ * `epoch` is the number of the cluster-wide snapshot that they were computed from. Returns true if
+ * this call closed the last day, and false if a concurrent caller did.
  */
 export async function recordClose(
   institution: Institution,
@@ -342,8 +342,8 @@ export async function recordClose(
 }
 
 /**
- * Returns the control records that close the first date and all following dates that share its
- * cut-off, and the number of dates covered.
+ * Returns the records to store atomically to close the first of `days` and all following days that
+ * share its cut-off, and the number of days covered. `before` is the previous closed day, if any.
  */
 function chainOf(
   days: readonly DayCut[],

@@ -37,13 +37,13 @@ export class Collector {
   readonly #ownTerms = new Set<bigint>();
 
   /**
-   * Principal account ids of the loans that were in arrears, and whose current accounts may have
-   * money.
+   * Principal account ids of the loans in arrears whose borrowers may have money to collect. They
+   * are collected first.
    */
   readonly #funded = new Set<bigint>();
   /**
-   * All loans that were in arrears at the end of the day, by borrower. Loaded only when processing
-   * resumes from a checkpoint.
+   * All loans that were in arrears at the end of the day, by borrower. Loaded only when an
+   * interrupted end-of-day run is resumed.
    */
   #behind: Map<bigint, Loan[]> | undefined;
 
@@ -98,9 +98,9 @@ export class Collector {
   }
 
   /**
-   * Queues loans in arrears for collection, given one unit's overdue memo accounts. A loan is
-   * queued if its current account has money, its product has late-payment rules, or another
-   * instalment is due the next day.
+   * Queues loans in arrears for collection. `accounts` are the off-balance-sheet accounts of one
+   * unit that track each loan's overdue amount. A loan is queued if its current account has money,
+   * its product has late-payment rules, or another instalment is due the next day.
    */
   async addArrears(accounts: readonly Account[]): Promise<void> {
     const loans = this.#inArrears(accounts);
@@ -117,9 +117,9 @@ export class Collector {
   }
 
   /**
-   * Also queues the queued borrowers' loans that are in arrears or have lower numbers, because they
-   * have first claim on the shared current account. Must precede `finish` if only some of the loans
-   * were scanned.
+   * For each borrower with a queued loan, also queues the loans that are in arrears or have a lower
+   * loan number, because they have first claim on the borrower's money. Call it before `finish` if
+   * only some of the loans were scanned.
    */
   async addLowerNumbers(): Promise<void> {
     const loans = () =>
@@ -192,7 +192,10 @@ export class Collector {
     return unpaid.flatMap((account) => Loan.ofMemo(this.#institution, account) ?? []);
   }
 
-  /** Calls `serve` with the first loan of each borrower, then with the second, and so on. */
+  /**
+   * Calls `serve` with the first loan of each borrower, then with the second, and so on, so that a
+   * borrower's loans never compete for the same money.
+   */
   async #inRounds(
     borrowers: readonly Loan[][],
     outcomes: DayTally,

@@ -8,9 +8,10 @@ import type { ClosingBalance, CutOff } from '../control-records/entries.ts';
 import { isRehearsed, lastMomentOf } from '../institution/calendar.ts';
 import { assertUnitsAnswer, type Institution } from '../institution/institution.ts';
 
-// Computes the closing balances of business days without stopping bookings. A trial balance seals
-// all units, so nothing more can be booked before its cut. A day that ended earlier is cut off at
-// its midnight, and its balances are the trial balance minus what the units have booked since.
+// Computes the closing balances of business days without stopping bookings. A trial balance is a
+// consistent snapshot of all units, and nothing more can be booked before it. A day that ended
+// earlier is cut off at its midnight, and its balances are the trial balance minus what the units
+// have booked since.
 
 /** The range of dates that an institution is to close, inclusive. */
 export interface DatesToClose {
@@ -40,8 +41,8 @@ interface EventSource {
   /** A client of the cluster in which the trial balance was taken. */
   readonly client: EvenkeelClient;
   /**
-   * The archive horizon: events up to this timestamp are not read. 0 for none. `needsArchived`
-   * finds the institutions that would need them.
+   * The timestamp up to which events have been archived and deleted, or 0. Reading starts after it,
+   * so the caller must leave out institutions that need older events.
    */
   readonly horizon: bigint;
   /** Progress callback, which receives the number of events read so far. */
@@ -134,7 +135,7 @@ function sumsOf({ ledger }: Institution, { ledgers }: TrialBalance): Sums {
 
 /**
  * Throws if the trial balance omits the institution's ledger, as it does when the caller may not
- * see it. Must precede `cutsOfDates`.
+ * see it. Call it before computing closing balances from that trial balance.
  */
 export function assertShown({ ledger }: Institution, { ledgers }: TrialBalance): void {
   if (ledgers.some((one) => one.ledger === ledger.number)) return;
@@ -148,7 +149,8 @@ function periodsOf(
   { institution, first, last }: DatesToClose,
   sealed: readonly CutOff[],
 ): Period[] {
-  // A rehearsed day is cut off at the trial balance, so no later date can end before that.
+  // A day that ended before the institution was created (as in a rehearsal) is cut off at the trial
+  // balance, so no later date can end before that.
   const endsWithSeal = isRehearsed(institution, first);
   return Array.from({ length: last - first + 1 }, (_, i) => {
     const end = endsWithSeal ? null : lastMomentOf(institution, first + i);
@@ -174,8 +176,9 @@ async function* eventsUpTo(
 }
 
 /**
- * Adds a posted transfer to the sums of the period that it falls in. `i` is the index of the
- * event's unit among the cut-offs. A side that is in another unit counts for the clearing code.
+ * Adds a posted transfer to the per-code sums of the period between cut-offs that it falls in. `i`
+ * is the index of the event's unit among the cut-offs. If one of its accounts is in another unit,
+ * that side counts for the inter-unit clearing code.
  */
 function addEvent(byLedger: ReadonlyMap<number, Period[]>, i: number, event: LedgerEvent): void {
   if (event.kind !== 'transfer' && event.kind !== 'posted') return;

@@ -50,14 +50,16 @@ interface FoundOverdraft {
   readonly current: Account;
   readonly due: bigint;
   /**
-   * True if the overdraft's interest account is closed, so that its usage can't be recorded there.
+   * True if the overdraft's interest account is closed. The day's overdrawn amount, which is stored
+   * as a transfer on that account, then can't be recorded.
    */
   readonly isClosed: boolean;
 }
 
 /**
- * Yields the overdrafts among one unit's accounts of a closed day, in batches that fit one call.
- * Reports look-alikes to `strays`.
+ * Yields the overdrafts among one unit's accounts of a closed day, in batches that fit one call. An
+ * account that has an overdraft's id format but was made by another program is reported to `strays`
+ * instead.
  */
 export async function* overdraftsAmong(
   { institution, present, day }: DayScope,
@@ -168,7 +170,8 @@ function unrecorded(day: Day, isClosed: boolean): Error {
 
 /**
  * Reconciles overdrafts at a day's cut-off. Returns their accrued, uncharged interest in fractions
- * of a minor unit, and a message for each whose recorded usage differs from its balance.
+ * of a minor unit, and a message for each one whose recorded overdrawn amount, on which it bears
+ * interest, differs from its balance.
  */
 export async function checkOverdrafts(
   { institution, present: { terms, today }, day }: DayScope,

@@ -15,8 +15,8 @@ export interface Rates {
 export const DEFAULT_RATES: Rates = { readsPerSecondMax: 60_000, chargesPerSecondMax: 3_300 };
 
 /**
- * Maximum lost time that the rate limiter makes up with a burst. The caller falls behind whenever
- * busy servers keep it from a CPU core.
+ * Maximum time's worth of unused rate that the limiter lets a caller catch up in a burst, for
+ * example after the caller was starved of CPU.
  */
 const CATCH_UP_MS = 250;
 

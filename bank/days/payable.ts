@@ -94,8 +94,8 @@ export class PayableCheck {
   }
 
   /**
-   * Adds the deposits' accrued, unposted interest to `#owed`. A deposit that was posted ahead of
-   * the daily interest totals counts as negative.
+   * Adds the deposits' accrued but unpaid interest to the expected payable (`#owed`). Interest that
+   * was paid to a deposit before its product's daily accrual was booked counts as negative.
    */
   async #addDeposits(deposits: readonly Deposit[]): Promise<void> {
     const { terms, today } = this.#present;

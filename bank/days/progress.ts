@@ -1,7 +1,7 @@
 // Checkpoints that let end-of-day processing resume within a day. A checkpoint is one chain of
-// control records:
-// 1. the day in `userData32`, and in `userData128` the scan position above the timestamp at which
-//    to continue;
+// zero-amount transfers, which store:
+// 1. the day in `userData32`, and in `userData128` the scan position (high half) and the timestamp
+//    at which to continue (low half);
 // 2. the counts of loans, deposits and products;
 // 3. the count of refusals, with the first in its note and the number of named ones in
 //    `userData128`;
@@ -37,15 +37,16 @@ export const DayStage = {
 } as const;
 
 /**
- * The page number under which checkpoints are stored among the control records. It collides with no
- * day's page.
+ * The lookup key (page) of the zero-amount transfers that store checkpoints of end-of-day
+ * processing. A closed day's records use the day's number as their key, so this one is far above
+ * any date.
  */
 const PROGRESS_PAGE = 0xffff_fffd;
 const POSITION = { unit: 16, code: 16, stage: 4 } as const;
 const COUNTS = { loans: 40, deposits: 40, products: 16 } as const;
 /**
- * Bounds of the interval between checkpoints. Within them, the interval is half the time that the
- * call had run at its last checkpoint.
+ * Bounds of the interval between checkpoints of end-of-day processing. Within them, the interval is
+ * half the time that the run had taken up to its last checkpoint.
  */
 const GAP_MS = { min: 100, max: 10_000 };
 const TEXT_MAX = 250;
@@ -64,8 +65,9 @@ export class DayProgress {
   #savedMs = this.#begunMs;
   #isSaving = false;
   /**
-   * The checkpoint from which this call resumed: a packed stage, code and unit, and an account
-   * timestamp. Null if it started from the beginning.
+   * The checkpoint from which this run resumed, or null if it started from the beginning.
+   * `position` packs the stage, account code and unit being scanned, and `from` is the creation
+   * timestamp of the account at which to continue.
    */
   #start: { readonly position: bigint; readonly from: bigint } | null = null;
 

@@ -1,6 +1,6 @@
-// Applies backdated rates to all loans. If that fails for a loan, a control record stores its
+// Applies backdated rates to all loans. If that fails for a loan, a zero-amount transfer stores its
 // principal account's id in `userData128` and the number of backdated rates in `userData32`. Each
-// day's end-of-day processing retries the loan, and adds a second record once it succeeds.
+// day's end-of-day processing retries the loan, and adds a second such transfer once it succeeds.
 import type { Account } from '../../client/index.ts';
 import { BorrowerCode, TransferCode } from '../basics/chart.ts';
 import { inParallel } from '../basics/in-parallel.ts';
@@ -31,8 +31,9 @@ interface Options {
 
 const LOANS_AT_ONCE = 64;
 /**
- * The page number under which failed repricings are stored among the control records. It collides
- * with no day's page.
+ * The lookup key (page) of the zero-amount transfers that list the loans to which a backdated rate
+ * could not be applied. A closed day's records use the day's number as their key, so this one is
+ * far above any date.
  */
 const REFUSED_PAGE = 0xffff_fffc;
 const { rateRefused, rateTaken } = TransferCode;

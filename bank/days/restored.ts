@@ -8,9 +8,9 @@ import { recordClose } from './close.ts';
 import { assertShown, cutsOfDates, sealUnits } from './cuts.ts';
 
 /**
- * Closes the open dates that ended before the archive horizon. Their events are archived, so the
- * balances come from `restored`, a cluster restored from the backup. Each date is cut off at its
- * midnight, as usual.
+ * Closes business days that were left open for so long that the transfers needed to compute their
+ * balances have been archived and deleted. The balances come from `restored`, a second cluster
+ * restored from the backup. Each day is cut off at its midnight, as usual.
  */
 export async function closeArchivedDays(
   institution: Institution,

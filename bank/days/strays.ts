@@ -11,8 +11,8 @@ import { type ChargeState, chargedSoFar, neverCharged } from '../loans/charged.t
 import { Loan } from '../loans/loan.ts';
 
 /**
- * Foreign accounts or control records (strays), which have the bank's form but were made by another
- * program: their count, and messages for the first 20.
+ * Accounts or transfers that have the bank's format but were made by another program (strays), and
+ * are therefore skipped: their count, and messages for the first 20.
  */
 export interface NamedStrays {
   readonly count: number;
@@ -25,8 +25,8 @@ export type WithAccount<Item> = readonly [Item, Account];
 const NAMED_MAX = 20;
 
 /**
- * Separates the bank's loans and deposits from foreign accounts that only look like them (strays),
- * and counts and describes those.
+ * Separates the bank's loans and deposits from accounts that have the same id format but were made
+ * by another program (strays), and counts and describes those.
  */
 export class StrayFilter {
   count = 0;
@@ -36,8 +36,8 @@ export class StrayFilter {
   readonly #day: Day | undefined;
 
   /**
-   * If a closed `day` is given, only accounts that existed at its end count, so that all runners
-   * reach the same result.
+   * If a closed `day` is given, only accounts that existed at its end are considered, so that all
+   * processes that handle that day reach the same result.
    */
   constructor(institution: Institution, present: BankState, day?: Day) {
     this.#institution = institution;
@@ -46,15 +46,16 @@ export class StrayFilter {
   }
 
   /**
-   * The `strays` field to spread into a result. Empty if no foreign account or record was found.
+   * An object to spread into a result. Its `strays` lists the accounts and transfers that were
+   * skipped because another program made them, and is absent if there were none.
    */
   get field(): { strays?: NamedStrays } {
     return this.count === 0 ? {} : { strays: { count: this.count, named: this.named } };
   }
 
   /**
-   * A throwaway instance whose findings are not reported. For accounts that another scan already
-   * reports.
+   * A throwaway filter with the same settings. Use it to scan accounts a second time without
+   * reporting other programs' accounts twice.
    */
   get silent(): StrayFilter {
     return new StrayFilter(this.#institution, this.#present, this.#day);
@@ -84,8 +85,8 @@ export class StrayFilter {
 
   /**
    * Runs idempotent `work` on a batch, and bisects the batch on failure to isolate the faulty loans
-   * or deposits. One that is missing an account is recorded as foreign, and any other is passed to
-   * `refuse`.
+   * or deposits. One that is missing an account is reported as made by another program, and any
+   * other is passed to `refuse`.
    */
   async isolate<Item extends Loan | Deposit>(
     batch: readonly Item[],
@@ -109,8 +110,9 @@ export class StrayFilter {
   }
 
   /**
-   * Records the foreign transfers on the control account that were booked between the previous
-   * day's close and `day`'s close, or all of them without `day`.
+   * Reports the transfers that other programs booked on the account where the bank stores its
+   * settings and closed days. Covers the time between the previous day's close and `day`'s, or all
+   * time without `day`.
    */
   async addRecords(day?: Day): Promise<void> {
     const { controlRecords, firstDay } = this.#institution;
@@ -146,7 +148,10 @@ export class StrayFilter {
     return found;
   }
 
-  /** Whether all accounts of a loan or deposit exist. If not, records it as foreign. */
+  /**
+   * Whether all accounts that a loan or deposit needs exist. If not, reports it as made by another
+   * program.
+   */
   async #isWhole(item: Loan | Deposit): Promise<boolean> {
     const { client, controlRecords, ledger } = this.#institution;
     const wanted = siblingsOf(item);
@@ -163,8 +168,8 @@ export class StrayFilter {
   }
 
   /**
-   * Throws if the caller's access grant hides the accounts with this code. Otherwise every loan
-   * would seem to be missing such an account.
+   * Throws if the caller's permissions hide the accounts with this code. Otherwise every loan would
+   * wrongly seem to be missing such an account.
    */
   async #assertShown(code: number): Promise<void> {
     const { client, controlRecords, ledger, firstDay } = this.#institution;
@@ -188,8 +193,8 @@ function siblingsOf(item: Loan | Deposit): Map<bigint, number> {
 
 /**
  * Returns how far the interest of each loan or deposit had been charged at the end of `day`. The
- * items must all be in one unit. A foreign copy with missing accounts counts as never charged,
- * because the daily interest totals include it like any other.
+ * items must all be in one unit. An incomplete one that another program made counts as never
+ * charged, because its product's daily accrual includes it like any other.
  */
 export async function chargedAt(
   items: readonly (Loan | Deposit)[],

@@ -38,8 +38,8 @@ export class DayInterest {
   /** Unrounded interest so far, by product, in 1/EXACT_UNIT of a minor unit. */
   readonly exact = new Map<number, bigint>();
   /**
-   * Cache of the day's interest on one minor unit of a credit line, by product and then by margin
-   * and due date.
+   * Cache of the day's interest on one minor unit of a credit line's principal, by product and then
+   * by the line's rate margin and monthly due date.
    */
   readonly #costs = new Map<number, Map<number, bigint>>();
 
@@ -58,8 +58,9 @@ export class DayInterest {
   }
 
   /**
-   * Adds the interest difference that the day's backdated corrections make for earlier days. All
-   * corrections pass through one account, whose statement is read.
+   * Adds the interest for earlier days that results from the backdated draws and repayments booked
+   * on this day. They all pass through the bank's corrections account, whose statement is read to
+   * find them.
    */
   async addCorrections(institution: Institution, strays: StrayFilter): Promise<void> {
     const { client, controlRecords, units } = institution;
@@ -132,10 +133,14 @@ export function productsOn(terms: readonly Terms[], day: Day): number[] {
 /** The 2 general-ledger accounts between which a product's daily interest is accrued. */
 export interface TotalAccounts {
   /**
-   * The interest income or expense account. Its statement has few rows other than the daily totals.
+   * The profit-and-loss side of the accrual: interest income for loans, or interest expense for
+   * deposits. Past accruals are found in its statement, which has few other transfers.
    */
   readonly result: bigint;
-  /** The account that a positive interest total debits. A negative total credits it. */
+  /**
+   * The account that the day's accrual debits if the interest is positive. Negative interest
+   * credits it.
+   */
   readonly debit: bigint;
   readonly credit: bigint;
   readonly debitCode: number;
@@ -162,16 +167,16 @@ export function accountsOfTotals(institution: Institution, product: number): Tot
 }
 
 /**
- * Returns the interest income and expense accounts whose statements contain all daily interest
- * totals of these terms.
+ * Returns the interest income and expense accounts on which these products' daily interest accruals
+ * are booked.
  */
 export function resultAccountsOf(institution: Institution, terms: readonly Terms[]): bigint[] {
   return [...new Set(terms.map(({ product }) => accountsOfTotals(institution, product).result))];
 }
 
 /**
- * Decodes a daily interest total from its transfer. Returns null if another program booked the
- * transfer.
+ * Decodes the transfer that accrued one day's interest for a whole product. Returns null if another
+ * program booked the transfer.
  */
 export function totalIn(
   institution: Institution,
@@ -193,7 +198,10 @@ export function totalIn(
   return { product, amount: debitAccountId === debit ? amount : -amount, carried, timestamp };
 }
 
-/** Returns the interest totals that are booked for a day, with their booking timestamps. */
+/**
+ * Returns the interest accruals that are booked for a day, one for each product, with their booking
+ * timestamps.
+ */
 export async function totalsOf(
   institution: Institution,
   day: Day,
@@ -204,7 +212,8 @@ export async function totalsOf(
   const rows: Transfer[] = await Array.fromAsync(client.queryTransfers({ ...query, ledger })).catch(
     async (error: unknown) => {
       if (!(error instanceof ArchivedError)) throw error;
-      // Before the archive horizon they can be found only through their accounts.
+      // In the time range that has been archived, these transfers can be found only through their
+      // accounts.
       const unit = institution.unitOf(institution.own('accrued'));
       const from = await institution.startOf(day, unit);
       const accounts = resultAccountsOf(institution, (await institution.present()).terms);
@@ -218,8 +227,8 @@ export async function totalsOf(
 }
 
 /**
- * Whether the interest totals of this closed day are booked, which implies those of all earlier
- * days.
+ * Whether every product's interest accrual for this closed day is booked, which implies those of
+ * all earlier days.
  */
 export async function isInterestBooked(institution: Institution, day: Day): Promise<boolean> {
   const { terms } = await institution.present();

@@ -29,7 +29,8 @@ export async function unpaidAmong(
   return matured.flatMap((deposit): [Deposit, BankError][] => {
     const own = byId.get(deposit.account('principal'))!;
     if (deposit.contract.renew !== undefined) {
-      // An account block kept the term lock in place, and so delayed the renewal's posting.
+      // An account freeze prevented lifting the hold that locks the deposit, and so delayed the
+      // interest payout at renewal.
       const text = 'the interest of the term is paid out when the block is lifted';
       const isHeldUp = own.flags & closed && own.flags & BLOCKED && !deposit.rules.payOut;
       return isHeldUp ? [[deposit, new BankError('account_blocked', text)]] : [];

@@ -39,8 +39,8 @@ export interface WorkedDay {
   readonly day: Day;
   readonly loans: number;
   /**
-   * Number of charges and collections that this call booked. A concurrent runner may have booked
-   * others.
+   * Number of interest charges and collections that this call booked. Another process that handles
+   * the same day may have booked others.
    */
   readonly charges: number;
   readonly totals: readonly InterestTotal[];
@@ -50,8 +50,8 @@ export interface WorkedDay {
    */
   readonly refusals: Readonly<Refusals>;
   /**
-   * Results for deposits, present only if the institution has deposit products. `postings` includes
-   * payouts at maturity.
+   * Results for deposits, present only if the bank has deposit products. `postings` counts interest
+   * payments and payouts at maturity, and `totals` has the day's accrual for each product.
    */
   readonly deposits?: {
     readonly count: number;
@@ -59,8 +59,9 @@ export interface WorkedDay {
     readonly totals: readonly InterestTotal[];
   };
   /**
-   * What was skipped because another program made it: accounts, and control records booked between
-   * the previous close and this day's.
+   * Accounts and transfers that were skipped, because they have the bank's format but another
+   * program made them. Transfers are listed only if booked between the previous close and this
+   * day's.
    */
   readonly strays?: NamedStrays;
 }
@@ -252,8 +253,9 @@ async function chargeOverdrafts(work: DayWork): Promise<void> {
 }
 
 /**
- * Throws if a scan found no account with this code although the day closed with a balance for it.
- * The caller's grant then hides the code, and it would permanently book an interest total of 0.
+ * Throws if the day closed with a balance for this account code. Called after a scan found no such
+ * account: the caller's permissions must be hiding them, and going on would permanently book an
+ * interest accrual of 0.
  */
 async function assertNone(
   { institution: { controlRecords }, day }: DayWork,
