@@ -9,7 +9,10 @@ import { readU64 } from '../words.ts';
 
 const { rowTimestamp } = TransferRowWord;
 
-/** A query over transfer rows: an inclusive range of row timestamps, a direction and a limit. */
+/**
+ * A query over booked transfers: an inclusive range of booking times in this unit (ns), a direction
+ * and a limit.
+ */
 export interface RowBounds {
   readonly from: bigint;
   readonly to: bigint;
@@ -19,14 +22,14 @@ export interface RowBounds {
 }
 
 /**
- * Callback that receives a packed row's location, and whether the row debits the account. Returning
- * false stops the iteration.
+ * Callback for each booked transfer of an account: receives the location of its packed row, and
+ * whether it debits the account. Returning false stops the iteration.
  */
 export type RowVisitor = (words: Uint32Array, at: number, isDebit: boolean) => boolean;
 
 /**
- * Returns the serial numbers of an account's in-memory transfer rows that match the bounds,
- * ignoring rows before serial `first`.
+ * Finds an account's booked transfers that are in memory and match the bounds. Returns their serial
+ * numbers (positions in the in-memory queue of transfers), ignoring those before `first`.
  */
 export function dirtyAccountRows(
   state: LedgerState,
@@ -46,9 +49,10 @@ export function dirtyAccountRows(
 }
 
 /**
- * Visits an account's in-memory transfer rows from the newest back to serial `first`, or until
- * `visit` returns false. Nothing is copied, because a busy account may have most of the dirty rows.
- * Returns the link (timestamp of the account's previous row) of the last row visited.
+ * Visits an account's booked transfers in memory, from the newest back to serial number `first`, or
+ * until `visit` returns false. Nothing is copied, because a busy account may have most of them.
+ * Returns the booking time of the account's transfer before the last one visited, from which a
+ * query can continue on disk.
  */
 export function visitAccountRows(
   state: LedgerState,
@@ -74,8 +78,8 @@ export function visitAccountRows(
 }
 
 /**
- * Whether the row debits the account, which must be one of the row's 2 accounts or its clearing
- * account.
+ * Whether the booked transfer at offset `row` debits the account. The account must be one of the
+ * transfer's 2 accounts, or the clearing account that replaces one of them in another unit.
  */
 function debits(words: Uint32Array, row: number, accountId: Uint32Array): boolean {
   return clearsDebit(words, row)

@@ -7,16 +7,17 @@ import type { LedgerState } from '../state/state.ts';
 const { rowTimestamp } = TransferRowWord;
 
 /**
- * Returns the current `PendingState` of a row's transfer, or `none` if it was not created as a
- * pending transfer.
+ * Returns whether a booked pending transfer is now still pending, posted, voided or expired.
+ * Returns `none` for any other row.
  */
 export function pendingStateOf(state: LedgerState, row: Uint32Array): PendingState {
   return isPending(row) && isTransfer(row) ? state.ids.stateOf(row, 0) : PendingState.none;
 }
 
 /**
- * Returns copies of at most `limit` in-memory transfer rows with timestamps from `from` to `to`
- * inclusive, ignoring rows before serial `first`.
+ * Returns copies of at most `limit` booked transfers in memory with booking times from `from` to
+ * `to` inclusive. `first` is the serial number (position in the in-memory queue) before which
+ * transfers are ignored.
  */
 export function dirtyRows(
   state: LedgerState,
@@ -36,8 +37,8 @@ export function dirtyRows(
 }
 
 /**
- * Returns the requested amount of a transfer row that is not yet written back, or null if it equals
- * the booked amount.
+ * Returns the amount that the client requested for the transfer booked at `timestamp`, if the
+ * transfer is not yet written to SQLite. Returns null if that amount equals the booked amount.
  */
 export function dirtyRequested(state: LedgerState, timestamp: bigint): Uint32Array | null {
   const { requested } = state;
@@ -48,7 +49,10 @@ export function dirtyRequested(state: LedgerState, timestamp: bigint): Uint32Arr
   return requested.wordsOf(serial).slice(at, at + 4);
 }
 
-/** Returns a copy of an in-memory transfer row, with its current `PendingState` filled in. */
+/**
+ * Returns a copy of the booked transfer with this serial number in the in-memory queue. For a
+ * pending transfer, fills in whether it has since been posted, voided or expired.
+ */
 export function copyRow(state: LedgerState, serial: number): Uint32Array {
   const { rows } = state.ids;
   const at = rows.offsetOf(serial);

@@ -16,8 +16,8 @@ import { isZero } from '../u128.ts';
 import type { BooksImage } from '../write-batch.ts';
 
 /**
- * Loads a new ledger state from the stored books. Transfers are not loaded: they are looked up on
- * demand.
+ * Fills a new ledger state from what the unit's database has stored (`image`). Booked transfers are
+ * not loaded: they are looked up on demand.
  */
 export function loadState(state: LedgerState, image: BooksImage): void {
   invariant(image.unit === state.unit, 'these are the books of another unit');

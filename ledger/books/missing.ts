@@ -20,8 +20,9 @@ import type { LedgerState } from '../state/state.ts';
 import { readSafeU64 } from '../words.ts';
 
 /**
- * Lists, in event order, the ids and rows that applying the entry may need and that are not in
- * memory. The caller reads them from the books first, so that apply does no I/O.
+ * Lists the transfer ids and stored transfers that applying a Raft entry may need and that are not
+ * in memory, in the order of the entry's events. The caller reads them from SQLite first, so that
+ * apply does no I/O.
  */
 export function missingOf(state: LedgerState, entry: LedgerEntry, words: Uint32Array): MissingKeys {
   const { ids } = state;
@@ -82,8 +83,9 @@ function askTransfer(state: LedgerState, event: number, words: Uint32Array, at: 
 }
 
 /**
- * Requests the pending transfer of a linked post or void across units, which is booked only at its
- * completion and then needs it again.
+ * Handles one item of another unit's reply that completes cross-unit transfers. If the item is a
+ * post or void within a linked chain, queues a disk lookup of its pending transfer: such a post or
+ * void is booked only now, and needs the pending transfer again.
  */
 function askForMember(
   state: LedgerState,

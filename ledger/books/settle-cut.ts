@@ -1,8 +1,8 @@
 /**
- * The seals of one epoch are a consistent cut, but a cross-unit transaction may be booked in only
- * some of them. A transfer or chain takes effect when the last unit on its route decides it. This
- * file computes per-account adjustments: they add what is missing of the transactions that have
- * taken effect within the cut, and remove what is visible of those that have not.
+ * In a consistent snapshot of all units (cut), a cross-unit transaction may be booked in only some
+ * of its units. A transfer or linked chain takes effect when the last unit on its route decides it.
+ * This file computes per-account adjustments: they add what is missing of the transactions that
+ * have taken effect within the snapshot, and remove what is visible of those that have not.
  */
 import { crossingKindOf, isEarmarking } from '../crossing-kind.ts';
 import { flagsOf } from '../fields.ts';
@@ -34,11 +34,15 @@ export interface BalanceSums {
 }
 
 /**
- * An adjustment to one account's balances in an epoch snapshot, for one side of a cross-unit
- * transfer that was in flight. The amounts are to be added, and may be negative.
+ * An adjustment to one account's balances in a cluster-wide snapshot, so that a cross-unit transfer
+ * that was in flight counts on both sides or on neither. The amounts are to be added, and may be
+ * negative.
  */
 export interface Settlement extends Readonly<BalanceSums> {
-  /** The unit that has the account, or the affected part of a spread (sharded) account. */
+  /**
+   * The unit that has the account. For an account that is sharded over all units, the unit whose
+   * share is affected.
+   */
   readonly unit: number;
   readonly accountId: bigint;
   readonly side: 'debit' | 'credit';
@@ -47,7 +51,10 @@ export interface Settlement extends Readonly<BalanceSums> {
   readonly ledger: number;
 }
 
-/** The packed row of an open cross-unit transfer, with the unit whose epoch seal lists it. */
+/**
+ * The packed row of a cross-unit transfer that was in flight at a snapshot, with the unit that was
+ * waiting for its outcome.
+ */
 export interface OpenRow {
   readonly unit: number;
   readonly row: Uint32Array;
@@ -57,12 +64,13 @@ type Side = Settlement['side'];
 type Change = { readonly pending: bigint; readonly posted: bigint };
 
 const F = TransferFlag;
-/** The amount with which a post takes the whole pending amount. */
+/** The special amount (the u128 maximum) that means "post the whole pending amount". */
 const ALL = 2n ** 128n - 1n;
 
 /**
- * Returns the adjustments after which the sealed balances show each cross-unit transaction either
- * completely or not at all. `seals` are the snapshots of one epoch, for all units from 1 on.
+ * Returns the adjustments after which the balances of a cluster-wide snapshot show each cross-unit
+ * transaction either completely or not at all. `seals` has each unit's recorded state at that
+ * snapshot, from unit 1 on.
  */
 export function settleCut(seals: readonly Seal[], unitOf: UnitOf): Settlement[] {
   const decisionOf = decisionsIn(seals);
@@ -82,7 +90,7 @@ export function settleCut(seals: readonly Seal[], unitOf: UnitOf): Settlement[] 
         settlements.push(settlementOf(record, side, ofBooking(open.row, record), unitOf));
       }
     } else if (decided === null) {
-      // The originating (home) unit has booked a post, void or expiry, which the far unit can't
+      // This unit has already booked a post, void or expiry, which the credit account's unit can't
       // refuse.
       const record = recordOf(open.row, null);
       settlements.push(settlementOf(record, 'credit', ofBooking(open.row, record), unitOf));
@@ -100,9 +108,10 @@ export function* openRows(seals: readonly Seal[]): Generator<OpenRow> {
 }
 
 /**
- * Returns a function that follows an open cross-unit transfer along its route to the deciding unit.
- * It returns the decision's amount (`DecisionRowWord.amount`) if that unit has booked the transfer,
- * and otherwise null. Seals list no refusals.
+ * Returns a function that finds the outcome, within a snapshot of all units (`seals`), of an
+ * in-flight cross-unit transfer. It follows the transfer to the last unit on its route, and returns
+ * null unless that unit has booked it. Otherwise it returns the booked amount for a transfer that
+ * is capped at both accounts' balances, and 0 for any other. Snapshots list no refusals.
  */
 function decisionsIn(seals: readonly Seal[]): (open: OpenRow) => bigint | null {
   const booked = new Map<string, bigint>();
@@ -138,8 +147,9 @@ function keyOf(requester: number, target: number, words: Uint32Array, sequenceAt
 }
 
 /**
- * Returns a copy of an open row's transfer record, with the amount that is actually booked.
- * `decided` is the deciding unit's amount, or null.
+ * Returns a copy of the in-flight cross-unit transfer in `row`, with the amount that is actually
+ * booked in place of the requested one. `decided` is the amount recorded by the unit that decides
+ * the transfer, or null if that unit has not booked it.
  */
 function recordOf(row: Uint32Array, decided: bigint | null): Uint32Array {
   const record = row.slice(OpenRowWord.record, OpenRowWord.record + RECORD_WORDS);
@@ -160,8 +170,9 @@ function recordOf(row: Uint32Array, decided: bigint | null): Uint32Array {
 }
 
 /**
- * Returns the adjustment for the side on which a cross-unit transfer started with a reservation,
- * which made the amount pending. `counts` is whether the transfer has taken effect.
+ * Returns the balance adjustment for the account on which an in-flight cross-unit transfer has
+ * booked its amount as pending. If the transfer has taken effect (`counts`), the amount becomes
+ * posted, unless it is a pending transfer. Otherwise the amount is removed.
  */
 function ofHold(record: Uint32Array, counts: boolean): Change {
   const amount = u128At(record, TransferWord.amount);
@@ -171,8 +182,8 @@ function ofHold(record: Uint32Array, counts: boolean): Change {
 }
 
 /**
- * Returns the balance change for a side that has booked nothing of the open cross-unit transfer
- * yet.
+ * Returns the change to pending and posted balances that an in-flight cross-unit transfer will make
+ * on an account whose unit has not booked it yet.
  */
 function ofBooking(row: Uint32Array, record: Uint32Array): Change {
   const flags = flagsOf(record);

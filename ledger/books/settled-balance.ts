@@ -11,8 +11,9 @@ const COLUMNS = ['debitsPending', 'debitsPosted', 'creditsPending', 'creditsPost
 
 /**
  * Completes a trial balance with each ledger's `settled` sums, in which cross-unit transfers in
- * flight count on both sides or on neither. Adds a line to `wrong` for each imbalance. `codeOf`
- * returns the code of an adjusted account, which the seals don't have.
+ * flight count on both sides or on neither. Adds a message to the result's `wrong` for each
+ * imbalance. `codeOf` returns the account code of an account that needs such an adjustment, because
+ * the units' snapshots don't record it.
  */
 export function settledBalance(
   { settlements, ...balance }: SealedBalance,

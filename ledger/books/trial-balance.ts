@@ -9,8 +9,9 @@ import { type BalanceSums, type Settlement, settleCut, type UnitOf } from './set
 export type { BalanceSums };
 
 /**
- * Totals of all accounts of a ledger that have one code. Clearing accounts are listed separately,
- * under code 0. In `accounts`, a spread (sharded) account counts once per unit.
+ * Totals of all accounts of a ledger that have one account code. Clearing accounts are listed
+ * separately, under code 0. In the count `accounts`, an account that is sharded over all units
+ * counts once per unit.
  */
 export interface CodeBalance extends BalanceSums {
   readonly code: number;
@@ -40,8 +41,9 @@ export interface LedgerBalance {
   /** Totals by account code, ascending. */
   readonly codes: readonly CodeBalance[];
   /**
-   * Totals by account code, without clearing accounts, and with each transfer or chain in flight
-   * counted completely or not at all. Always set in a gateway's trial balance.
+   * Totals by account code, without clearing accounts, adjusted so that each cross-unit transaction
+   * in flight counts completely or not at all. Missing only in the intermediate result before that
+   * adjustment.
    */
   readonly settled?: readonly CodeBalance[];
   /** Sent and received amounts for each pair of units, sorted by `fromUnit` and then `toUnit`. */
@@ -50,13 +52,17 @@ export interface LedgerBalance {
 
 export interface UnitCut {
   readonly unit: number;
-  /** Time in ns up to which, inclusive, the unit's snapshot (seal) contains all bookings. */
+  /**
+   * Time in ns up to which, inclusive, the unit's part of the trial balance contains all bookings.
+   */
   readonly timestamp: bigint;
 }
 
 export interface TrialBalance {
   readonly epoch: number;
-  /** The time of each unit's snapshot, ascending by unit. */
+  /**
+   * The time at which each unit recorded its balances for this trial balance, ascending by unit.
+   */
   readonly cuts: readonly UnitCut[];
   /** The totals of each ledger, ascending by ledger number. */
   readonly ledgers: readonly LedgerBalance[];
@@ -65,8 +71,9 @@ export interface TrialBalance {
 }
 
 /**
- * A trial balance computed from the epoch seals alone. It has the adjustments for transfers in
- * flight, but no `settled` sums, because seals don't have the adjusted accounts' codes.
+ * An intermediate trial balance, computed only from the totals that the units recorded at a
+ * cluster-wide snapshot. It lists per-account adjustments for cross-unit transfers in flight
+ * (`settlements`), but has not applied them, because the snapshot lacks those accounts' codes.
  */
 export interface SealedBalance extends TrialBalance {
   readonly settlements: readonly Settlement[];
@@ -74,8 +81,8 @@ export interface SealedBalance extends TrialBalance {
 
 interface Pair extends ClearingPair {
   /**
-   * How much more the sender has booked than the receiver, according to the open cross-unit
-   * transfers.
+   * The expected difference between the amounts that one unit has sent and the other has received,
+   * computed from the cross-unit transfers in flight.
    */
   readonly ahead: { pending: bigint; posted: bigint };
 }
@@ -88,9 +95,9 @@ interface Book {
 export const CLEARING = 0;
 
 /**
- * Adds up the seals (balance snapshots) of one epoch, and checks that each unit balances and that
- * the clearing accounts reconcile. `units` has the seals from unit 1 on, as `Machine.sealOf`
- * returns them.
+ * Adds up the totals that all units recorded at the cluster-wide snapshot with the number `epoch`.
+ * Checks that each unit balances, and that the clearing accounts reconcile. `units` has each unit's
+ * packed snapshot, from unit 1 on.
  */
 export function trialBalance(
   epoch: number,
@@ -125,8 +132,8 @@ export function trialBalance(
 }
 
 /**
- * Returns a message for each ledger whose debits differ from its credits in one unit's packed TOTAL
- * rows.
+ * Returns a message for each ledger whose debits differ from its credits in one unit. `totals` has
+ * the unit's packed balance totals by ledger and account code.
  */
 export function unbalanced(totals: Uint32Array): string[] {
   const byLedger = new Map<number, BalanceSums>();
@@ -207,8 +214,8 @@ function addTotals(books: Map<number, Book>, unit: number, { totals }: Seal): vo
 }
 
 /**
- * Adds an adjustment to the expected difference between what its pair of units has sent and
- * received.
+ * Accounts for one in-flight cross-unit transfer: adds its balance adjustment to the expected
+ * difference between what one unit's clearing account has sent and the other's has received.
  */
 function addInFlight(books: Map<number, Book>, settlement: Settlement): void {
   const { unit, otherUnit, side } = settlement;

@@ -1,6 +1,6 @@
 /**
- * The write-back cache between the state machine and the unit's books. README.md describes the
- * design.
+ * The write-back cache between the state machine and the unit's SQLite database. README.md
+ * describes the design.
  */
 
 import type { Horizon } from '../horizon.ts';
@@ -16,24 +16,42 @@ import {
 import type { LedgerState } from '../state/state.ts';
 import type { WriteBatch } from '../write-batch.ts';
 
-/** The end position and size of one write batch. */
+/**
+ * The size of one batch of changes that is written to SQLite in a single transaction, and where it
+ * ends in the Raft log and in the in-memory queues.
+ */
 interface BatchEnd {
   readonly throughIndex: number;
-  /** Serial number of the first transfer row after the batch. */
+  /**
+   * Where the batch ends in the in-memory queue of booked transfers: the serial number of the first
+   * one that it does not include.
+   */
   readonly rows: number;
-  /** Serial number of the first failed id after the batch. */
+  /**
+   * Where the batch ends in the in-memory queue of permanently failed transfer ids: the serial
+   * number of the first one that it does not include.
+   */
   readonly failedIds: number;
-  /** Serial number of the first requested amount after the batch. */
+  /**
+   * Where the batch ends in the in-memory queue of requested amounts (kept for transfers that
+   * booked a different amount): the serial number of the first one that it does not include.
+   */
   readonly requested: number;
-  /** Size of the write batch in bytes, which counts as dirty until the batch is written back. */
+  /**
+   * Size of the batch in bytes. It counts towards the backlog of unwritten changes until SQLite has
+   * committed the batch.
+   */
   readonly bytes: number;
-  /** The batch's transfer notes and erasures, kept to serve reads until they are written back. */
+  /**
+   * The remittance information (notes) that the batch adds or erases, kept to serve reads until
+   * SQLite has committed the batch.
+   */
   readonly notes: Uint32Array;
 }
 
 /**
- * Bytes counted for each write batch's index, term, digest and time, so that even a batch of only
- * refusals has a size.
+ * Bytes added to the size of each batch of changes for SQLite, for its Raft index, term, digest and
+ * time. So even a batch whose transfers were all refused has a size.
  */
 const POSITION_BYTES = 64;
 
@@ -47,16 +65,19 @@ export interface AppliedPosition {
 }
 
 /**
- * Collects the state's changes into write batches for the books, and lets rows be evicted from
- * memory once they are written back.
+ * Collects the ledger state's in-memory changes into batches, each to be written to SQLite in one
+ * transaction. Lets transfers be evicted from memory once their batch is committed.
  */
 export class WriteBack {
   readonly #state: LedgerState;
-  /** The end of the last write batch that was taken. */
+  /** The end of the last batch of changes that was handed out for writing to SQLite. */
   #taken: BatchEnd;
-  /** Write batches that were taken and are not yet written back, oldest first. */
+  /**
+   * Batches of changes that were handed out for writing and that SQLite has not yet committed,
+   * oldest first.
+   */
   #inFlight: BatchEnd[] = [];
-  /** The end of the last write batch that the books have committed. */
+  /** The end of the last batch of changes that SQLite has committed. */
   #written: BatchEnd;
   #slotsTaken: boolean;
   #horizonTaken: Horizon | null;
@@ -76,14 +97,17 @@ export class WriteBack {
     this.#horizonTaken = state.ids.horizon;
   }
 
-  /** Serial number of the first transfer row that is not yet written back to the books. */
+  /**
+   * Serial number, in the in-memory queue of booked transfers, of the first one that is not yet
+   * written to SQLite.
+   */
   get firstDirty(): number {
     return this.#written.rows;
   }
 
   /**
-   * Returns the bytes that are not yet written back, whether or not they are in a write batch.
-   * `index` is the last applied Raft index.
+   * Returns the size in bytes of the applied changes that SQLite has not yet committed, including
+   * batches that are being written. `index` is the last applied Raft index.
    */
   dirtyBytes(index: number): number {
     let bytes = index === this.#taken.throughIndex ? 0 : this.#newBytes();
@@ -92,7 +116,8 @@ export class WriteBack {
   }
 
   /**
-   * Returns views of the transfer notes and erasures that are not yet written back, oldest first.
+   * Returns views of the added and erased remittance information (notes) that is not yet written to
+   * SQLite, oldest first.
    */
   dirtyNotes(): Uint32Array[] {
     const { words, length } = this.#state.notes;
@@ -100,8 +125,8 @@ export class WriteBack {
   }
 
   /**
-   * Returns a write batch with all changes since the previous one, or null if no entry was applied
-   * since.
+   * Returns all changes since the previous call as one batch for SQLite, or null if no Raft entry
+   * was applied since.
    */
   take(
     { index, term, lastTimestamp }: AppliedPosition,
@@ -149,8 +174,8 @@ export class WriteBack {
   }
 
   /**
-   * Reports that the books have committed all write batches up to `throughIndex`, the end of a
-   * batch, and that readers see them.
+   * Records that SQLite has committed all batches of changes up to Raft index `throughIndex`, which
+   * must end a batch, and that readers see them. Their transfers may then be evicted from memory.
    */
   writtenBack(throughIndex: number): void {
     const count = this.#inFlight.findIndex((end) => end.throughIndex === throughIndex) + 1;
@@ -162,8 +187,8 @@ export class WriteBack {
   }
 
   /**
-   * Evicts excess rows that are written back. Call it after each entry too, or a finished
-   * write-back would evict all its rows in one long pause.
+   * Evicts transfers that are already in SQLite while memory holds more than its limit. Call it
+   * after each Raft entry too, or each committed batch would cause one long pause for eviction.
    */
   evict(): void {
     this.#state.ids.evict(this.#written.rows, this.#written.failedIds);

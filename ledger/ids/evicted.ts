@@ -4,35 +4,38 @@ import { IdGaps, isFarAbove } from './gaps.ts';
 
 export interface IdFilterOptions {
   /**
-   * Memory limit of the Bloom filter of evicted ids. Beyond it, more ids are looked up in the
-   * books.
+   * Memory limit of the Bloom filter of transfer ids that were evicted from memory. Beyond it, more
+   * ids are looked up on disk.
    */
   readonly bytesMax: number;
   /**
-   * Size of the windows in which checked ids are counted. A Bloom filter is built as soon as more
-   * than 1 in 16 of a window's ids need a lookup in the books.
+   * Transfer ids are checked for duplicates, and counted in windows of this many. A Bloom filter is
+   * built as soon as more than 1 in 16 of a window's ids need a disk lookup.
    */
   readonly windowIds: number;
 }
 
 /**
- * A Bloom filter is worth filling from the books if more than 1 in WORTH checked ids need a lookup.
+ * A Bloom filter of the stored transfer ids is worth building if more than 1 in WORTH duplicate
+ * checks need a disk lookup.
  */
 const WORTH = 16;
 /**
- * Number of recent ids from which the Bloom filter's id range is chosen, ignoring OUTLIERS at each
- * end.
+ * The Bloom filter of evicted transfer ids covers only one range of ids. The range is chosen from
+ * this number of recently checked ids, ignoring OUTLIERS at each end.
  */
 const SAMPLES = 128;
 const OUTLIERS = 3;
 /**
- * The Bloom filter's id range extends above the samples by this multiple of their spread, because
- * ids may ascend.
+ * The Bloom filter of evicted transfer ids covers a range around recently checked ids. The range
+ * extends above them by this multiple of their spread (greatest minus least), because ids may
+ * ascend.
  */
 const HEADROOM = 64n;
 /**
- * While the Bloom filter is being filled, the number of reads that fill it for each read that
- * probes for an unused id range.
+ * 2 kinds of background disk read compete: those that load stored transfer ids into the Bloom
+ * filter, and probes that look for a range without any stored id. The number of loading reads for
+ * each probe.
  */
 const FILLS_A_PROBE = 7;
 const ID_MAX = 2n ** 128n - 1n;
@@ -42,16 +45,19 @@ interface RangeFilter {
   readonly filter: IdFilter;
   readonly from: Uint32Array;
   readonly to: Uint32Array;
-  /** The id after which filling from the books continues, or null if the filter is complete. */
+  /**
+   * The stored transfer id after which loading the Bloom filter from disk continues, or null if the
+   * filter is complete.
+   */
   filledTo: Uint32Array | null;
 }
 
 /**
- * Answers whether a transfer id may have been evicted from memory, and so needs a lookup in the
- * books. It has not if it is above the greatest evicted id, or in a known gap between evicted ids,
- * which covers ascending ids. Frequent lookups trigger a probe of the books for a gap, and a Bloom
- * filter that is filled incrementally. It affects only lookups, never results, so replicas may
- * differ.
+ * Answers whether a transfer id may have been evicted from memory, so that a duplicate check must
+ * read the disk. It has not if it is above the greatest evicted id, or in a range known to have no
+ * evicted id (a gap), which covers ascending ids. If disk reads become frequent, it asks for a
+ * search for such a range, and builds a Bloom filter incrementally. It affects only lookups, never
+ * results, so replicas may differ.
  */
 export class EvictedIds {
   readonly #hashSeed: number;
@@ -61,16 +67,20 @@ export class EvictedIds {
   #some = false;
   #range: RangeFilter | null = null;
   /**
-   * The Bloom filter that replaces `#range` at the next `fill`. The switch is deferred, because no
-   * answer may change while an entry is being applied.
+   * The Bloom filter that replaces the current one (`#range`) when the next ids are loaded from
+   * disk. The switch is deferred, because no answer may change while a Raft entry is being applied.
    */
   #planned: RangeFilter | null = null;
-  /** Ring buffer of the most recent ids that neither `#max` nor a gap ruled out. */
+  /**
+   * Ring buffer of the most recently checked ids that were neither above all evicted ids nor in a
+   * known unused range. They determine which id range the Bloom filter covers.
+   */
   readonly #samples = new Uint32Array(SAMPLES * 4);
   #sampled = 0;
   /**
-   * Ids that needed a lookup since the last probe. With enough of them, the books are probed for
-   * the gap after the newest sample.
+   * Number of ids that needed a disk lookup since the last probe. With enough of them, the next
+   * probe reads the first stored id above the latest checked one, to learn a range that needs no
+   * lookups.
    */
   #missesSinceProbe = 0;
   #fills = 0;
@@ -90,13 +100,19 @@ export class EvictedIds {
     return this.#range?.filter.bytes ?? 0;
   }
 
-  /** Records at start-up that the books have rows that are not in memory, with ids up to `max`. */
+  /**
+   * Records at start-up that there are transfers on disk that are not in memory, with ids up to
+   * `max`.
+   */
   load(max: Uint32Array): void {
     copy(max, 0, this.#max, 0);
     this.#some = true;
   }
 
-  /** Records that rows have been evicted, even if they had no ids of their own. */
+  /**
+   * Records that some transfer rows have been evicted from memory, so lookups by timestamp may need
+   * the disk. Needed because some rows, such as expiries, have no id to pass to `add`.
+   */
   addRows(): void {
     this.#some = true;
   }
@@ -119,8 +135,8 @@ export class EvictedIds {
   }
 
   /**
-   * Counts the id that was last passed to `mayContain`, and whether it needs a lookup in the books.
-   * Plans a Bloom filter if many do.
+   * Counts one duplicate check of a transfer id, and whether it needs a disk lookup. Schedules the
+   * building of a Bloom filter if many do.
    */
   countCheck(needsLookUp: boolean): void {
     const { windowIds } = this.#options;
@@ -135,7 +151,8 @@ export class EvictedIds {
   }
 
   /**
-   * Whether the caller should read the ids after `filledTo` from the books, and pass them to
+   * Whether stored transfer ids are wanted, to build the Bloom filter or to find an unused id
+   * range. If so, the caller should read the ids after `filledTo` from disk, and pass them to
    * `fill`.
    */
   get isFilling(): boolean {
@@ -143,8 +160,9 @@ export class EvictedIds {
   }
 
   /**
-   * The id after which the next ids must be read from the books for `fill`, or null if none are
-   * needed.
+   * The transfer id after which the caller should read the next stored ids from disk and pass them
+   * to `fill`, or null if none are wanted. They serve to build the Bloom filter or to find an
+   * unused id range.
    */
   get filledTo(): Uint32Array | null {
     if (!this.#isProbeNext) return this.#filterFilledTo;
@@ -153,12 +171,13 @@ export class EvictedIds {
   }
 
   /**
-   * Takes the books' next ids after `filledTo`, ascending, 4 words each. An empty array means that
-   * there are no more. No other call may come between reading `filledTo` and this one.
+   * Takes the next stored transfer ids after `filledTo` (ascending, 4 words each), and uses them to
+   * fill the Bloom filter or to record an unused id range. An empty array means that there are no
+   * more. No other call may come between reading `filledTo` and this one.
    */
   fill(ids: Uint32Array): void {
     if (this.#isProbeNext) {
-      // All evicted ids are in the books, so there is none before the first id returned.
+      // All evicted ids are on disk, so there is none before the first id returned.
       if (ids.length > 0) this.#gaps.open(this.filledTo!, 0, ids, 0);
       this.#missesSinceProbe = 0;
       this.#fills = 0;
@@ -169,7 +188,7 @@ export class EvictedIds {
     this.#planned = null;
     let at = 0;
     for (; at < ids.length && isIn(range, ids, at); at += 4) range.filter.add(ids, at);
-    // Ids below this position that are written back meanwhile are still in memory, and are added on
+    // Ids below this position that reach the disk meanwhile are still in memory, and are added on
     // eviction.
     range.filledTo = at === 0 || at < ids.length ? null : ids.slice(-4);
     this.#fills += 1;

@@ -1,11 +1,14 @@
 import { copy, greater } from '../u128.ts';
 
 /**
- * Maximum number of unused id ranges (gaps) that are remembered. The least recently used one is
- * dropped first.
+ * Maximum number of remembered ranges (gaps) that contain no evicted transfer id, and so need no
+ * disk lookup. The least recently used one is dropped first.
  */
 export const GAPS_MAX = 256;
-/** Size of a gap's record: the id before the gap, the id after it, and an LRU counter. */
+/**
+ * Size of the record of one unused id range (gap): the id before it, the id after it, and an LRU
+ * counter.
+ */
 const GAP_WORDS = 9;
 const END = 4;
 const USED = 8;
@@ -18,7 +21,7 @@ const USED = 8;
 export class IdGaps {
   readonly #words = new Uint32Array(GAPS_MAX * GAP_WORDS);
   #end = 0;
-  /** Offset of the gap that was found last, which is tried first. */
+  /** Word offset of the id range that the last lookup found, which is tried first. */
   #recent = 0;
   #uses = 0;
 
@@ -50,8 +53,8 @@ export class IdGaps {
   }
 
   /**
-   * Shrinks the gap that contains a newly evicted id to the range above it. The range below is kept
-   * only if it is wide (`isFarAbove`).
+   * Splits the unused id range (gap) that contains a newly evicted id. The part above the id is
+   * kept. The part below is kept only if it is so wide that another client may be using it.
    */
   cut(id: Uint32Array, at: number): void {
     const gap = this.#find(id, at);

@@ -26,22 +26,31 @@ import { RowRing } from './row-ring.ts';
 import { findRow } from './row-search.ts';
 
 /**
- * What a unit knows of a transfer id: unused (`none`), booked (`row`), `failed` for good, in an
- * `open` cross-unit transfer, booked but `archived`, or `retired` (so far before the archive
- * horizon that nothing is known of it).
+ * What a unit knows of a transfer id:
+ * - `none`: unused;
+ * - `row`: booked;
+ * - `failed`: its transfer was refused, and a retry may never succeed;
+ * - `open`: used by a cross-unit transfer in flight;
+ * - `archived`: booked, but the transfer has been archived;
+ * - `retired`: the time in its leading bits is so old that archiving has forgotten whether it was
+ *   used.
  */
 export const IdStatus = { none: 0, row: 1, failed: 2, open: 3, archived: 4, retired: 5 } as const;
 export type IdStatus = (typeof IdStatus)[keyof typeof IdStatus];
 
 const KIND_SHIFT = 30;
 const POSITION_MASK = (1 << KIND_SHIFT) - 1;
-/** Rows are evicted in groups of this size, whose hash table slots are prefetched together. */
+/**
+ * Transfers are evicted from memory in groups of this size, whose hash table slots are prefetched
+ * into the CPU cache together.
+ */
 const TOUCHED_ROWS = 64;
 
 /**
- * The in-memory index of transfer ids, for idempotency. It holds recent rows and failed ids until
- * they are written back and exceed the limit, and open cross-unit transfers while they are open. An
- * id that may have been evicted must be looked up in the books before the entry is applied.
+ * The in-memory index of transfer ids, for idempotency. It holds booked transfers and permanently
+ * failed ids until they are on disk and exceed the memory limit, and cross-unit transfers while
+ * they are in flight. An id that may have been evicted must be looked up on disk before its Raft
+ * entry is applied.
  */
 export class KnownIds {
   readonly rows = new RowRing(TRANSFER_ROW_WORDS);
@@ -49,24 +58,27 @@ export class KnownIds {
   readonly lookUps = new LookUps();
   readonly resolved: ResolvedIds;
   /**
-   * Ids that an open cross-unit search is looking for as pending transfers, and has not found in
-   * this unit. A new transfer with such an id must wait until the search ends.
+   * Pending transfer ids that an in-flight post or void has not found in this unit, and is now
+   * looking for in other units. A new transfer with such an id must wait until that ends.
    */
   readonly searched: OpenById;
   readonly #index: IdIndex;
   readonly #open: OpenPool;
   readonly #residentMax: number;
-  /** Tracks which ids may have been evicted from memory, and so need a lookup in the books. */
+  /** Tracks which transfer ids may have been evicted from memory, and so need a disk lookup. */
   readonly evicted: EvictedIds;
   horizon: Horizon | null = null;
 
   /**
-   * Output of `locate`: the buffer that holds the found row or open cross-unit transfer, at offset
-   * `foundAt`.
+   * Second result of a lookup (`locate…`), kept here to avoid an allocation: the buffer that holds
+   * the transfer that was found, at offset `foundAt`.
    */
   foundWords: Uint32Array = new Uint32Array(0);
   foundAt = 0;
-  /** Output of `locate`: the hash of the id, to be passed to `addRow`. */
+  /**
+   * The hash of the id that `locate` last looked up. Kept so that adding a transfer with that id
+   * (`addRow`) need not hash it again.
+   */
   hash = 0;
   /** Sink for the results of prefetching reads, which the compiler would otherwise drop. */
   touched = 0;
@@ -92,9 +104,9 @@ export class KnownIds {
   }
 
   /**
-   * Whether the id must be looked up in the books before the entry is applied. True even for the id
-   * of an open cross-unit transfer, if it may have been evicted: the entry may complete that
-   * transfer, forget its id, and then use the id again.
+   * Whether the transfer id must be looked up on disk before its Raft entry is applied. True even
+   * for the id of an in-flight cross-unit transfer, if an earlier use may have been evicted: the
+   * entry may finish that transfer, forget its id, and then use the id again.
    */
   needsLookUp(words: Uint32Array, at: number): boolean {
     const mayHaveLeft = this.evicted.mayContain(words, at);
@@ -105,8 +117,8 @@ export class KnownIds {
   }
 
   /**
-   * Whether the row with the timestamp at `words[at]`, if it exists, has been evicted and must be
-   * read from the books.
+   * Whether the transfer that was booked at the timestamp `words[at]`, if there is one, has been
+   * evicted from memory and must be read from disk.
    */
   needsRow(words: Uint32Array, at: number): boolean {
     const { rows } = this;
@@ -125,8 +137,10 @@ export class KnownIds {
   }
 
   /**
-   * Returns the status of the id of the entry's event number `event`, given the id's hash. `rules`
-   * is the cluster version in force. Sets `foundWords` and `foundAt` if a record is found.
+   * Returns whether the transfer id at `words[at]` is unused, booked, failed and so on. `event` is
+   * the transfer's index in the Raft entry, under which any disk lookup was prefetched. `rules` is
+   * the version of the ledger's rules in force. Sets `foundWords` and `foundAt` if a record is
+   * found.
    */
   locate(hash: number, words: Uint32Array, at: number, event: number, rules: number): IdStatus {
     this.hash = hash;
@@ -140,8 +154,8 @@ export class KnownIds {
     const status = this.#locateResident(hash, words, at);
     if (status !== IdStatus.none) return status;
     const isSearched = this.searched.has(words, at);
-    // Under older rules an open search hid a failed id, but only on a replica that had evicted the
-    // id.
+    // Under older rules, a post or void that was looking for this id in other units hid that the id
+    // had failed, but only on a replica that had evicted it.
     if (isSearched && rules < RuleVersion.arbiter) return IdStatus.open;
     const stored = this.evicted.mayContain(words, at)
       ? this.#locateInBooks(this.lookUps.id(event, LookUpRole.own), words, at)
@@ -150,8 +164,8 @@ export class KnownIds {
   }
 
   /**
-   * Returns the status of the pending transfer's id that the entry's event number `event` refers
-   * to.
+   * Looks up the pending transfer that a post or void refers to, by its id at `words[at]`. `event`
+   * is the post's or void's index in the Raft entry, under which any disk lookup was prefetched.
    */
   locatePending(words: Uint32Array, at: number, event: number): IdStatus {
     const status = this.#locatePending(words, at, event);
@@ -161,9 +175,9 @@ export class KnownIds {
   }
 
   /**
-   * Returns the status of the pending transfer for a resent post or void, whose stored row is at
-   * `stored[s]`. Unlike in `locatePending`, it does not count as archived while the row that
-   * resolved it is newer than the archive horizon.
+   * Looks up the pending transfer of a post or void that is a retry of the one booked at
+   * `stored[s]`. To compare the retry with the original, the pending transfer is not reported as
+   * archived as long as that booked post or void is too new to be archived.
    */
   locateResolved(
     words: Uint32Array,
@@ -193,8 +207,9 @@ export class KnownIds {
   }
 
   /**
-   * Finds the row with the timestamp at `words[at]`, in memory or among the entry's prefetched
-   * rows. Returns whether it exists, and sets `foundWords` and `foundAt`.
+   * Finds the transfer that was booked at the timestamp `words[at]`, in memory or among those
+   * prefetched from disk for the Raft entry's event number `event`. Returns whether it exists, and
+   * sets `foundWords` and `foundAt`.
    */
   locateRow(words: Uint32Array, at: number, event: number): boolean {
     if (this.needsRow(words, at)) {
@@ -218,8 +233,8 @@ export class KnownIds {
   }
 
   /**
-   * Returns the current state of the pending transfer in `row`: from a resolving row in memory, or
-   * else as stored in the row.
+   * Returns whether the pending transfer in `row` is still pending, or posted, voided or expired. A
+   * post, void or expiry in memory overrides the state stored in the row.
    */
   stateOf(row: Uint32Array, at: number): PendingState {
     const resolved = this.resolved.stateOf(row, at + TransferRowWord.record);
@@ -229,8 +244,8 @@ export class KnownIds {
   }
 
   /**
-   * Appends a row for a new id with this hash, and returns its serial number. The caller must write
-   * all of its words immediately.
+   * Appends a row for a booked transfer whose id is new and has this hash, and returns the row's
+   * serial number in `rows`. The caller must write all of its words immediately.
    */
   addRow(hash: number): number {
     const serial = this.rows.append();
@@ -238,7 +253,10 @@ export class KnownIds {
     return serial;
   }
 
-  /** Rolls back the rows from `serial` on, for a linked chain that has failed. */
+  /**
+   * Rolls back the booked transfers from serial number `serial` on, for a chain of linked transfers
+   * that has failed.
+   */
   undoRows(serial: number): void {
     for (let undone = this.rows.end - 1; undone >= serial; undone -= 1) {
       this.#forget(undone);
@@ -263,8 +281,8 @@ export class KnownIds {
   }
 
   /**
-   * Replaces the id's entry for an open cross-unit transfer by one for a new row, like `removeOpen`
-   * plus `addRow`. Returns the row's serial number.
+   * Turns an in-flight cross-unit transfer into a booked one: appends a row, and points the id's
+   * hash table entry at it. Returns the row's serial number.
    */
   addRowOfOpen(hash: number, place: OpenSlot): number {
     const serial = this.rows.append();
@@ -274,16 +292,16 @@ export class KnownIds {
   }
 
   /**
-   * Removes the id of a finished cross-unit transfer. The id is free again unless the outcome adds
-   * it as a row or a failed id.
+   * Removes the id of a cross-unit transfer that is no longer in flight. The id is free again
+   * unless the caller then adds it as booked or as failed.
    */
   removeOpen(record: Uint32Array, at: number): void {
     this.#remove(record, at);
   }
 
   /**
-   * Evicts the oldest rows and failed ids while more than the limit are in memory. Only those
-   * before the given serial numbers are evicted, because the books have them.
+   * Evicts the oldest booked transfers and failed ids while more than the limit are in memory. Only
+   * those before the given serial numbers are evicted, because only they are on disk.
    */
   evict(rowsStored: number, failedIdsStored: number): void {
     const { rows, failedIds } = this;
@@ -323,8 +341,8 @@ export class KnownIds {
   }
 
   /**
-   * Points `foundWords` and `foundAt` at the record for an index value: a transfer record or a
-   * failed id's row, which both start with the id.
+   * Points `foundWords` and `foundAt` at the record that a hash table value refers to: a booked or
+   * in-flight transfer, or a failed id. All of them start with the id.
    */
   #resolve(value: number): void {
     const place = value & POSITION_MASK;
@@ -340,7 +358,10 @@ export class KnownIds {
     this.foundAt = ring.offsetOf(serial);
   }
 
-  /** Counts the rows that are older than the oldest failed id, up to `most`. */
+  /**
+   * Counts, up to `most`, the booked transfers in memory that are older than the oldest failed id,
+   * so that both kinds are evicted in order of age.
+   */
   #rowsBeforeFailedId(most: number): number {
     let count = 0;
     while (count < most && this.#isBeforeFailedId(this.rows.begin + count)) count += 1;
@@ -358,8 +379,8 @@ export class KnownIds {
   }
 
   /**
-   * Evicts the `count` oldest rows. Their hash table slots are scattered, so all are prefetched
-   * first to overlap the cache misses.
+   * Evicts the `count` oldest booked transfers from memory. Their hash table slots are scattered,
+   * so all are prefetched first to overlap the cache misses.
    */
   #dropRows(count: number): void {
     const { rows, evicted } = this;
@@ -395,8 +416,8 @@ export class KnownIds {
   }
 
   /**
-   * Removes the index entries that point to a row: for its own id, and for the pending transfer
-   * that it resolved.
+   * Removes the hash table entries that point to a booked transfer: for its own id and, if it is a
+   * post, void or expiry, for the id of its pending transfer.
    */
   #forget(serial: number): void {
     const row = this.rows.wordsOf(serial);

@@ -2,33 +2,34 @@ import { InvariantError, invariant } from '../invariant.ts';
 import { WordBuffer } from '../words.ts';
 
 /**
- * Result of looking up a transfer id in the books: its row (with its `PendingState`), 'burnt' for
- * an id that failed for good, 'archived' if its row was deleted by archiving, or null if it is
- * unknown.
+ * Result of looking up a transfer id on disk: the stored transfer (with its `PendingState`),
+ * 'burnt' if the transfer was refused and its id may never succeed, 'archived' if archiving has
+ * deleted the transfer, or null if the id is unknown.
  */
 export type LookUpResult = Uint32Array | 'burnt' | 'archived' | null;
 
 /**
- * The keys that must be read from the books before the next entry can be applied. Nearly always
- * empty.
+ * The keys of transfers that must be read from disk before the next Raft entry can be applied.
+ * Nearly always empty.
  */
 export interface MissingKeys {
-  /** Transfer ids for `Books.lookUp`, 4 words each. */
+  /** Ids of the transfers to look up on disk, 4 words each. */
   readonly ids: Uint32Array;
-  /** Row timestamps for `Books.rowsAt`, 2 words each. */
+  /** Booking timestamps of the transfers to read from disk, 2 words each. */
   readonly timestamps: Uint32Array;
 }
 
 /**
- * Which id of an event is looked up in the books: its own, or that of the pending transfer that it
+ * Which of a transfer's ids is looked up on disk: its own, or that of the pending transfer that it
  * posts or voids.
  */
 export const LookUpRole = { own: 0, pending: 1 } as const;
 const ROLES = 2;
 
 /**
- * The keys that one entry's events need from the books, and then the results. Results are read in
- * event order, though a linked chain may read its results twice.
+ * The keys that must be read from disk before one Raft entry is applied, and afterwards the
+ * results. Results are read in the order of the entry's events, though a chain of linked transfers
+ * may read its results twice.
  */
 class KeyLookUps<T> {
   readonly #keyWords: number;
@@ -50,7 +51,10 @@ class KeyLookUps<T> {
     }
   }
 
-  /** Ends the list that `ask` built, and returns its packed keys. */
+  /**
+   * Ends the list of keys for this Raft entry, and returns them packed, for the caller to read from
+   * disk.
+   */
   close(): Uint32Array {
     this.#found = [];
     this.#cursor = 0;
@@ -67,8 +71,9 @@ class KeyLookUps<T> {
   }
 
   /**
-   * Returns the result for the key that was requested under `ordinal`. Throws if none was. Must not
-   * be called for a key that an earlier event of the same entry has settled.
+   * Returns the disk lookup's result for the key that was listed under the number `ordinal`. Throws
+   * if none was. The result predates the Raft entry, so don't use it for a key that an earlier
+   * event of that entry has changed.
    */
   of(ordinal: number): T {
     const asked = this.#requested;
@@ -82,8 +87,8 @@ class KeyLookUps<T> {
 }
 
 /**
- * Collects the ids and rows that an entry needs from the books, and holds the results while the
- * entry is applied.
+ * Collects the transfer ids and timestamps that must be looked up on disk for one Raft entry, and
+ * holds the results while the entry is applied.
  */
 export class LookUps {
   readonly #ids = new KeyLookUps<LookUpResult>(4);

@@ -6,8 +6,8 @@ import { IdIndex, NONE } from './index.ts';
 import type { OpenPool } from './open-pool.ts';
 
 /**
- * A hash set of open cross-unit transfers (crossings), keyed by the id that each claims: the
- * pending transfer that it resolves, or the account that it creates.
+ * A hash set of in-flight cross-unit operations, keyed by the id that each locks: that of the
+ * pending transfer that it posts, voids or expires, or of the account that it creates.
  */
 export class OpenById {
   readonly #index: IdIndex;

@@ -5,12 +5,15 @@ import { copyRecord, copyWords } from '../words.ts';
 const PAGE_SHIFT = 8;
 const PAGE_ROWS = 1 << PAGE_SHIFT;
 const PAGE_MASK = PAGE_ROWS - 1;
-/** Words per slot of the pool: the row, its ordering hints, and the handles of its 2 accounts. */
+/**
+ * Words per slot of the pool: an in-flight cross-unit transfer's stored row, 3 words of scheduling
+ * data that are kept only in memory, and the handles of its 2 accounts.
+ */
 const SLOT_WORDS = OPEN_HINTED_WORDS + 2;
 
 /**
- * A slab allocator for the rows of open cross-unit transfers (crossings), with their in-memory
- * ordering hints. A row keeps its slot until it is released.
+ * A slab allocator for the packed rows of cross-unit transfers that are in flight, between prepare
+ * and commit. A row keeps its slot until it is released.
  */
 export class OpenPool {
   readonly #pages: Uint32Array[] = [];
@@ -49,7 +52,10 @@ export class OpenPool {
     return (slot & PAGE_MASK) * SLOT_WORDS;
   }
 
-  /** Copies the row to `to[at]`, without its in-memory ordering hints. */
+  /**
+   * Copies the in-flight transfer's row to `to[at]` as it is stored on disk, without the trailing
+   * words that exist only in memory.
+   */
   copyRow(slot: OpenSlot, to: Uint32Array, at: number): void {
     const page = this.pageOf(slot);
     const row = this.offsetOf(slot);
@@ -65,7 +71,8 @@ export class OpenPool {
   }
 
   /**
-   * Returns the account on which the debit or credit side is earmarked (reserved), or NO_ACCOUNT.
+   * Returns the account on which the in-flight cross-unit transfer has reserved its amount for the
+   * debit or the credit side, or NO_ACCOUNT.
    */
   accountOf(slot: OpenSlot, isDebit: boolean): AccountHandle {
     const at = this.offsetOf(slot) + OPEN_HINTED_WORDS + (isDebit ? 0 : 1);

@@ -13,8 +13,8 @@ import type { RowRing } from './row-ring.ts';
 const SERIAL_MOD = 0x4000_0000;
 
 /**
- * Index from a pending transfer's id to the in-memory row that posted, voided or expired it. Once
- * that row is evicted, the pending transfer's own row in the books has the outcome.
+ * Index from a pending transfer's id to the post, void or expiry in memory that ended it. Once that
+ * is evicted, the pending transfer's own row on disk has the outcome.
  */
 export class ResolvedIds {
   readonly #rows: RowRing;
@@ -30,8 +30,8 @@ export class ResolvedIds {
   }
 
   /**
-   * Returns how a row in memory has resolved the pending transfer with this id, or
-   * `PendingState.none` if none has.
+   * Returns whether a booking that is still in memory has posted, voided or expired the pending
+   * transfer with this id, or `PendingState.none` if none has.
    */
   stateOf(id: Uint32Array, at: number): PendingState {
     const slot = this.#slotOf(id, at);
@@ -41,8 +41,9 @@ export class ResolvedIds {
   }
 
   /**
-   * Adds a row that resolves a pending transfer. Within a linked chain that is rolled back, 2 rows
-   * may resolve the same one.
+   * Indexes the post, void or expiry with this serial number under its pending transfer's id. While
+   * a failing chain of linked transfers is not yet rolled back, 2 of them may have the same pending
+   * transfer.
    */
   add(serial: number): void {
     const row = this.#rows.wordsOf(serial);
@@ -52,8 +53,8 @@ export class ResolvedIds {
   }
 
   /**
-   * Removes a row that is evicted or rolled back. Does nothing if the row resolved no pending
-   * transfer.
+   * Removes a booked transfer that is evicted or rolled back from the index. Does nothing unless it
+   * is a post, void or expiry.
    */
   forget(serial: number): void {
     const row = this.#rows.wordsOf(serial);
@@ -95,7 +96,10 @@ function indexValue(serial: number): number {
   return 1 + (serial % SERIAL_MOD);
 }
 
-/** Returns how the row resolves a pending transfer, or `PendingState.none` if it resolves none. */
+/**
+ * Returns whether the booked row has posted, voided or expired a pending transfer, or
+ * `PendingState.none` if it has done none of these.
+ */
 function resolution(row: Uint32Array, at: number): PendingState {
   if (isExpiry(row, at)) return PendingState.expired;
   if (!resolvesPending(row, at)) return PendingState.none;
@@ -103,8 +107,8 @@ function resolution(row: Uint32Array, at: number): PendingState {
 }
 
 /**
- * Returns the word offset of the resolved transfer's id in a row. An expiry's row has the pending
- * transfer's own record.
+ * Returns the word offset of the pending transfer's id in the row of a post, void or expiry. An
+ * expiry's row repeats the pending transfer, so there it is the row's own id.
  */
 function resolvedIdWord(row: Uint32Array, at: number): number {
   return isExpiry(row, at) ? TransferWord.id : TransferWord.pendingId;

@@ -12,8 +12,8 @@ import {
 import type { ModelState } from './state.ts';
 
 /**
- * Creates an account in the reference model, checking the rules in the order of their statuses.
- * Returns the status.
+ * Creates an account in the tests' reference model, and returns the status. Checks the rules in the
+ * order of precedence of their refusals.
  */
 export function createAccount(
   state: ModelState,
@@ -52,8 +52,9 @@ function statusBeforeExists(event: AccountFields, request: Request): number | nu
 }
 
 /**
- * Compares a request with the existing account, which must have its flags at creation, so that a
- * resend after closing returns `exists`.
+ * Compares a request with the existing account of the same id, and returns `exists` or the first
+ * field that differs. Pass `existing` with the flags that it was created with, so that a retry
+ * after the account was closed still returns `exists`.
  */
 function compare(event: AccountFields, existing: AccountFields): number {
   if (event.flags !== existing.flags) return S.exists_with_different_flags;

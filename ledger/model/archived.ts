@@ -3,8 +3,8 @@ import type { TransferFields } from './fields.ts';
 import type { ModelLedger } from './ledger.ts';
 
 /**
- * The statuses that only a ledger with an archive horizon returns. They book nothing, and don't
- * mark the id as failed.
+ * The transfer statuses that only a ledger that has archived and deleted old transfers returns.
+ * They book nothing, and don't mark the id as failed.
  */
 export const ARCHIVED: readonly number[] = [
   S.id_too_old,
@@ -17,9 +17,9 @@ const EXISTS: readonly number[] = Object.entries(S).flatMap(([name, status]) =>
 );
 
 /**
- * Whether a ledger in the model's state, with some archive horizon, could return the statuses
- * `reported` for a transfer or chain. `reported` must contain one of ARCHIVED. The model itself has
- * no horizon, and is left unchanged.
+ * Whether the statuses `reported` for a transfer or linked chain, one of which is due to archiving
+ * (ARCHIVED), are plausible: a ledger in the reference model's state could return them after
+ * archiving some of its old transfers. The model itself never archives, and is left unchanged.
  */
 export function mayBeArchived(
   ledger: ModelLedger,

@@ -120,7 +120,10 @@ export const RESERVED_IDS_FROM = 2n ** 128n - 2n ** 64n;
 
 const SPREAD_PARTY = 2n ** 64n - 2n;
 
-/** Returns the n-th id, counted from 0, in the range for spread (sharded) accounts. */
+/**
+ * Returns the n-th id, counted from 0, in the id range for accounts that are sharded over all units
+ * (spread accounts).
+ */
 export function spreadId(n: number): bigint {
   return (SPREAD_PARTY << 64n) + BigInt(n);
 }
@@ -129,7 +132,10 @@ export function isSpread(id: bigint): boolean {
   return id >> 64n === SPREAD_PARTY;
 }
 
-/** The properties of a request on which the import rules for its events depend. */
+/**
+ * The properties of a batch of accounts or transfers that are needed to validate imported events
+ * (historical ones, with their own timestamps).
+ */
 export interface Request {
   /** Timestamp of the request's first event, in ns. */
   readonly timestamp: bigint;

@@ -30,7 +30,10 @@ export interface TransferResult extends AccountResult {
   } | null;
 }
 
-/** Transient failures. They mark the transfer's id as failed, so that a retry can never succeed. */
+/**
+ * Refusals that depend on the ledger's current state, such as insufficient funds. They mark the
+ * transfer's id as failed, so that a retry can never succeed.
+ */
 export const TRANSIENT: readonly number[] = [
   S.debit_account_not_found,
   S.credit_account_not_found,
@@ -61,7 +64,10 @@ export class ModelLedger {
   readonly failedIds: ReadonlyMap<bigint, bigint> = this.#state.failedIds;
   readonly bookings: readonly Booking[] = this.#state.bookings;
 
-  /** Applies one event, one chain or a whole request. Event `i` happens at `at + i`. */
+  /**
+   * Creates accounts, and returns a result for each. `events` may be a single account, a linked
+   * chain or a whole request. Event `i` happens at `at + i` ns.
+   */
   createAccounts(
     events: readonly AccountFields[],
     at: bigint,
@@ -81,7 +87,10 @@ export class ModelLedger {
     );
   }
 
-  /** Applies one event, one chain or a whole request. Event `i` happens at `at + i`. */
+  /**
+   * Creates transfers, and returns a result for each. `events` may be a single transfer, a linked
+   * chain or a whole request. Event `i` happens at `at + i` ns.
+   */
   createTransfers(
     events: readonly TransferFields[],
     at: bigint,
@@ -124,8 +133,8 @@ export class ModelLedger {
   }
 
   /**
-   * Books a stored transfer as it is, without checking limits or closed accounts, because other
-   * rules have admitted it. Returns false if its id is taken, or if its accounts or its pending
+   * Books a transfer that the real ledger has already accepted, as it was stored, without checking
+   * limits or closed accounts. Returns false if its id is taken, or if its accounts or its pending
    * transfer are missing.
    */
   assume(record: TransferFields): boolean {
@@ -158,7 +167,7 @@ export class ModelLedger {
     while (journal.length > mark) journal.pop()!();
   }
 
-  /** Frees the undo log, which invalidates all savepoints from `mark`. */
+  /** Frees the undo log, which invalidates all savepoints. */
   forgetMarks(): void {
     this.#state.journal.length = 0;
   }

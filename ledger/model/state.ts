@@ -45,7 +45,10 @@ export class ModelState {
   readonly firstFlags = new Map<bigint, number>();
   readonly transfers = new Map<bigint, TransferFields>();
   readonly pendings = new Map<bigint, Pending>();
-  /** The account blocks (freezes) in force, by account id. */
+  /**
+   * The account freezes (blocks) in force, by account id. Each is the pending transfer that imposed
+   * it.
+   */
   readonly blocks = new Map<bigint, readonly TransferFields[]>();
   /**
    * Ids of transfers that failed for a transient reason and can never succeed, each with the time
@@ -85,8 +88,8 @@ export class ModelState {
   }
 
   /**
-   * Adds or lifts an account block (freeze), and recomputes the account's blocked flags from all
-   * its blocks.
+   * Adds or lifts an account freeze (block), given as the pending transfer that imposes it on its
+   * debit account. Recomputes that account's flags from all its freezes.
    */
   setBlock(block: TransferFields, inForce: boolean): void {
     const others = (this.blocks.get(block.debit) ?? []).filter(({ id }) => id !== block.id);

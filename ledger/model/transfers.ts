@@ -19,8 +19,9 @@ import type { ModelState } from './state.ts';
 import { inherited, resolvePending } from './two-phase.ts';
 
 /**
- * Creates a transfer in the reference model, checking the rules in the order of their statuses.
- * Returns the status. After a transient failure, the caller marks the id as failed.
+ * Creates a transfer in the tests' reference model, and returns the status. Checks the rules in the
+ * order of precedence of their refusals. After a refusal that depends on the current state, such as
+ * insufficient funds, the caller marks the id as failed.
  */
 export function createTransfer(
   state: ModelState,
@@ -181,8 +182,9 @@ function statusOfAccounts(
 }
 
 /**
- * Whether an account block (freeze) refuses the event: it may move money on the blocked side, or it
- * closes an account that has any block.
+ * Whether a freeze of the account refuses the transfer: because it may move money on the frozen
+ * side (account flag `blocked`), or because it closes (transfer flag `closing`) an account that has
+ * any freeze.
  */
 function isStopped(
   event: TransferFields,

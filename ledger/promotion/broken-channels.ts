@@ -3,8 +3,9 @@ import { type Channel, DecidedWord, finishedThrough } from '../state/channels.ts
 import { InternalStatus } from '../status.ts';
 
 /**
- * An inconsistency between 2 units: one shows a step of a cross-unit transfer whose preceding step
- * is missing in the other.
+ * An inconsistency between the unit that starts cross-unit transfers (`homeUnit`) and the unit that
+ * decides them (`farUnit`): one shows a step of a transfer whose preceding step is missing in the
+ * other.
  */
 export interface BrokenChannel {
   readonly homeUnit: number;

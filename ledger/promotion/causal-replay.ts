@@ -1,19 +1,23 @@
 /**
- * Decides which entries may be kept in a disaster promotion, where the surviving server has only a
- * prefix of each unit's log (server/core/promotion/). An entry that was derived from another unit's
- * state depends on that state, and may be kept only if the other unit's kept entries lead to it. 3
- * kinds of sub-batch have such causal dependencies:
- * - A Decide depends on the open crossings that it asks about, and on the completion of those that
- *   it lets the far unit forget.
- * - A Complete depends on the far unit's decision.
- * - A part of a spread account depends on the account in its own unit.
+ * Decides which Raft entries may be kept when one surviving server founds a new cluster after a
+ * disaster (server/core/promotion/). That server has only a prefix of each unit's log. An entry
+ * that was derived from another unit's state depends on that state, and may be kept only if the
+ * other unit's kept entries lead to it. 3 kinds of request in an entry have such causal
+ * dependencies:
+ * - A request to decide cross-unit transfers (Decide) depends on the sender having started them,
+ *   and having completed those whose decisions it says may be forgotten.
+ * - A request to complete cross-unit transfers (Complete) depends on the other unit's decision.
+ * - Creating a unit's share of an account that is sharded over all units depends on the account's
+ *   creation in the unit that owns its id.
  *
  * A log may end with entries of a deposed leader, which the lost servers have since replaced. There
- * a sequence number can denote another transfer, a transfer can have another outcome, and a seal
- * can come earlier. So comparing counters is not enough: records, statuses and amounts must match,
- * and the other unit must have had them before it sealed a later epoch than its message names.
+ * a sequence number can denote another transfer, a transfer can have another outcome, and a balance
+ * snapshot (seal) can come earlier. So comparing counters is not enough: records, statuses and
+ * amounts must match, and the other unit must have had them before it recorded a later snapshot
+ * than its message names.
  *
- * broken-channels.ts checks the result without looking at entries, and formal/cut.pml models these rules.
+ * broken-channels.ts checks the result without looking at entries, and formal/cut.pml models these
+ * rules.
  */
 import { crossingKindOf, isNewTransfer, openFlagsOf } from '../crossing-kind.ts';
 import { kindOfItem, readEntry, type SubBatch } from '../entry.ts';
@@ -42,14 +46,14 @@ import { equal, isZero } from '../u128.ts';
 import { readSafeU64 } from '../words.ts';
 
 /**
- * Checks causal dependencies between units while their logs are replayed side by side for a
- * disaster promotion.
+ * Checks causal dependencies between units while their Raft logs are replayed side by side, to find
+ * a consistent state from which one surviving server can restart the cluster after a disaster.
  */
 export class CausalReplay {
   readonly #machines: readonly Machine[];
   /**
-   * For each unit, its cross-unit transfer state (channels) at each epoch seal made during the
-   * replay, oldest first.
+   * For each unit, its state of cross-unit transfers at each balance snapshot (seal) that it
+   * recorded during the replay, oldest first. `epoch` is the snapshot's number.
    */
   readonly #sealed: { readonly epoch: number; readonly channels: Channels }[][];
 
@@ -71,8 +75,9 @@ export class CausalReplay {
   }
 
   /**
-   * Records the unit's new epoch seals. Call it after each entry, because a state machine keeps
-   * only its newest seals.
+   * Saves the unit's state of cross-unit transfers at any balance snapshots that it has newly
+   * recorded. Call it after applying each entry, because a state machine keeps only its newest
+   * snapshots.
    */
   applied(unit: number): void {
     const sealed = this.#sealed[unit - 1]!;
@@ -88,8 +93,9 @@ export class CausalReplay {
   }
 
   /**
-   * Returns the latest cross-unit transfer state (channels) from which `unit` could have sent a
-   * message of `epoch`.
+   * Messages between units carry the number of the sender's latest balance snapshot (epoch).
+   * Returns the newest state of cross-unit transfers from which `unit` could have sent a message
+   * with this number: that at its next snapshot, or else the current one.
    */
   #channelsIn(unit: number, epoch: number): ChannelsView {
     const next = this.#sealed[unit - 1]!.find((seal) => seal.epoch > epoch);
@@ -105,8 +111,8 @@ export class CausalReplay {
     for (let i = 0; i < count; i += 1) {
       const sequence = readSafeU64(words, itemAt(decide, i) + DecideItemWord.sequence);
       if (sequence > home.lastSequence) return false;
-      // A completed crossing was committed, so no deposed leader can have a different one with this
-      // sequence.
+      // A completed cross-unit transfer was committed, so no deposed leader can have a different
+      // one with this sequence number.
       const place = channels.findOpen(home, sequence);
       if (place >= 0 && !isSameCrossing(rowOf(channels, place), decide, words, i)) return false;
     }
@@ -124,7 +130,7 @@ export class CausalReplay {
       if (place < 0) continue;
       const far = this.#channelsIn(complete.unit, words[at + COMPLETE_EPOCH_WORD]!).find(unit);
       if (far === undefined) return false;
-      // The far unit's books may be so far ahead that they already reflect this entry.
+      // The deciding unit's stored state may be so far ahead that it already reflects this entry.
       if (sequence <= far.forgottenThrough) continue;
       const decided = far.decided.find(sequence);
       if (decided < 0 || far.decided.words[decided + DecidedWord.status] !== status) return false;
@@ -163,8 +169,8 @@ function itemAt({ bodyAt }: SubBatch, item: number): number {
 }
 
 /**
- * Whether item `item` of a Decide sub-batch refers to exactly the open cross-unit transfer in
- * `row`.
+ * Whether item number `item` of a request to decide cross-unit transfers (`decide`) describes
+ * exactly the in-flight transfer in `row`, which the sending unit has.
  */
 function isSameCrossing(
   row: Uint32Array,
