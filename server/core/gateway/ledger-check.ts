@@ -23,8 +23,8 @@ export class LedgerCheck {
   readonly #ledgers: Ledgers;
 
   /**
-   * `knows` consults this server's replica of the cluster registry, which may lag. `ledgers` asks
-   * the registry's leader.
+   * `knows` consults this server's replica of the cluster metadata, which may lag. `ledgers` asks
+   * the metadata Raft group's leader.
    */
   constructor(knows: KnowsLedger, ledgers: Ledgers) {
     this.#knows = knows;

@@ -25,13 +25,14 @@ import { addBalances, unitsOfParts } from './spread-parts.ts';
 import { WaitingRead } from './waiting-read.ts';
 
 /**
- * The row for each id of a lookup, by the id's index in the request. Undefined if it was not found.
+ * The stored account or transfer for each id of a lookup, by the id's index in the request.
+ * Undefined if it was not found.
  */
 type RowsById = (Uint32Array | undefined)[];
 
 /**
- * The row that one unit stores for a transfer id. A cross-unit transfer has a row in each of its
- * two units.
+ * A stored transfer, with the unit that returned it. A cross-unit transfer is stored in both of its
+ * units: the debit side in one, the credit side in the other.
  */
 export interface UnitRow {
   readonly unit: number;
@@ -43,8 +44,8 @@ type SidesById = readonly (readonly UnitRow[])[];
 const PENDING_ID = TransferWord.pendingId;
 
 /**
- * Looks up accounts by id in the units that own them. For a spread (sharded) account, it adds the
- * balances of the parts in all other units.
+ * Looks up accounts by id in the units that own them. For an account that is sharded over all
+ * units, it sums the balances of all shards.
  */
 export function findAccounts(
   context: ReadContext,
@@ -83,9 +84,9 @@ export function findAccounts(
 }
 
 /**
- * Looks up transfers by id in one round, and returns the rows of their debit accounts' units. An id
- * does not identify a unit, so all units must answer. If some ids are archived, `done` gets an
- * ArchivedError together with the other rows.
+ * Looks up transfers by id in one round, and returns each as stored in its debit account's unit. An
+ * id does not identify a unit, so all units must answer. If some ids are archived, `done` gets an
+ * ArchivedError together with the other transfers.
  */
 export function findHomeRows(
   context: ReadContext,
@@ -103,9 +104,9 @@ export function findHomeRows(
  * Looks up transfers by id, and finds a cross-unit transfer as soon as either unit has booked it,
  * so the result is never behind either account's statement.
  *
- * If only the credit unit has a transfer, the debit unit is about to book it. Such ids are looked
- * up again, because the debit rows decide between transfers that share an id. At the time limit the
- * credit row is returned. For a post or void that row is not available by its id, so the lookup
+ * If only the credit unit has booked a transfer, the lookup is retried until the debit unit has
+ * too, because the debit sides decide between transfers that share an id. At the time limit it
+ * returns the credit side. The credit side of a post or void can't be read by id, so for those it
  * then fails.
  */
 export class AgreedTransferLookup implements RequestHandle {
@@ -218,8 +219,9 @@ function unitsOfTransfers(context: ReadContext, records: Uint32Array): readonly 
 }
 
 /**
- * Asks all units for the rows of these transfer ids. For each id, `done` gets the stored rows in
- * order of unit, and separately the placeholders (ARCHIVED_KIND) of archived rows.
+ * Asks all units for the transfers with these ids. For each id, `done` gets what the units store (a
+ * cross-unit transfer has one side in each of two units), in order of unit, and separately
+ * placeholders for archived transfers.
  */
 export function findSides(
   context: ReadContext,
@@ -260,16 +262,17 @@ function sidesIn(
 }
 
 /**
- * Returns the rows that contain a debit side, which is one for each distinct transfer with the id.
+ * Of the stored transfers with one id, returns those that include the debit side. That leaves one
+ * for each distinct transfer, because it drops the credit unit's half of a cross-unit transfer.
  */
 export function homesOf(sides: readonly UnitRow[]): UnitRow[] {
   return sides.filter(({ row }) => rowKindOf(row) <= RowKind.debitSide);
 }
 
 /**
- * Returns the oldest row that is not just a credit side, or undefined. Units that share no account
- * can each book a transfer with the same id, and the choice must not depend on which unit answers
- * first.
+ * Of the stored transfers with one id, returns the oldest that includes the debit side, or
+ * undefined. Units that share no account can each book a transfer with the same id, and the choice
+ * must not depend on which unit answers first.
  */
 function homeOf(sides: readonly UnitRow[]): Uint32Array | undefined {
   let first: Uint32Array | undefined;
@@ -281,8 +284,8 @@ function homeOf(sides: readonly UnitRow[]): Uint32Array | undefined {
 }
 
 /**
- * Returns the credit row of a cross-unit transfer whose debit row is archived, or undefined. The
- * archive horizon can fall between the two rows.
+ * Returns the credit side of a cross-unit transfer whose debit side is already archived, or
+ * undefined. The two are booked at different times, so archiving can take one and leave the other.
  */
 function unarchivedOf(
   sides: readonly UnitRow[],
@@ -332,8 +335,9 @@ function isPostedOrVoided(row: Uint32Array): boolean {
 }
 
 /**
- * Replaces each spread (sharded) account among `records` by its sum over all units. Returns the
- * lookups that this needs. If it needs none, `done` is called at once.
+ * Replaces the record of each account that is sharded over all units by one with the balances
+ * summed over its shards. Returns the lookups that this needs. If it needs none, `done` is called
+ * at once.
  */
 export function addSpreadParts(
   context: ReadContext,
@@ -356,8 +360,8 @@ export function addSpreadParts(
 }
 
 /**
- * Adds one unit's parts of spread (sharded) accounts to the sums in `found`. An account that its
- * owning unit does not have stays not found.
+ * For accounts that are sharded over all units, adds the balances of one unit's shards (`parts`) to
+ * the sums in `found`. An account that its owning unit does not have stays not found.
  */
 function addParts(found: RowsById, parts: RowsById): void {
   const { debitsPending } = AccountWord;

@@ -11,20 +11,19 @@ import { findHomeRows } from './lookups.ts';
 const { debitAccountId, creditAccountId, id, pendingId } = TransferWord;
 
 /**
- * Fills in the accounts that posts and voids in chains omit, in place, because the accounts
- * determine which units take part. They come from the pending transfer, which an earlier event
- * creates or a unit has.
- *
+ * Fills in, in place, the accounts that posts and voids in linked chains omit, because the accounts
+ * determine which units take part. They are copied from the pending transfer, which an earlier
+ * event creates or a unit stores.
  * - If no unit has the pending transfer, the event stays as it is, and the units then search for it
- *   together (ledger/provisional-refusal.ts).
- * - Older rules recorded a failed id only in the chain's first unit. So an event also stays as it
- *   is if its id has failed only in units that it would no longer reach, unless it is in
- *   `searched`.
+ *   together.
+ * - An event also stays as it is if its own id is recorded as failed only in units that it would no
+ *   longer reach (older releases recorded that only in the chain's first unit). This doesn't apply
+ *   to the events in `searched`, whose pending transfer such a search has found.
  * - If the pending transfer is archived, the event may be a retry, and gets the accounts of its own
- *   stored row.
+ *   stored transfer.
  *
  * `events` has whole chains, ascending. `keep` gets each request that is sent. `done`, which may be
- * called at once, gets the `early` events, whose pending transfer is still in progress so that they
+ * called at once, gets the `early` events, whose pending transfer is still in flight so that they
  * must be retried, and the `ambiguous` ones, which match several pending transfers.
  */
 export function nameAccounts(

@@ -29,34 +29,41 @@ import { findNotes, findOldNotes, type StoredNote } from './note-lookup.ts';
 import { WaitingRead } from './waiting-read.ts';
 
 /**
- * The erasure item for a unit that stores none of the notes. It only makes the unit purge its log.
+ * The erasure command for a unit that stores none of the remittance information being erased. It
+ * only makes the unit purge its Raft log, where a failed attempt may have left the text.
  */
 const ELSEWHERE = new Uint32Array(ERASURE_WORDS).with(ERASURE_REASON_WORD, ErasureReason.elsewhere);
 
-/** A stored transfer note that is to be erased, with its transfer's ledger. */
+/**
+ * A transfer's stored remittance information (note) that is to be erased, with the transfer's
+ * ledger.
+ */
 interface Target extends StoredNote {
   readonly ledger: number;
 }
 
-/** What the units store for one transfer id of an erasure request. */
+/** What the units store for one transfer id whose remittance information (note) is to be erased. */
 interface Subject {
   readonly id: Uint32Array;
-  /** The rows with this id, limited to the ledgers that the caller may erase in. */
+  /** The stored transfers with this id, limited to the ledgers that the caller may erase in. */
   readonly rows: readonly Uint32Array[];
-  /** Timestamp of the archive horizon if a unit reports the id as archived, and otherwise 0. */
+  /**
+   * If a unit reports the id as archived, the time up to which transfers are archived and deleted.
+   * Otherwise 0.
+   */
   readonly horizon: bigint;
   notes: readonly Target[];
 }
 
 /**
- * Erases transfer notes: looks the transfers up in all units, finds their notes, and proposes the
- * erasure to the units that store them. A unit may still store the note of an archived transfer,
- * although reads don't show it, so those are searched for too.
+ * Erases transfers' remittance information (notes): looks the transfers up in all units, finds
+ * their notes, and proposes the erasure to the units that store them. A unit may still store the
+ * note of an archived transfer, although reads don't show it, so those are searched for too.
  *
  * A note that is already erased or archived is erased again, because a retry of its transfer may
- * have put the text into the log since, and each erasure makes the replicas purge their logs. All
- * other units purge theirs too, because an earlier attempt at the transfer may have reached any of
- * them.
+ * have put the text into the Raft log since, and each erasure makes the replicas purge their logs.
+ * All other units purge theirs too, because an earlier attempt at the transfer may have reached any
+ * of them.
  */
 export class NoteErasure implements RequestHandle {
   readonly #context: GatewayContext;

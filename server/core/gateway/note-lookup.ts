@@ -1,5 +1,5 @@
 /**
- * Reads the notes (remittance data) of transfers. A note is stored in the unit where its transfer
+ * Reads transfers' remittance information (notes). A note is stored in the unit where its transfer
  * began, which follows from the accounts unless the transfer was part of a chain. So that unit is
  * asked first, and all other units for what it does not have. A note is never silently omitted: the
  * read fails if its unit does not answer, and an archived note is marked as such.
@@ -24,23 +24,27 @@ import { WaitingRead } from './waiting-read.ts';
 
 export interface StoredNote {
   readonly unit: number;
-  /** The packed transfer note. Of an erased note only the header remains. */
+  /**
+   * A transfer's packed remittance information. If it was erased, only its header (transfer id,
+   * timestamp and so on) remains.
+   */
   readonly note: Uint32Array;
 }
 
 type NotesFound = (error: EvenkeelError | null, notes: readonly StoredNote[]) => void;
 
 /**
- * Whether a transfer row can have a note to show: its own or, for a post or void, that of its
- * pending transfer.
+ * Whether a stored transfer can have remittance information (a note) to show: its own or, for a
+ * post or void, its pending transfer's.
  */
 export function mayShowNote(row: Uint32Array): boolean {
   return isNoted(row, 0) || resolves(row);
 }
 
 /**
- * Finds the stored note of each transfer in `records`. There must be at least one, each with the
- * flag `noted` and its timestamp. `done` is never called synchronously.
+ * Finds the stored remittance information (note) of each transfer in `records`. There must be at
+ * least one transfer, and each must have its timestamp and be flagged as having a note. `done` is
+ * never called synchronously.
  */
 export function findNotes(
   context: ReadContext,
@@ -53,8 +57,8 @@ export function findNotes(
 }
 
 /**
- * Reads the note of each transfer row. A post or void without a note gets the note of its pending
- * transfer.
+ * Reads the remittance information (note) of each stored transfer in `rows`. A post or void without
+ * a note gets the note of its pending transfer.
  */
 export function readNotes(
   context: ReadContext,
@@ -82,8 +86,9 @@ export function readNotes(
 }
 
 /**
- * Finds the headers of the notes that units still store for these archived transfer ids, up to the
- * timestamp `through`. Each unit is read page by page, and the time limit applies to each page.
+ * Finds the remittance information (notes) that units still store for these archived transfer ids,
+ * up to the timestamp `through`, so that it can be erased. Returns only each note's header, without
+ * its text. Each unit is read page by page, and the time limit applies to each page.
  */
 export function findOldNotes(
   context: ReadContext,
@@ -127,8 +132,8 @@ function waitForNotes(context: ReadContext, done: (error: EvenkeelError, none: [
 }
 
 /**
- * Calls `done` with the rows, in which each post or void without a note is replaced by its pending
- * transfer. That is read from the unit that stores the row.
+ * Finds the transfers whose remittance information (note) `rows` should show: calls `done` with
+ * `rows`, in which each post or void without a note is replaced by its pending transfer.
  */
 function withHolds(
   context: ReadContext,

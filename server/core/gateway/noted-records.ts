@@ -1,7 +1,8 @@
 /**
- * In a request, the transfer records are followed, in the same array, by one packed note
- * (ledger/note.ts) for each transfer with the flag `noted`. So notes travel with their records, and
- * count in every byte limit. A request without notes ends after its records.
+ * The layout of remittance information (notes) in a request: the transfer records are followed, in
+ * the same array, by one packed note (ledger/note.ts) for each transfer with the flag `noted`. So
+ * notes travel with their records, and count in every byte limit. A request without notes ends
+ * after its records.
  */
 import { RECORD_WORDS, WORD_BYTES } from '../../../ledger/layout.ts';
 import { isNoted, NONCE_BYTES, NoteWord, noteEnd, writeNoteHash } from '../../../ledger/note.ts';
@@ -16,8 +17,8 @@ export function hasNotes(records: Uint32Array, count: number): boolean {
 }
 
 /**
- * Writes a random nonce (salt) and the resulting hash into each transfer note of a request, in
- * place.
+ * Writes a random salt, and the salted hash of the content, into the remittance information (note)
+ * of each transfer of a request, in place.
  */
 export function saltNotes(
   records: Uint32Array,
@@ -33,16 +34,22 @@ export function saltNotes(
   }
 }
 
-/** An index of the transfer notes in a request's packed array, by the index of the transfer. */
+/**
+ * Locates each transfer's remittance information (note) in a packed request, where the notes follow
+ * the last transfer record.
+ */
 export class RequestNotes {
   readonly #records: Uint32Array;
   /**
-   * The word offset of each transfer's note, and finally the end of the last. A transfer without a
-   * note has an empty range.
+   * The word offset of each transfer's remittance information, and finally the end of the last. A
+   * transfer without any has an empty range.
    */
   readonly #starts: number[] = [];
 
-  /** Returns the index of the request's notes, or null if it has none. */
+  /**
+   * Returns the locator for the remittance information (notes) in a packed request, or null if it
+   * has none.
+   */
   static of(records: Uint32Array, count: number): RequestNotes | null {
     return hasNotes(records, count) ? new RequestNotes(records, count) : null;
   }
@@ -77,7 +84,10 @@ export class RequestNotes {
   }
 }
 
-/** Returns a new request with the records and notes of the transfers at the indexes `events`. */
+/**
+ * Returns a new packed request with the transfers at the indexes `events`, and their remittance
+ * information (notes).
+ */
 export function pickTransfers(
   records: Uint32Array,
   notes: RequestNotes | null,
@@ -93,7 +103,10 @@ export function pickTransfers(
   return picked;
 }
 
-/** Coalesces requests of one transfer each into one request: all records, then all notes. */
+/**
+ * Combines packed requests of one transfer each into one: all transfer records, then all their
+ * remittance information.
+ */
 export function joinTransfers(
   singles: readonly { readonly records: Uint32Array }[],
   slab: Slab,

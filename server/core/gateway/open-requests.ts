@@ -30,8 +30,8 @@ export class OpenRequests {
   }
 
   /**
-   * Replaces the set by a copy, which keeps garbage collection cheap (see `renewed`). Call it
-   * several times a second.
+   * Replaces the set of open requests by a copy, because a long-lived set with high turnover makes
+   * garbage collection expensive. Call it several times a second.
    */
   step(): void {
     this.#fails = renewed(this.#fails);

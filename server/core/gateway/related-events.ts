@@ -3,17 +3,18 @@ import { resolves } from '../../../ledger/row-kind.ts';
 
 const W = TransferWord;
 /**
- * Mask of all transfer flags except `pending` and `noted`. With any of them, a transfer may make
- * later ones wait.
+ * Mask, for a transfer's code-and-flags word, of the flags that may make later transfers of the
+ * request wait for it: all except `pending` and `noted` (has remittance information).
  */
 const SPECIAL = ~(((TransferFlag.pending | TransferFlag.noted) << 16) | 0xffff);
 /**
- * Size of the counting filter per transfer. With 3 ids in each transfer, about 1 transfer in 10 is
- * a false positive.
+ * Counters per transfer in the counting Bloom filter that finds transfers which share an id or
+ * account. With 3 ids in each transfer, about 1 transfer in 10 is a false positive.
  */
 const COUNTERS_PER_TRANSFER = 64;
 /**
- * Counters per 32-bit word. A counter's 2 bits mean "hit at least once" and "hit more than once".
+ * Counters of the counting Bloom filter per 32-bit word. A counter's 2 bits mean "hit at least
+ * once" and "hit more than once".
  */
 const COUNTERS_PER_WORD = 16;
 
@@ -58,11 +59,13 @@ export function markRelated(
 }
 
 /**
- * Clears the `SharedId` marks of accounts whose transfers all reach the account's unit in one
- * sub-batch, which keeps their order anyway. Returns the number of transfers still marked. Valid
- * only on a request's first attempt. An account stays marked if a cross-unit transfer credits it,
- * or if one of its transfers may have to wait because of a shared id. If any marked transfer is not
- * ordinary, nothing is cleared and `marks.length` is returned.
+ * Reduces the transfers whose order the gateway must track. `marks` flags each transfer's ids that
+ * others in the request may share. This clears the flag of an account whose transfers all reach its
+ * unit in one message, which keeps their order anyway. An account stays flagged if a cross-unit
+ * transfer credits it, or if one of its transfers shares its transfer id.
+ *
+ * Returns the number of transfers still flagged. If a flagged transfer has special flags or a huge
+ * amount, it clears nothing and returns `marks.length`. Valid only on a request's first attempt.
  */
 export function unmarkLocal(
   records: Uint32Array,

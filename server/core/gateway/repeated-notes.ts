@@ -10,10 +10,10 @@ import type { RequestNotes } from './noted-records.ts';
 import { twinInChain } from './routing.ts';
 
 /**
- * Compares the note of each transfer whose result is `exists` with the stored note, and changes the
- * status to `exists_with_different_note` where they differ. The state machine can't do that,
- * because it can't read stored notes. Returns null, without calling `done`, if no note has to be
- * read.
+ * For each duplicate transfer (result `exists`), compares its remittance information (note) with
+ * the stored one, and changes the status to `exists_with_different_note` where they differ. The
+ * state machine can't do that, because it can't read stored notes. Returns null, without calling
+ * `done`, if no note has to be read.
  */
 export function compareRepeatedNotes(
   context: ReadContext,

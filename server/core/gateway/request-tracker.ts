@@ -7,7 +7,10 @@ import type { OpenRequests } from './open-requests.ts';
 
 type Outcome = keyof RequestTracker['ends'];
 
-/** The counter for each error code that does not count as `refused`. */
+/**
+ * Maps an error code to the counter of ended requests that it increments. Other codes count as
+ * `refused`.
+ */
 const OUTCOMES: Readonly<Record<string, Outcome>> = {
   disk_full: 'diskFull',
   unavailable: 'sentAway',
@@ -62,7 +65,10 @@ export class RequestTracker {
 export interface Arrival<Answer> {
   /** Size that counts towards the gateway's load. */
   readonly bytes: number;
-  /** Number of client messages in the request: 1, or one for each coalesced transfer. */
+  /**
+   * Number of client messages in the request: 1, or one for each independent transfer that was
+   * combined into it.
+   */
   readonly messages: number;
   /** The empty answer that accompanies an error. */
   readonly none: Answer;
@@ -87,7 +93,10 @@ export class TrackedRequest<Answer> implements RequestHandle {
   #work: RequestHandle | undefined;
   /** Number of the request's messages that still count as load. */
   #openMessages: number;
-  /** Number of messages that `releaseEarly` has counted as answered. */
+  /**
+   * Number of the request's client messages that were already counted as answered, because their
+   * transfers ended before the rest.
+   */
   #answeredEarly = 0;
 
   constructor(arrival: Arrival<Answer>, tracker: RequestTracker) {
@@ -104,7 +113,10 @@ export class TrackedRequest<Answer> implements RequestHandle {
     this.#work = this.#arrival.begin(this.finish, this);
   }
 
-  /** Releases the load of transfers that have ended before the rest of their coalesced request. */
+  /**
+   * For a request that combines independent transfers, stops counting as load those (`events`) that
+   * have ended before the rest.
+   */
   releaseEarly(events: readonly number[], results: Uint32Array): void {
     const { messages } = this.#arrival;
     if (messages === 1) return;

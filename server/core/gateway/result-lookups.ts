@@ -30,9 +30,10 @@ const SIDES = [
 type Lookup = readonly [unit: number, idOffsets: number[]];
 
 /**
- * Reads the creation timestamps of the accounts of cross-unit chains into the results of `events`.
- * Each unit creates its accounts at a time that the chain's first unit does not know. An account
- * that does not exist gets 0. `done` follows the last response, and is not called without `events`.
+ * For new accounts whose linked chain spans several units, reads their creation timestamps into the
+ * results of `events`. Each unit creates its accounts at a time that the chain's first unit does
+ * not know. An account that does not exist gets 0. `done` follows the last response, and is not
+ * called without `events`.
  */
 export function askAccountTimes(
   context: GatewayContext,
@@ -73,8 +74,9 @@ export function askMissingBalances(
 }
 
 /**
- * Plans the lookups for the balances that successful results are missing. It skips accounts that a
- * post or void omits, and spread (sharded) accounts, whose balances no result contains.
+ * Plans the account lookups for the balances that successful transfer results are missing. It skips
+ * accounts that a post or void omits, and accounts sharded over all units, whose balances no result
+ * contains.
  */
 function missingBalances(context: GatewayContext, records: Uint32Array, results: Uint32Array) {
   const lookups: Lookup[] = [];

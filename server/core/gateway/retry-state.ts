@@ -17,35 +17,59 @@ import type { RouteFindings } from './routing.ts';
 /** What is known about one item (a single event or a whole chain) that must be sent again. */
 interface ItemState extends RouteFindings {
   /**
-   * Timestamp of the existing transfer, if the provisional refusal is `exists`, and otherwise null.
-   * It is kept because the confirming attempt does not report it.
+   * If a unit has refused the transfer as a duplicate (`exists`), the existing transfer's
+   * timestamp, and otherwise null. It is kept because the retry in which the transfer's other units
+   * confirm the refusal does not report it.
    */
   existsSince: Uint32Array | null;
-  /** Number of retries in which a unit corrected the item's route or a guessed amount. */
+  /**
+   * Number of retries in which a unit corrected the route, or the gateway's guess of a balancing
+   * transfer's amount.
+   */
   corrections: number;
 }
 
 /**
  * Remembers what the units' responses have revealed about the unfinished events of one write
- * request, for the next attempt: the request's age (ledger/state/priorities.ts), provisional
- * refusals (ledger/provisional-refusal.ts), and guesses of balancing amounts (ledger/crossings/chain-amount.ts).
+ * request, for the next attempt: the request's age, which gives it priority on contended accounts;
+ * refusals that the transfer's other units have yet to confirm; and better guesses of the amounts
+ * of balancing transfers in multi-unit chains.
  */
 export class RetryState {
   /** The request's age, which earns it priority on contended accounts. 0 until it has had to retry. */
   ticket = 0;
-  /** Posts and voids whose pending transfer a search of all units has found. Null if none. */
+  /**
+   * Request indexes of the posts and voids whose pending transfer was first missing, and was then
+   * found by a search through all units. Null if none.
+   */
   searched: Set<number> | null = null;
-  /** Whether, in this round, a unit has corrected a route or an amount, so a retry will differ. */
+  /**
+   * Whether, in this round of sends, a unit has corrected a transfer's route or guessed amount, so
+   * that an immediate retry may succeed.
+   */
   wasCorrected = false;
-  /** Whether this round made one of the few corrections that a chain's balancing amounts need. */
+  /**
+   * Whether this round of sends counts as progress although it finished nothing. A multi-unit chain
+   * must guess its balancing amounts, and a few corrections of each guess are expected.
+   */
   isConverging = false;
-  /** Whether, in this round, an event could not be decided because of other transfers. */
+  /**
+   * Whether, in this round of sends, a transfer got no result because it depends on other transfers
+   * that are still in flight.
+   */
   metUndecided = false;
-  /** Whether, in this round, an event had to wait for other transfers in the first unit of its route. */
+  /**
+   * Whether, in this round of sends, a transfer had to wait for others in the first unit that it
+   * visits. The request may then hold a reservation of the contended account, so it should retry
+   * soon.
+   */
   waitsInFirstUnit = false;
   readonly #records: Uint32Array;
   readonly #count: number;
-  /** State by the index of an item's first event. Null until needed, as most requests never retry. */
+  /**
+   * Retry state of each single event or chain, by the index of its first event. Null until needed,
+   * as most requests never retry.
+   */
   #items: Map<number, ItemState> | null = null;
   #guesses: Uint32Array | null = null;
 
@@ -72,8 +96,10 @@ export class RetryState {
   }
 
   /**
-   * Returns the guessed amount of each event, as u128s. The first guess is the requested amount,
-   * or 0 if that exceeds 64 bits (it means "all there is") and the transfer does not balance both sides.
+   * Returns the guessed amount of each transfer, as u128s. A chain that spans units needs a guess
+   * for a balancing transfer, whose real amount depends on a balance. The first guess is the
+   * requested amount, or 0 if that exceeds 64 bits (it means "all there is") and the transfer does
+   * not balance both sides.
    */
   guesses(): Uint32Array {
     if (this.#guesses !== null) return this.#guesses;
@@ -121,7 +147,10 @@ export class RetryState {
     if (this.ticket === 0 || olderBy(ticket, this.ticket) > 0) this.ticket = ticket;
   }
 
-  /** Forgets a provisional refusal that the confirming attempt has found to hold no longer. */
+  /**
+   * Forgets a unit's earlier refusal of the transfer or chain at `first`, because the retry that
+   * was to confirm it found that it no longer holds.
+   */
   #dropProvisional(first: number): void {
     const item = this.#item(first);
     const event = first + refusedMember(item.provisional);
@@ -154,8 +183,9 @@ export class RetryState {
   }
 
   /**
-   * Writes the existing transfer's timestamp into the final result of an item that was provisionally
-   * refused with `exists`. `results` are those of the whole request.
+   * For a transfer that was first refused as a duplicate (`exists`), and then confirmed as such by
+   * a retry, writes the existing transfer's timestamp into its result, because the retry doesn't
+   * report it. `results` are those of the whole request.
    */
   restoreTimestamp(first: number, results: Uint32Array, stride: number): void {
     const item = this.#items?.get(first);

@@ -19,15 +19,19 @@ import type { RetryState } from './retry-state.ts';
 export class RoundSchedule {
   readonly #retries: RetryState;
   /**
-   * Remaining budget of sends, in items. At 0, rounds shrink to ROUND_SIZE_MIN. Items that each
-   * depend on the one before need a round each, and resending all the rest would be quadratic.
+   * How many more single events or chains the request may send or resend. Each result adds to it.
+   * At 0, a retry sends only ROUND_SIZE_MIN. Events that each depend on the one before need a round
+   * each, and resending all the rest every time would be quadratic.
    */
   #sendBudget: number;
   /** Monotonic time of the request's start, or of the last round that made progress. */
   #lastProgressMs: number;
   /** Consecutive rounds without a result. Drives the backoff. */
   #idleRounds = 0;
-  /** Whether the current round sends only the first unfinished item. */
+  /**
+   * Whether the current round sends only the first unfinished event or chain, to break a livelock
+   * among the request's own events.
+   */
   #isSolo = false;
 
   constructor(retries: RetryState, items: number, nowMs: number) {
@@ -37,11 +41,13 @@ export class RoundSchedule {
   }
 
   /**
-   * Returns how many of the `unfinished` items the next round takes, from the first on.
+   * Returns how many of the `unfinished` items (single events or whole chains) the next round
+   * sends, from the first on.
    *
    * A request can livelock itself: a later item is prepared in one unit and blocks an earlier item
    * there, while it yields to that item in another unit. So after every fourth round without a
-   * result the first item is sent alone, and it stays alone while the units keep correcting it.
+   * result the first item is sent alone, and it stays alone while the units keep correcting its
+   * route or amount.
    */
   beginRound(unfinished: number): number {
     invariant(unfinished > 0, 'a round begins with nothing to send');
@@ -54,7 +60,10 @@ export class RoundSchedule {
     return size;
   }
 
-  /** Decides how to continue after a round that finished `finished` items and left others open. */
+  /**
+   * Decides whether to retry at once, back off or give up, after a round of sends in which
+   * `finished` events or chains got their result and others did not.
+   */
   endRound(finished: number, nowMs: number): 'retryNow' | 'backOff' | 'timeOut' {
     const { isConverging, wasCorrected, metUndecided } = this.#retries;
     this.#sendBudget += finished * ROUND_SENDS_PER_RESULT;
@@ -70,8 +79,9 @@ export class RoundSchedule {
     invariant(this.#idleRounds > 0, 'a request backs off after a round with results');
     const waitedMs = nowMs - this.#lastProgressMs;
     const doubled = Math.min(IN_FLIGHT_MS_MAX, IN_FLIGHT_MS_MIN * 2 ** (this.#idleRounds - 1));
-    // A request that may hold an account's priority pauses briefly, because others wait for it. One
-    // that has yielded costs 3 log entries and an audit record per attempt, so it pauses longer.
+    // A contended account may be reserved for this request, which then pauses briefly, because
+    // others wait for it. A request that has yielded costs 3 log entries and an audit record per
+    // attempt, so it pauses longer.
     const mayHavePriority = this.#retries.waitsInFirstUnit && waitedMs < PRIORITY_STALLED_MS;
     const pauseMs = mayHavePriority
       ? Math.min(doubled, PRIORITY_PAUSE_MS_MAX)

@@ -26,8 +26,9 @@ export interface RouteFindings {
   /** Whether a unit has reported that the chain spans units, which its records did not show. */
   crosses: boolean;
   /**
-   * The packed provisional refusal (ledger/provisional-refusal.ts) that the next attempt must confirm in all
-   * units concerned, or 0.
+   * A unit's refusal (packed status and position in the chain) that is not final until the
+   * transfer's other units have checked their rules, which the next attempt has them do. 0 if there
+   * is none.
    */
   provisional: number;
 }
@@ -35,8 +36,8 @@ export interface RouteFindings {
 /**
  * Decides to which unit each event of a request is sent. A new account goes to the unit that owns
  * its id. A transfer goes to its debit account's unit, or to its credit account's if it has the
- * flag `balancingCredit` or debits a spread (sharded) account. A chain goes to the unit of its
- * first account.
+ * flag `balancingCredit` or the debit account is sharded over all units. A chain goes to the unit
+ * of its first account.
  */
 export class Routing {
   readonly #context: GatewayContext;
@@ -94,8 +95,8 @@ export class Routing {
   }
 
   /**
-   * Whether the event creates a spread (sharded) account in a cluster of several units, and so
-   * involves them all.
+   * Whether the event creates an account that is sharded over all units, in a cluster of more than
+   * one, and so involves them all.
    */
   #isEverywhere(event: number): boolean {
     const isSpread = isSpreadId(this.#records, event * RECORD_WORDS + AccountWord.id);

@@ -30,8 +30,8 @@ export class ScopeSearch implements RequestHandle {
   }
 
   /**
-   * Whether the account is within the scope. After `find` has covered the id, null means that the
-   * account does not exist.
+   * Whether the account is within the caller's access scope. Null if it is unknown, which after a
+   * `find` of its id means that it does not exist.
    */
   readonly isInside: IsInScope = (scope, ids, at) => {
     const here = this.#isInsideHere(scope, ids, at) ?? null;

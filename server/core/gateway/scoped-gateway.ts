@@ -55,9 +55,9 @@ const SIDES = [TransferWord.debitAccountId, TransferWord.creditAccountId] as con
  * outside the scope is refused as a whole, and a read omits what is outside. Neither reveals
  * whether such an account exists.
  *
- * The role `compliance` sets and lifts account blocks (freezes), and sees accounts and their blocks
- * (block-rights.ts). In a ledger that is reserved for the bank, the bank's accounts also need the
- * role `lender` (bank-rights.ts).
+ * The role `compliance` sets and lifts account freezes, and sees accounts and their freezes
+ * (block-rights.ts). In a ledger that is reserved for the banking module, that module's accounts
+ * also need the role `lender` (bank-rights.ts).
  *
  * If a refusal needs no unit, `done` is called synchronously.
  */
@@ -75,8 +75,9 @@ export class ScopedGateway implements LedgerGateway {
   }
 
   /**
-   * Whether transfers may be coalesced by debit unit alone. Not with a limited write scope, whose
-   * check may have to ask each credit unit before anything is booked.
+   * Whether independent transfers may be combined into one request if they only share the debit
+   * account's unit. Not with a limited write scope, whose check may have to ask each credit unit
+   * before anything is booked.
    */
   get bundlesByDebitUnit(): boolean {
     return this.#rights.writes.isAll && this.#gateway.bundlesByDebitUnit === true;
@@ -143,8 +144,9 @@ export class ScopedGateway implements LedgerGateway {
   }
 
   /**
-   * Calls `book`, unless a transfer needs the role `lender` in a reserved ledger. Posts and voids
-   * may need a lookup first.
+   * Calls `book`, unless a transfer touches the banking module's protected accounts and the caller
+   * lacks the role `lender` for them. A post or void may first need a lookup of its pending
+   * transfer.
    */
   #unlessBarred(
     records: Uint32Array,
@@ -252,8 +254,9 @@ export class ScopedGateway implements LedgerGateway {
   }
 
   /**
-   * Passes `then` the queries that may report the error `archived`, which would reveal that an
-   * account outside the scope exists. It passes `queries` itself if none has to be dropped.
+   * Keeps an `archived` error from revealing that an account outside the caller's scope exists.
+   * After such an error, `then` gets only the queries whose accounts are inside the scope. It gets
+   * `queries` itself if none has to be dropped.
    */
   #unlessOutside(
     search: ScopeSearch,
@@ -362,8 +365,8 @@ export class ScopedGateway implements LedgerGateway {
   }
 
   /**
-   * Whether the transfer overdraws an account outside the caller's `overdrawer` scope. Only the
-   * debit account has to be within it.
+   * Whether the transfer is flagged to exceed its debit account's limit, and the caller's grants of
+   * the role `overdrawer` don't cover that account.
    */
   #overdrawsOutside(records: Uint32Array, at: number, isInside: IsInScope): boolean {
     const { overdraws } = this.#rights;

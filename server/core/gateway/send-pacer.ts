@@ -2,19 +2,22 @@ import { invariant } from '../../../consensus/invariant.ts';
 import { ADMISSION_HELD_MS_MAX, PART_PAUSE_MS_MAX } from '../limits.ts';
 import type { GatewayContext } from './context.ts';
 
-/** Sends one sub-batch, and calls `release` when its response arrives. */
+/** Sends one unit's share of a write request, and calls `release` when its response arrives. */
 type Send = (release: () => void) => void;
 
 /**
- * Paces the sub-batches of one write request. Usually all are sent at once. While a caller with
- * little load is active, large ones are sent one after the other, with pauses: the SQLite books and
- * the audit log process a sub-batch after its response, and would otherwise occupy every processor.
+ * Paces the messages (sub-batches) that one write request sends to the units. Usually all are sent
+ * at once. To protect the latency of a lightly loaded caller, large ones are sent one after the
+ * other, with pauses: writing them to SQLite and the audit log continues after the response, and
+ * would otherwise occupy every processor.
  */
 export class SendPacer {
   /**
-   * - `paced`: a sub-batch waits while `partBytesMax` bytes are in flight. None has waited yet.
-   * - `timed`: paced, and a timer will end the pacing, because a sub-batch has had to wait.
-   * - `unpaced`: every sub-batch is sent at once.
+   * - `paced`: a message to a unit waits while too many of the request's bytes are in flight. None
+   *   has waited yet.
+   * - `timed`: paced, and a message has had to wait, so a timer is running that will end the
+   *   pacing.
+   * - `unpaced`: every message is sent at once.
    */
   #state: 'paced' | 'timed' | 'unpaced';
   readonly #context: GatewayContext;

@@ -29,13 +29,21 @@ import { addBalances } from './spread-parts.ts';
 const ROW_WORDS = TRANSFER_ROW_WORDS + BALANCES_WORDS;
 const NO_PAGE: UnitPage = { more: false, position: 0n, rows: [] };
 
-/** One unit's response about its part of a spread (sharded) account. */
+/** One unit's statement page for its shard (part) of an account that is sharded over all units. */
 interface PartResponse {
-  /** The part's account record, or null if the unit has no part of the account yet. */
+  /**
+   * The account record of the unit's shard, or null if the unit has no shard of the account yet.
+   */
   readonly record: Uint32Array | null;
-  /** The part's balances before the oldest row of its page. Empty if they are archived. */
+  /**
+   * The balances of the unit's shard of the account before the oldest transfer on its page. Empty
+   * if that time is archived.
+   */
   readonly before: Uint32Array;
-  /** The part's balances at the position where this page starts reading. */
+  /**
+   * The balances of the unit's shard of the account at the position where its page starts reading.
+   * The running sums over all shards start from them.
+   */
   readonly start: Uint32Array;
   readonly page: UnitPage;
 }
@@ -48,10 +56,10 @@ const NOTHING: PartResponse = {
 };
 
 /**
- * Reads one page of a spread (sharded) account's transfers, by merging those of its parts in all
- * units by time. If balances are requested, each unit returns all rows of its part, unfiltered,
- * with the part's running balances. The balances after a listed row are the sums over all parts at
- * that point. Throws EvenkeelError if the page token does not match the query.
+ * Reads one statement page of an account that is sharded over all units, by merging the transfers
+ * of its shards by time. If balances are requested, each unit returns all transfers of its shard,
+ * unfiltered, with the shard's running balances. The balances after a listed transfer are the sums
+ * over all shards at that point. Throws EvenkeelError if the page token does not match the query.
  */
 export function readSpreadPage(
   context: GatewayContext,
@@ -80,8 +88,9 @@ export function readSpreadPage(
 }
 
 /**
- * Returns the filter for the next rows of one unit's part of the account. With balances, rows are
- * filtered only in the gateway, so a query with conditions requests at least READ_UNIT_ROWS_MIN.
+ * Returns the query for the next transfers of one unit's shard of an account. If running balances
+ * are wanted, the unit must return all transfers and the gateway filters them, so a query with
+ * conditions requests at least READ_UNIT_ROWS_MIN.
  */
 function partFilter(filter: Uint32Array, cursor: PageCursor, limit: number): Uint32Array {
   if (!hasBit(filter, FilterBit.balances)) return unitFilter(filter, cursor, limit);
@@ -92,9 +101,9 @@ function partFilter(filter: Uint32Array, cursor: PageCursor, limit: number): Uin
 }
 
 /**
- * Returns the filter for a unit that has no more rows in the range. It reads the part's balances at
- * the end of the range, which count in every sum, or only its account record if no balances are
- * wanted.
+ * Returns the query for a unit whose shard of the account has no more transfers in the time range.
+ * It reads the shard's balances at the end of the range, which still count in the sums over all
+ * shards, or only its account record if no balances are wanted.
  */
 function edgeFilter(filter: Uint32Array): Uint32Array {
   const { from, to } = boundsOf(filter);

@@ -2,14 +2,14 @@ import { BALANCES_WORDS } from '../../../ledger/layout.ts';
 import { add, sumOverflows } from '../../../ledger/u128.ts';
 import type { ReadContext } from './context.ts';
 
-// Every unit has a part of each spread (sharded) account (ledger/spread.ts). The account's balances
-// are the sums of its parts, each as of the time at which it was read.
+// A spread account is sharded over all units: each has a shard (part) of it (ledger/spread.ts). The
+// account's balances are the sums of its parts, each as of the time at which it was read.
 
 const SPREAD_ID = Uint32Array.of(0, 0, 0xffff_fffe, 0xffff_ffff);
 
 /**
- * Returns the units that hold the other parts of spread (sharded) accounts: all except the one unit
- * that owns every spread id and decides whether such an account exists.
+ * Returns the units that hold the secondary shards (parts) of accounts that are sharded over all
+ * units: all except the one unit that owns every such id and decides whether the account exists.
  */
 export function unitsOfParts(context: ReadContext): number[] {
   const own = context.unitOf(SPREAD_ID, 0);
@@ -17,7 +17,8 @@ export function unitsOfParts(context: ReadContext): number[] {
 }
 
 /**
- * Adds the 4 balances of one part of a spread (sharded) account to `sums`, saturating at 2^128-1.
+ * Adds the 4 balances (debits and credits, pending and posted) of one shard of an account to
+ * `sums`, saturating at 2^128-1.
  */
 export function addBalances(
   sums: Uint32Array,

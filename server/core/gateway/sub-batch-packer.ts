@@ -20,14 +20,17 @@ import type { Slab } from './slab.ts';
 
 /**
  * Packs events of one write request into a sub-batch, the message that a unit's leader appends to
- * its log. Only the header and the records are always present:
- *
- *     header | records | ordering hints | guesses of balancing amounts | transfer notes
+ * its log. It consists of a header, the records and, where needed: hints on what the request's
+ * earlier transfers may still debit or credit, guessed amounts of balancing transfers, and
+ * remittance information.
  */
 export class SubBatchPacker {
-  /** The request's transfer notes, or null if it has none. */
+  /** The remittance information of the request's transfers, or null if there is none. */
   readonly notes: RequestNotes | null;
-  /** The in-request dependencies of the current round, or null if the round needs none. */
+  /**
+   * Supplies, for each transfer, what the request's earlier, unfinished transfers may still debit
+   * or credit on its accounts. Null if the current round of sends needs no ordering.
+   */
   order: RequestOrder | null = null;
   readonly #slab: Slab;
   readonly #isTransfers: boolean;
@@ -41,9 +44,10 @@ export class SubBatchPacker {
   }
 
   /**
-   * Returns the sub-batch of the events at these indexes. `flags` are bits of SubBatchFlag.
-   * `provisional` is a provisional refusal that the units are to confirm, or 0. `retries` supplies
-   * the request's age and guesses, and is required for balancing transfers in cross-unit chains.
+   * Returns the message for one unit with the events at these indexes. `flags` are bits of
+   * SubBatchFlag. `provisional` is one unit's earlier refusal that the transfer's other units are
+   * now to confirm, or 0. `retries` supplies the request's age and guessed amounts, and is required
+   * for balancing transfers in multi-unit chains.
    */
   pack(events: readonly number[], flags = 0, provisional = 0, retries?: RetryState): Uint32Array {
     const count = events.length;

@@ -1,11 +1,10 @@
 /**
  * The path of a write through the gateway, once admission control has let it in:
- *
  * 1. Track it as load, and hold it until the cluster's units are known (request-tracker.ts).
- * 2. Salt its transfer notes (`beginWrite`).
+ * 2. Salt and hash its transfers' remittance information (`beginWrite`).
  * 3. Check that its ledgers exist (`beginWrite`).
  * 4. Choose how it travels (`dispatch`): as an `EventRequest`, or as a `CoalescedRequest`.
- * 5. Route its events, and send a sub-batch to each unit's leader (event-request.ts).
+ * 5. Route its events, and send each unit's leader its share (event-request.ts).
  * 6. Collect the results, and repeat step 5 for the events that no unit could decide yet.
  * 7. Read what the results are missing, release the load, and answer the client.
  */
@@ -25,23 +24,33 @@ import type { EventKind } from './routing.ts';
 /** A client's request to create accounts or transfers. */
 export interface ClientWrite {
   readonly kind: EventKind;
-  /** The packed accounts or transfers, followed by the transfers' notes. */
+  /**
+   * The packed accounts or transfers, followed by the transfers' remittance information, if any.
+   */
   readonly records: Uint32Array;
   readonly count: number;
   /** Whether each result is to include the balances of the transfer's accounts. */
   readonly balances: boolean;
-  /** Receives early results. Set only if the request coalesces independent callers' transfers. */
+  /**
+   * Receives the results of transfers that end before the rest. Set only if the request combines
+   * independent single transfers.
+   */
   readonly progress?: EarlyResults | undefined;
 }
 
 /** The gateway's services that a write needs before it is sent to the units. */
 export interface WriteContext extends GatewayContext {
   readonly ledgerCheck: LedgerCheck;
-  /** Returns unpredictable words, for the salts of transfer notes. */
+  /**
+   * Returns unpredictable u32 words, which salt the hashes of transfers' remittance information.
+   */
   readonly randomWords: (count: number) => Uint32Array;
 }
 
-/** Salts a write's transfer notes, checks that its ledgers exist, and then sends it to the units. */
+/**
+ * Salts and hashes a write's remittance information, checks that its ledgers exist, and then sends
+ * it to the units.
+ */
 export function beginWrite(
   context: WriteContext,
   write: ClientWrite,
@@ -58,8 +67,9 @@ export function beginWrite(
 }
 
 /**
- * Starts a `CoalescedRequest` for coalesced transfers that credit several units, because these need
- * their results one by one. Starts an `EventRequest` for every other write.
+ * Starts sending a write to the units. Independent transfers that were combined into one request
+ * and credit several units need their results one by one, and get a `CoalescedRequest`. Every other
+ * write gets an `EventRequest`.
  */
 function dispatch(
   context: GatewayContext,

@@ -3,8 +3,8 @@ import type { Heartbeat, HeartbeatReply, ServerId } from '../../../consensus/typ
 import { ACK_NUMBERS, BEAT_NUMBERS, type EnvelopeMessage } from './messages.ts';
 
 /**
- * The fields of a heartbeat envelope that describe its sender. They are the same in all envelopes
- * of one flush.
+ * The fields that describe the sender in the message that combines a server's Raft heartbeats
+ * (envelope). They are the same for all peers.
  */
 export type EnvelopeHeader = Pick<
   EnvelopeMessage,
@@ -23,12 +23,19 @@ interface PendingEnvelope {
   readonly to: ServerId;
   readonly beats: number[];
   readonly acks: number[];
-  /** `sentUs` of the peer's envelope that is to be echoed, or 0 if there is none. */
+  /**
+   * The send time in the peer's last heartbeat message, to be echoed so that it can measure the
+   * round trip. 0 if there is none.
+   */
   echoUs: number;
-  /** Local arrival time of the peer's envelope that is to be echoed. */
+  /**
+   * Local time at which the peer's last heartbeat message arrived. The echo accounts for the time
+   * that it has waited here.
+   */
   heardUs: number;
   /**
-   * Whether the envelope is sent with the next flush, instead of with this server's next heartbeat.
+   * Whether this combined heartbeat message is sent in the current event-loop iteration, instead of
+   * waiting for the next heartbeat interval.
    */
   isUrgent: boolean;
 }
@@ -41,7 +48,7 @@ interface PendingEnvelope {
 export class Envelopes {
   readonly #peers: () => readonly ServerId[];
   readonly #head: () => EnvelopeHeader;
-  /** The unsent envelopes, sorted by peer. */
+  /** The combined heartbeat messages that are not sent yet, one per peer, sorted by peer. */
   #waiting: PendingEnvelope[] = [];
   #isDue = false;
   #hasSome = false;
@@ -67,8 +74,8 @@ export class Envelopes {
   }
 
   /**
-   * Schedules an echo of a peer's envelope, even if no group has a reply. The peer measures its
-   * round trip by it.
+   * Schedules an echo of the send time in a peer's heartbeat message, even if no Raft group has a
+   * reply. The peer measures its round trip by it.
    */
   echo(to: ServerId, sentUs: number, nowUs: number): void {
     const waiting = this.#of(to);
@@ -83,8 +90,8 @@ export class Envelopes {
   }
 
   /**
-   * Makes the next `flush` send an envelope to every peer, as a keepalive, even if this server
-   * leads nothing.
+   * Makes the next `flush` send a heartbeat message to every peer, as a keepalive, even if this
+   * server leads no Raft group.
    */
   due(): void {
     this.#isDue = true;

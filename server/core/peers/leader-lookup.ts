@@ -3,14 +3,14 @@ import { HINTS_IN_A_ROW_MAX, LEADERLESS_ASK_MS, REFUSED_MS_MAX } from '../limits
 
 /**
  * Tracks which server to send a unit's requests to: the leader that the local replica knows, else
- * the one that a refusal has named, else the unit's servers in rotation.
+ * the one that a "not leader" reply has named, else the unit's servers in rotation.
  */
 export class LeaderLookup {
   readonly #known: () => ServerId;
   readonly #listed: () => readonly ServerId[];
   /**
-   * The leader named in the last refusal, or 0. It is used if the local replica knows no leader, or
-   * a stale one.
+   * The leader named in the last "not leader" reply, or 0. It is used if the local replica knows no
+   * leader, or a stale one.
    */
   #hinted: ServerId = 0;
   /**
@@ -18,7 +18,10 @@ export class LeaderLookup {
    * responded.
    */
   #hints = 0;
-  /** The next of the unit's listed servers to try. 0 means the first. */
+  /**
+   * The server to try next when no leader is known, among those that hold the unit. 0 means the
+   * first of them.
+   */
   #guess: ServerId = 0;
   /**
    * A server that the local replica still takes for the leader, although it has named another
@@ -51,8 +54,8 @@ export class LeaderLookup {
   }
 
   /**
-   * Whether `current` comes from a refusal's hint or the list of the unit's servers, rather than
-   * from the local replica.
+   * Whether the presumed leader comes from a "not leader" redirect or from trying the unit's
+   * servers in rotation, rather than from the local replica.
    */
   get isGuess(): boolean {
     const { current } = this;
@@ -84,8 +87,8 @@ export class LeaderLookup {
   }
 
   /**
-   * Stops treating `server` as the leader on the strength of a hint or the list, and moves on to
-   * the next.
+   * Stops guessing that `server` is the leader: drops a redirect to it, and moves on to the unit's
+   * next server. What the local replica knows is unaffected.
    */
   forget(server: ServerId): void {
     if (this.#hinted === server) {

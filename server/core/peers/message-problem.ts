@@ -4,7 +4,10 @@ import { ENTRY_BYTES_MAX, WORD_BYTES } from '../../../ledger/layout.ts';
 import { BEAT_NUMBERS, type PeerMessage, ReplyOutcome } from './messages.ts';
 
 const OUTCOMES: ReadonlySet<number> = new Set(Object.values(ReplyOutcome));
-/** Maximum number of requests that one reply may cover. No message holds more sub-batches. */
+/**
+ * Maximum number of requests that a peer's reply may claim to answer at once. No request message
+ * can hold more, so a higher count is invalid.
+ */
 const REPLY_COUNT_MAX = 1 << 17;
 
 /**

@@ -22,7 +22,10 @@ export interface RaftMessage {
   readonly message: Exclude<Message, Heartbeat | HeartbeatReply>;
 }
 
-/** Numbers per heartbeat in `EnvelopeMessage.beats`. */
+/**
+ * Length of one Raft heartbeat in the flat array that combines a server's heartbeats: unit, term,
+ * commit index and ReadIndex context.
+ */
 export const BEAT_NUMBERS = 4;
 export const ACK_NUMBERS = 3;
 
@@ -35,12 +38,13 @@ export interface EnvelopeMessage {
   /** Identifies the sender's process, and changes when it restarts. */
   readonly epoch: number;
   /**
-   * The sender's monotonic clock in µs, which the receiver echoes. 0 in an envelope with only
-   * replies, which is not echoed.
+   * The sender's monotonic clock in µs, which the receiver echoes to measure the round trip. 0 in a
+   * message with only heartbeat replies, which is not echoed.
    */
   readonly sentUs: number;
   /**
-   * `sentUs` of the envelope being echoed, plus the time since it arrived. 0 if nothing is echoed.
+   * For measuring the round trip: the send time (`sentUs`) of the receiver's last heartbeat
+   * message, plus the time for which the sender has held it. 0 if nothing is echoed.
    */
   readonly echoUs: number;
   /** The sender's wall clock, in ms since 1970. */
@@ -61,8 +65,9 @@ export interface EnvelopeMessage {
    */
   readonly isMemoryFull?: boolean;
   /**
-   * Whether the sender has also used up its memory reserve for the accounts of running loans. Set
-   * only from RuleVersion.memoryReserve on.
+   * Whether the sender, with its memory for accounts full, has also used up the reserve that lets
+   * existing loans still create accounts. Set only from cluster version RuleVersion.memoryReserve
+   * on.
    */
   readonly isReserveSpent?: boolean;
   /** The heartbeats, 4 numbers each: unit, term, commit index and ReadIndex context. */
@@ -73,8 +78,8 @@ export interface EnvelopeMessage {
 
 export const RequestKind = {
   /**
-   * Proposes writes. The body holds consecutive sub-batches (ledger/layout.ts), in the order to
-   * propose them.
+   * Proposes writes. The body holds consecutive sub-batches (a client request's share for this
+   * unit; ledger/layout.ts), in the order to propose them.
    */
   propose: 1,
   /** Looks up accounts. The body holds their ids, 4 words each. */
@@ -87,8 +92,8 @@ export const RequestKind = {
    */
   locateTransfers: 5,
   /**
-   * Cancels requests that nobody waits for any more. The body holds their refs, one word each.
-   * There is no response.
+   * Cancels requests that nobody waits for any more. The body holds their request ids, one word
+   * each. There is no response.
    */
   cancel: 6,
   /**
@@ -108,8 +113,8 @@ export const RequestKind = {
    */
   openCrossings: 19,
   /**
-   * Reads the unit's epoch seal (balance snapshot). The body has SEAL_QUERY_WORDS words
-   * (reads/seal.ts).
+   * Reads the unit's recorded balances at a cluster-wide snapshot (seal). The body has
+   * SEAL_QUERY_WORDS words (reads/seal.ts).
    */
   seal: 20,
   /**
@@ -117,57 +122,62 @@ export const RequestKind = {
    */
   members: 21,
   /**
-   * One step of a read that is consistent across units. reads/consistent-reads.ts defines the body.
+   * One step of a snapshot read across units: agreeing on a log position, or reading at it.
+   * reads/consistent-reads.ts defines the body.
    */
   consistent: 22,
   /**
-   * Looks up transfer notes. The body holds keys of NOTE_KEY_WORDS each, and the response the
-   * packed notes found.
+   * Looks up transfers' remittance information (notes). The body holds a transfer id and timestamp
+   * for each, and the response the packed notes found.
    */
   notes: 23,
-  /** Asks for the unit's cluster version. There is no body; the response is one word. */
+  /**
+   * Asks which version of the ledger rules (cluster version) is in force in the unit. There is no
+   * body; the response is one word.
+   */
   rules: 24,
   /**
-   * Finds the notes that the unit still stores for archived transfers. reads/old-notes.ts defines
-   * the body.
+   * Finds the remittance information that the unit still stores for archived transfers, so that it
+   * can be erased. reads/old-notes.ts defines the body.
    */
   oldNotes: 25,
   /**
-   * Proposes one sub-batch of coalesced, independent transfers, and asks for partial results. Once
-   * the sender has some, it resends the request without a body, so that no transfer is retried
-   * whose caller already has a result.
+   * Proposes independent single transfers as one batch, and asks for each result as soon as it is
+   * known. Once the sender has some results, it resends the request without a body, so that no
+   * transfer is retried whose caller already has a result.
    */
   bundle: 26,
   /**
-   * Asks the registry to add a ledger. The body is the ledger; the response is a LedgerOutcome and
-   * the stored ledger (registry/request.ts).
+   * Asks the cluster's metadata Raft group to add a ledger. The body is the ledger; the response is
+   * a LedgerOutcome and the stored ledger (registry/request.ts).
    */
   createLedger: 32,
-  /** Asks the registry for all ledgers. There is no body. */
+  /** Asks the cluster's metadata Raft group for all ledgers. There is no body. */
   listLedgers: 33,
   /**
-   * Asks the registry to change the cluster. The body is a ClusterChange as JSON
-   * (registry/request.ts); the response is empty, or a ChangeRefusal.
+   * Asks the cluster's metadata Raft group to add or remove servers, or to drain or restore a zone.
+   * The body is a ClusterChange as JSON; the response is empty, or a ChangeRefusal.
    */
   changeCluster: 34,
   /**
-   * Asks the registry to change access rights. The body is an AccessRequest and the response an
-   * AccessOutcome, both as JSON.
+   * Asks the cluster's metadata Raft group to change access rights. The body is an AccessRequest
+   * and the response an AccessOutcome, both as JSON.
    */
   changeAccess: 35,
   /**
-   * Asks the registry to change unit placements or the commit rule. The body is a LayoutRequest and
-   * the response a LayoutResponse, both as JSON.
+   * Asks the cluster's metadata Raft group to change which servers hold the units, or whether a
+   * commit must span zones or cities. The body is a LayoutRequest and the response a
+   * LayoutResponse, both as JSON.
    */
   changeLayout: 36,
   /**
-   * Asks the registry to store an archive horizon: a ClusterHorizon, as JSON. The response is null
-   * or a HorizonRefusal.
+   * Asks the cluster's metadata Raft group to store the time up to which transfers are archived and
+   * deleted: a ClusterHorizon, as JSON. The response is null or a HorizonRefusal.
    */
   changeHorizon: 37,
   /**
-   * Reports a change feed's progress to the registry: a FeedReport, as JSON. The response is null
-   * or a HorizonRefusal.
+   * Reports a change feed's progress to the cluster's metadata Raft group: a FeedReport, as JSON.
+   * The response is null or a HorizonRefusal.
    */
   reportFeed: 38,
 } as const;
@@ -186,8 +196,8 @@ export interface RequestMessage {
    */
   readonly epoch: number;
   /**
-   * The request's id within the sender's process (u32). The sub-batches of a proposal have the ids
-   * ref, ref + 1 and so on.
+   * The request's id within the sender's process (u32). If the body holds several writes, they have
+   * the ids ref, ref + 1 and so on.
    */
   readonly ref: number;
   readonly body: Uint8Array;
@@ -205,15 +215,15 @@ export const ReplyOutcome = {
   /** Nothing was done, because the leader's disk is full and no other server could take over. */
   diskFull: 4,
   /**
-   * The body holds a coalesced request's results so far, with `crossing_opened` for the unfinished
-   * transfers. Another reply follows.
+   * The body holds the results so far of independent transfers that were sent as one request. Those
+   * still in flight between units have the status `crossing_opened`. Another reply follows.
    */
   partial: 5,
 } as const;
 
 /**
- * The reply to a RequestMessage. The outcome `done` covers one ref; any other outcome applies to
- * `count` consecutive refs.
+ * A unit leader's reply to a request. The outcome `done` answers only the request with the id
+ * `ref`; any other outcome applies to `count` consecutive ids from `ref` on.
  */
 export interface ReplyMessage {
   readonly type: 'reply';
@@ -244,11 +254,14 @@ export interface RelayMessage {
 
 export const SnapshotKind = {
   /**
-   * Requests a part of a snapshot. The body is the state that the receiver already has
-   * (state-text.ts).
+   * Requests one of the parts in which a snapshot of a unit's database is fetched. The body
+   * describes what the receiver already has (state-text.ts).
    */
   open: 1,
-  /** Responds to `open`. The body is the state of the books that are being sent. */
+  /**
+   * Accepts a request for a snapshot (`open`). The body describes the state of the database that is
+   * being sent.
+   */
   opened: 2,
   /** Acknowledges the chunks below `sequence`. */
   next: 3,
@@ -259,30 +272,39 @@ export const SnapshotKind = {
   again: 4,
   /** The body holds rows of a table. */
   chunk: 5,
-  /** Ends a part of a snapshot. `sequence` is its number of chunks. */
+  /** Ends one of the parts in which a snapshot is fetched. `sequence` is its number of chunks. */
   end: 6,
   /** Refuses or aborts a snapshot. The body is the reason, as text. */
   refused: 7,
-  /** Tells the sender that the part is complete or abandoned. */
+  /**
+   * Tells the snapshot's sender that the receiver has all of the requested part, or has abandoned
+   * it.
+   */
   close: 8,
   /**
-   * Asks a replica to compare results, to detect divergence (unit/comparison.ts). The body has an
-   * entry's index and the sender's fingerprint after it, as doubles.
+   * Asks a replica to compare fingerprints (running hashes of all results), to detect divergence
+   * (unit/comparison.ts). The body has a log index and the sender's fingerprint after that entry,
+   * as doubles.
    */
   compare: 9,
-  /** Responds to `compare`, with the index and the responder's fingerprint. */
+  /**
+   * Responds to the divergence check `compare`, with the log index and the responder's running hash
+   * of all results up to it.
+   */
   compared: 10,
 } as const;
 
 /**
- * A message of the protocol that sends a snapshot of a unit's books to a lagging or corrupt replica
- * (catch-up/).
+ * A message of the protocol that sends a snapshot of a unit's SQLite database to a lagging or
+ * corrupt replica (catch-up/).
  */
 export interface SnapshotMessage {
   readonly type: 'copy';
   readonly unit: number;
   readonly kind: number;
-  /** Id of this part's transfer (u32), chosen by the snapshot's receiver. */
+  /**
+   * Identifies the download of one part of a snapshot (u32). The snapshot's receiver chooses it.
+   */
   readonly session: number;
   /** A chunk number, counted from 0. Its meaning depends on `kind`. */
   readonly sequence: number;

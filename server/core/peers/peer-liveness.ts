@@ -13,8 +13,8 @@ export class PeerLiveness {
   readonly #heardMs = new Map<ServerId, number>();
   readonly #pauses = new PauseHistory<ServerId>();
   /**
-   * For each peer that was never heard: when it was first queried. Its silence counts from then,
-   * which is about when it was added or this server started.
+   * For each peer that has never sent a message: when this server first checked its liveness. Its
+   * silence counts from then, which is about when it was added or this server started.
    */
   readonly #askedAboutMs = new Map<ServerId, number>();
 

@@ -30,8 +30,8 @@ export interface PeerPortOptions {
 /** The callbacks to which PeerPort dispatches incoming messages. */
 export interface PeerHandlers {
   /**
-   * Records a peer's heartbeat envelope. Returns true if the peer has restarted since its previous
-   * one.
+   * Records a peer's combined heartbeat message. Returns true if the peer has restarted since its
+   * previous one.
    */
   heard(from: ServerId, message: EnvelopeMessage): boolean;
   restarted(peer: ServerId, epoch: number): void;
@@ -141,7 +141,10 @@ export class PeerPort {
     return this.#relay.step(nowMs);
   }
 
-  /** Makes the next `sendHeartbeats` send an envelope to every peer. */
+  /**
+   * Makes the next `sendHeartbeats` send a heartbeat message to every peer, even if no Raft group
+   * has one for it.
+   */
   announce(): void {
     this.#envelopes.due();
   }
@@ -152,8 +155,8 @@ export class PeerPort {
   }
 
   /**
-   * Sends the pending envelopes. Call it once per event-loop iteration, so that all groups'
-   * heartbeats travel together.
+   * Sends the queued Raft heartbeats and replies, as one message per peer. Call it once per
+   * event-loop iteration, so that all groups' heartbeats travel together.
    */
   sendHeartbeats(): void {
     this.#envelopes.flush(this.#options.send);
