@@ -20,7 +20,7 @@ import { u64At } from '../words.ts';
 import { WriteBatchMaker } from './books.fixture.ts';
 import type { Books } from './books.ts';
 import { copyBooks, someWriteBatches } from './snapshot.conformance.ts';
-import { type BooksUnderTest, commit } from './under-test.fixture.ts';
+import { type BooksUnderTest, commit } from './under-test.conformance.ts';
 
 const UNIT = 6;
 const BEGINNING: AuditCursor = { row: 0n, event: 0 };

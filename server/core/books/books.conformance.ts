@@ -30,7 +30,7 @@ import { rowTimestamp } from './crossings.fixture.ts';
 import { hasOwnId } from './row.ts';
 import { describeRowReads } from './rows.conformance.ts';
 import { split } from './rows.fixture.ts';
-import { type BooksUnderTest, commit } from './under-test.fixture.ts';
+import { type BooksUnderTest, commit } from './under-test.conformance.ts';
 
 const UNIT = 3;
 const LAST = 2n ** 63n - 1n;

@@ -7,7 +7,7 @@ import type { Books } from './books.ts';
 import { erasureOf, headOf, keyOf, madeNote } from './notes.fixture.ts';
 import { NOTE_KEY_WORDS, type ReferenceQuery } from './notes.ts';
 import { copyBooks } from './snapshot.conformance.ts';
-import { type BooksUnderTest, commit } from './under-test.fixture.ts';
+import { type BooksUnderTest, commit } from './under-test.conformance.ts';
 
 const UNIT = 8;
 const ALL = Number.MAX_SAFE_INTEGER;

@@ -17,7 +17,7 @@ import { emptyWriteBatch, pendingRow, WriteBatchMaker } from './books.fixture.ts
 import type { Books, ScanQuery } from './books.ts';
 import { rowTimestamp } from './crossings.fixture.ts';
 import { split } from './rows.fixture.ts';
-import { type BooksUnderTest, commit } from './under-test.fixture.ts';
+import { type BooksUnderTest, commit } from './under-test.conformance.ts';
 
 const UNIT = 3;
 const COUNT = 2_400;

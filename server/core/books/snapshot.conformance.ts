@@ -15,7 +15,7 @@ import {
   type SnapshotOffer,
   SnapshotTable,
 } from './snapshot.ts';
-import { type BooksUnderTest, commit } from './under-test.fixture.ts';
+import { type BooksUnderTest, commit } from './under-test.conformance.ts';
 
 const UNIT = 5;
 const PART_ROWS = 1_000;

@@ -14,8 +14,8 @@ import type { LayoutRevision } from './revision.ts';
 import { countOf } from './risk.ts';
 
 /**
- * Lists the servers outside `city`. If that is the city that an arbiter lets go on alone, there is
- * at most one.
+ * Lists the servers outside `city`. With a tie-breaker (arbiter) between two cities, there is at
+ * most one outside the primary city.
  */
 export function farServersOf(topology: Topology, city: string): ServerId[] {
   return topology.servers
@@ -24,9 +24,10 @@ export function farServersOf(topology: Topology, city: string): ServerId[] {
 }
 
 /**
- * Decides a change of the commit rule that adds, replaces or removes the arbiter (the tie-breaker
- * bucket at `url`). An existing arbiter is only marked with its `next` setting, which takes effect
- * once its records are fenced off.
+ * Decides a request to add, replace or remove the arbiter (the tie-breaker bucket at `url`),
+ * together with the failure that commits must survive. If there is an arbiter already, the change
+ * is only recorded as pending, until no permission that it gave to commit in one city can be used
+ * any more.
  */
 export function withArbiter(
   situation: ClusterSituation,
@@ -43,9 +44,9 @@ export function withArbiter(
 }
 
 /**
- * Returns the layout change that completes the removal or replacement of an arbiter. All Raft
- * groups have used generation + 1 to fence off the old arbiter's records, so a new arbiter gets
- * generation + 2.
+ * Returns the layout change that completes the pending removal or replacement of an arbiter
+ * (tie-breaker bucket). `generation` numbers its configurations. All Raft groups have used
+ * generation + 1 as a fencing token against the old arbiter, so a new one gets generation + 2.
  */
 export function afterLeaving({ city, generation, next }: ArbiterSetting): LayoutRevision {
   const { survives, url } = next!;
@@ -56,8 +57,8 @@ export function afterLeaving({ city, generation, next }: ArbiterSetting): Layout
 }
 
 /**
- * Returns the city that an arbiter would let go on alone, or a refusal if the topology doesn't suit
- * an arbiter.
+ * Returns the primary city, which an arbiter (tie-breaker) would let commit without the other, or a
+ * refusal if the topology doesn't suit an arbiter.
  */
 function firstCity({ topology, siteOf }: ClusterSituation): string | LayoutRefusal {
   const all = topology.servers.map(({ id }) => id);

@@ -11,9 +11,9 @@ import type { LayoutChange, LayoutPlan } from './request.ts';
 import type { LayoutRevision } from './revision.ts';
 
 /**
- * Turns an operator's layout change into an entry for the cluster registry's log, or a refusal. The
- * change must have passed `layoutChangeProblem`, and `situation` must reflect all earlier changes
- * of the cluster.
+ * Turns an operator's change of zones, replica placement or commit rule into an entry for the
+ * cluster's metadata log, or a refusal. The change must be well-formed, and `situation` must
+ * reflect all earlier changes of the cluster.
  */
 export function decide(situation: ClusterSituation, change: LayoutChange): LayoutDecision {
   switch (change.change) {
@@ -37,8 +37,8 @@ export function decide(situation: ClusterSituation, change: LayoutChange): Layou
 }
 
 /**
- * Summarizes a layout revision for the operator: the units that move, and the resulting full
- * replicas.
+ * Summarizes a change of replica placement for the operator: the units that move, and the servers
+ * that will hold every unit (keepers).
  */
 export function planOf(
   topology: Topology,

@@ -55,8 +55,8 @@ export class LeaderQuotas {
 }
 
 /**
- * Returns the servers of a zone that should lead units. A full replica (keeper) already applies
- * every unit, so it is left out if the zone has another server.
+ * Returns the servers of a zone that should lead units. A server that holds every unit (keeper) has
+ * enough work, so it is left out if the zone has another.
  */
 function leadersIn({ servers, layout }: Topology, zone: string): ServerId[] {
   const there = servers.filter((server) => server.zone === zone).map(({ id }) => id);

@@ -19,15 +19,15 @@ export type ServerLists = Map<number, readonly ServerId[]>;
 type Cost = (list: readonly ServerId[]) => number;
 
 /**
- * The weight of risk in a server list's cost. It exceeds the maximum of `#penaltyOf`, so that lower
- * risk always wins.
+ * The weight of failure risk in the cost of a unit's server list. It exceeds the highest secondary
+ * cost (3, for poor use of cities), so that lower risk always wins.
  */
 const RISK = 4;
 
 /**
  * Chooses the servers for each unit's replicas, by greedy local search from the current placement.
- * No replica moves without a gain. Only the cluster registry's leader plans, and it logs the
- * results, so the algorithm may differ between releases.
+ * No replica moves without a gain. Only the leader of the cluster's metadata group plans, and it
+ * logs the results, so the algorithm may differ between releases.
  */
 export class Planner {
   readonly #topology: Topology;
@@ -36,7 +36,10 @@ export class Planner {
   readonly #survives: Survives;
   /** The number of replicas on each server in the plan so far. */
   readonly #load = new Map<ServerId, number>();
-  /** Cache of `safest`, keyed by the comma-joined zones to which a unit is limited. */
+  /**
+   * Cache of the server list with the lowest failure risk, keyed by the comma-joined zones to which
+   * a unit is limited.
+   */
   readonly #safest = new Map<string, readonly ServerId[]>();
 
   /** Among equally good servers, those that pass `isAvailable` get new replicas. */
@@ -49,9 +52,9 @@ export class Planner {
   }
 
   /**
-   * Returns a server list for every unit, such that replicas and leaders are spread evenly. Spare
-   * (nearly empty) units fill up in order, so each is placed after all earlier units, and none of
-   * those moves for its sake.
+   * Returns a server list for every unit, such that replicas and leaders are spread evenly. Nearly
+   * empty units that are kept for growth fill up in order, so each is placed after all earlier
+   * units, and none of those moves for its sake.
    */
   balanced(): ServerLists {
     const { units: count, spareUnits = 0 } = this.#topology;
@@ -74,8 +77,8 @@ export class Planner {
   }
 
   /**
-   * Places a unit that is not yet counted in `#load` on the emptiest servers, as far as that
-   * doesn't raise `cost`.
+   * Places a unit that is not yet counted in the servers' loads on the emptiest servers, as far as
+   * that doesn't raise `cost`.
    */
   #outOfTheWay(unit: number, cost: Cost): readonly ServerId[] {
     const quotas = new LeaderQuotas(this.#topology);
@@ -97,8 +100,9 @@ export class Planner {
   }
 
   /**
-   * Returns the server list that a unit must get because of removed servers, its zone limit, the
-   * number of replicas or the commit rule. If nothing is wrong, that is its current target list.
+   * Returns the servers that a unit should have after a server was removed, or its allowed zones,
+   * number of replicas or commit rule changed. If nothing is wrong, that is the list already
+   * planned for it.
    */
   repaired(unit: number): readonly ServerId[] {
     const placement = placementOf(this.#topology, unit);
@@ -169,8 +173,8 @@ export class Planner {
   }
 
   /**
-   * Shrinks or fills `start` to the unit's number of replicas, lowers its cost by swaps, and
-   * updates `#load`. The first `fixed` servers stay.
+   * Returns a new server list for the unit: shrinks or fills `start` to its number of replicas,
+   * lowers the cost by swaps, and updates the servers' loads. The first `fixed` servers stay.
    */
   #replan(unit: number, start: readonly ServerId[], cost: Cost, fixed: number) {
     this.#count(this.#target(unit), -1);

@@ -9,7 +9,10 @@ import {
 } from '../limits.ts';
 import { type Survives, ZONE_NAME } from '../topology.ts';
 
-/** An operator's change of the zones, the placement of units, or the commit rule. */
+/**
+ * An operator's change of the zones, the placement of units' replicas, or the failure (zone or
+ * city) that commits must survive.
+ */
 export type LayoutChange =
   | {
       readonly change: 'addZone';

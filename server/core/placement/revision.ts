@@ -3,9 +3,9 @@ import type { ArbiterSetting, Layout, Placement, Survives, Topology, Zone } from
 import { isSameOrder, isSameSet } from './lists.ts';
 
 /**
- * An entry of the cluster registry's log that changes the layout; absent fields stay as they are.
- * It holds results, which replicas apply unchecked: only the leader decides, and never while an
- * earlier change of the cluster is in flight.
+ * An entry of the cluster's metadata log that changes zones, replica placement or the commit rule;
+ * absent fields stay as they are. It holds results, which replicas apply unchecked: only the leader
+ * decides, and never while an earlier change of the cluster is in flight.
  */
 export interface LayoutRevision {
   /** The id of the operator's request. Absent for changes that the leader makes by itself. */

@@ -7,8 +7,8 @@ import type { ServerId } from '../../../consensus/types.ts';
 import type { Site, SiteOf, Survives } from '../topology.ts';
 
 /**
- * The weight of the risk that losing a zone stops a unit. With up to 5 replicas, each kind of risk
- * outweighs all lesser kinds together.
+ * Weight, in a placement's risk score, of a zone whose loss would stop the unit. With up to 5
+ * replicas, each kind of risk outweighs all lesser kinds together.
  */
 const ZONE_LOSS = 10_000;
 const CITY_LOSS = 100;
@@ -38,7 +38,10 @@ export function countOf(what: keyof Site, servers: readonly ServerId[], siteOf: 
   return countsBy(what, servers, siteOf).length;
 }
 
-/** Whether the responding voters alone could commit, under the commit rule `survives`. */
+/**
+ * Whether the responding voters alone could commit: they are a majority and span two zones, and two
+ * cities if `survives` is `city`, as far as the voters do.
+ */
 export function canCommit(
   voters: readonly ServerId[],
   isAnswering: (server: ServerId) => boolean,
@@ -70,8 +73,8 @@ function countsBy(what: keyof Site, servers: readonly ServerId[], siteOf: SiteOf
 }
 
 /**
- * Returns by how many servers the largest of these groups exceeds the number that a majority can
- * lose, or 0.
+ * Given a unit's number of replicas in each zone (or city), returns by how many the largest count
+ * exceeds what the unit can lose and keep a majority, or 0.
  */
 function excessOf(counts: readonly number[]): number {
   const all = counts.reduce((sum, count) => sum + count, 0);

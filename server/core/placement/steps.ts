@@ -8,8 +8,9 @@ import { hasTarget, withTarget } from './revision.ts';
 import { riskOf } from './risk.ts';
 
 /**
- * Returns the placements to change now, on the way to the server lists in `targets`. Each gains at
- * most one replica, and each server sends and receives at most one replica at a time.
+ * Returns the next replica moves to start, as new placements on the way to each unit's server list
+ * in `targets`. Each unit gains at most one replica, and each server sends and receives at most one
+ * at a time.
  */
 export function nextSteps(situation: ClusterSituation, targets: ServerLists): Placement[] {
   const { placements } = situation.topology.layout!;

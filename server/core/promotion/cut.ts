@@ -21,10 +21,16 @@ import { codedError } from '../error.ts';
 import { notAllUnits, type StoppedUnit, type Survivor } from './survivor.ts';
 import { hasEveryCommit } from './two-cities.ts';
 
-/** Maximum number of inconsistencies listed in a `books_beyond_cut` error. */
+/**
+ * Maximum number of inconsistencies between units that the error of a failed disaster recovery
+ * lists.
+ */
 const FAULTS_NAMED = 5;
 
-/** The prefix of one unit's Raft log that a disaster promotion keeps. */
+/**
+ * The prefix of one unit's Raft log that is kept when a surviving server founds a new cluster after
+ * a disaster.
+ */
 export interface UnitCut {
   readonly unit: number;
   /** The index of the last log entry that is kept. */
@@ -42,15 +48,14 @@ export interface UnitCut {
    */
   readonly entriesCutOff: number;
   /**
-   * The number of cross-unit transfers still in flight at `index`. The successor cluster finishes
-   * them.
+   * The number of cross-unit transfers still in flight at `index`. The new cluster finishes them.
    */
   readonly openCrossings: number;
 }
 
 /**
- * The consistent state of all units from which a promoted server starts a new cluster, and what may
- * be lost.
+ * The consistent state of all units from which a surviving server starts a new cluster after a
+ * disaster, and what may be lost.
  */
 export interface PromotionCut {
   readonly units: readonly UnitCut[];
@@ -60,26 +65,28 @@ export interface PromotionCut {
    */
   readonly resendFrom: bigint;
   /**
-   * Whether the commit rule, as far as this server knows it, guarantees that it has every
-   * acknowledged write.
+   * Whether this server is sure to have every acknowledged write, because, as far as it knows, no
+   * commit was possible without it.
    */
   readonly isLossless: boolean;
   /**
-   * Ledgers that have accounts but are missing from the cluster registry. They must be added again.
+   * Ledgers that have accounts but are missing from the surviving cluster metadata. They must be
+   * added again.
    */
   readonly missingLedgers: readonly number[];
   /**
-   * Ids of spread (sharded) accounts whose part is missing in some unit. They must be created
+   * Ids of accounts that are sharded over all units, but missing in some unit. They must be created
    * again.
    */
   readonly partialAccounts: readonly bigint[];
 }
 
 /**
- * Replays the surviving server's logs into its state machines, up to the latest consistent cut
- * across all units, and returns that cut. Entries that are not known to be committed are included,
- * because under `survive city` they may have been acknowledged. Throws `books_beyond_cut` if there
- * is no such cut, because some unit's stored state is ahead of the other units' logs.
+ * For disaster recovery: replays the surviving server's logs into its state machines, up to the
+ * latest state that is consistent across all units (the cut), and returns it. Entries not known to
+ * be committed are included, because they may have been acknowledged if commits needed both cities.
+ * Throws `books_beyond_cut` if there is no such state, because some unit's database is ahead of the
+ * other units' logs.
  */
 export function findCut(survivor: Survivor): PromotionCut {
   const { self, units, registry, topology } = survivor;
@@ -140,9 +147,9 @@ function certaintyOf(machine: Machine): { readonly through: bigint; readonly bef
 }
 
 /**
- * Returns the earliest timestamp of anything that may have been acknowledged after this state: a
- * later event of the unit, or a cross-unit transfer that is still open, and may now end differently
- * than it did.
+ * Returns the earliest timestamp of anything that the lost cluster may have acknowledged after this
+ * state: a later event of the unit, or a cross-unit transfer that is still in flight, and may now
+ * end differently than it did.
  */
 function firstUncertain(machine: Machine): bigint {
   let first = machine.lastTimestamp + 1n;
@@ -161,9 +168,9 @@ function firstUncertain(machine: Machine): bigint {
 }
 
 /**
- * Verifies the chosen state independently, by the sequences of cross-unit transfers and a trial
- * balance, and returns the ledgers that have accounts. Throws `books_beyond_cut` if it is
- * inconsistent.
+ * Verifies that the units' states are consistent with each other, by the sequence numbers of
+ * cross-unit transfers and a trial balance, and returns the ledgers that have accounts. Throws
+ * `books_beyond_cut` if they are not.
  */
 function checkedLedgers(self: number, machines: readonly Machine[]): number[] {
   let faults = brokenChannels(machines).map(

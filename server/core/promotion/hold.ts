@@ -15,7 +15,8 @@ import type { LedgerUnit } from '../unit/unit.ts';
 import { hasEveryCommit } from './two-cities.ts';
 
 /**
- * Whether this server could be promoted to a cluster of its own if all other servers were lost now.
+ * Whether this server could found a new cluster from its own data (be promoted) if all other
+ * servers were lost now.
  */
 export type Promotability =
   /**
@@ -24,8 +25,8 @@ export type Promotability =
    */
   | { readonly state: 'promotable'; readonly lossMs: number | null }
   /**
-   * Why the server can't be promoted. `near`: its city leads units, so it doesn't hold back its
-   * write-backs.
+   * Why the server couldn't found a new cluster after a disaster. `near`: it is in a city that
+   * leads units, where servers don't keep their databases consistent across units.
    */
   | { readonly state: 'near' | 'not_all_units' | 'catching_up' | 'log_damaged' };
 
@@ -33,7 +34,7 @@ export interface HoldOptions {
   readonly self: ServerId;
   /** This server's units. The list is mutated in place. */
   readonly units: readonly LedgerUnit[];
-  /** The Raft groups of the registry and of the units. The list is mutated in place. */
+  /** The Raft groups of the cluster's metadata and of the units. The list is mutated in place. */
   readonly groups: readonly Group[];
   readonly topology: () => Topology;
   readonly siteOf: SiteOf;
@@ -45,8 +46,9 @@ export interface HoldOptions {
    */
   readonly stillUntilMs: (sinceMs: number) => number;
   /**
-   * Overrides the memory limit: a unit with `bytes` of dirty state is written back anyway if it
-   * leads, or if no round of commit-index queries has completed for `stallMs`.
+   * Overrides the memory limit on delaying writes to SQLite: a unit with `bytes` of unwritten
+   * changes writes them anyway if it leads, or if no poll of the leaders' commit indexes has
+   * completed for `stallMs`.
    */
   readonly limits?: { readonly bytes: number; readonly stallMs: number } | undefined;
 }
@@ -72,23 +74,21 @@ interface Round {
 
 interface HeldWriteBatch {
   /**
-   * The number of the first round to begin after the batch was taken. Its completion releases the
-   * batch.
+   * The number of the first poll of all leaders' commit indexes to begin after these changes were
+   * collected. They are written to SQLite once it completes.
    */
   readonly round: number;
   readonly commit: () => void;
 }
 
 /**
- * Delays write-backs to SQLite on a server in the remote city, so that its stored state is never
- * ahead of a consistent cut of its logs. That lets it be promoted at any moment, although stored
- * state can't be rewound.
- *
- * A write batch is taken as on any server, and then waits for a *round* that begins later. In a
- * round the server asks every Raft group's leader for its commit index, and waits until its own log
- * reaches that. Whatever an entry depends on was committed before the entry was proposed, so by
- * then the logs have all that the batch depends on. Clients never wait for this.
- *
+ * Delays writes to SQLite on a server in the remote city, so that its databases are never ahead of
+ * a state that is consistent across all units' logs. It can then found a new cluster (be promoted)
+ * at any moment, although a database can't be rewound.
+ * A batch of applied changes waits for a *round* that begins later. In a round the server asks
+ * every Raft group's leader for its commit index, and waits until its own log reaches that.
+ * Whatever an entry depends on was committed before the entry was proposed, so by then the logs
+ * have all that the batch depends on. Clients never wait for this.
  * While no round completes, as without a quorum, batches are released whenever the state machines
  * are consistent with each other. Time alone never releases one. Memory pressure does, and so does
  * installing a snapshot; the server is then not promotable until the next complete round.
@@ -96,7 +96,10 @@ interface HeldWriteBatch {
  */
 export class WriteBackHold implements WriteBackGate {
   readonly #options: HoldOptions;
-  /** The write batches that wait, by unit. A unit has at most one. */
+  /**
+   * The batches of applied changes whose write to SQLite is delayed, by unit. A unit has at most
+   * one.
+   */
   readonly #held = new Map<number, HeldWriteBatch>();
   #role: {
     readonly topology: Topology;
@@ -108,12 +111,14 @@ export class WriteBackHold implements WriteBackGate {
   #beganMs = Number.NEGATIVE_INFINITY;
   #completed: (Round & { readonly tookMs: number }) | null = null;
   /**
-   * The time at which the last round of commit-index queries completed, or at which holding began.
+   * The time at which the last poll of all leaders' commit indexes completed, or at which this
+   * server began to delay its writes to SQLite. Detects stalled polls.
    */
   #progressMs: number;
   /**
-   * The number of the round (of commit-index queries) that must complete before the server is
-   * promotable again, after a write-back bypassed the hold. 0 if none is needed.
+   * After a write to SQLite that could not be delayed, the units' databases may be mutually
+   * inconsistent until the poll of all leaders' commit indexes with this number completes. 0 if no
+   * poll is needed.
    */
   #neededRound = 1;
   #fitDueMs = 0;
@@ -147,14 +152,14 @@ export class WriteBackHold implements WriteBackGate {
   }
 
   /**
-   * Whether `step` should be called soon, without waiting for a heartbeat: a round of commit-index
-   * queries is in flight, or a write batch waits for one.
+   * Whether `step` should be called soon, without waiting for a heartbeat: a poll of the leaders'
+   * commit indexes is in flight, or a write to SQLite waits for one.
    */
   get needsSteps(): boolean {
     return this.#round !== null || this.#held.size > 0;
   }
 
-  /** Whether a write batch of the unit is being held back. */
+  /** Whether the unit's write of applied changes to SQLite is being delayed. */
   holds(unit: number): boolean {
     return this.#held.has(unit);
   }
@@ -170,8 +175,8 @@ export class WriteBackHold implements WriteBackGate {
   }
 
   /**
-   * Starts and completes rounds of commit-index queries, and releases write batches. Call it in
-   * every event-loop iteration, before the Raft groups tick.
+   * Polls the leaders' commit indexes, and releases the delayed writes to SQLite once the local
+   * logs have reached them. Call it in every event-loop iteration, before the Raft groups tick.
    */
   step(nowMs: number): void {
     if (!this.#isHolding) {
@@ -200,8 +205,8 @@ export class WriteBackHold implements WriteBackGate {
   }
 
   /**
-   * Releases all held write batches if the units' state machines already form a consistent cut,
-   * which needs no other server. Returns whether any was released.
+   * Releases all delayed writes to SQLite if the units' state machines are already consistent with
+   * each other, which needs no other server. Returns whether any was released.
    */
   releaseIfConsistent(): boolean {
     if (!this.#isHolding || (this.#held.size === 0 && this.#neededRound === 0)) return false;

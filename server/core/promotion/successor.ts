@@ -7,9 +7,9 @@ import { type Topology, zoneOfServer } from '../topology.ts';
 import type { StoppedUnit, Survivor } from './survivor.ts';
 
 /**
- * Returns the write batch that stores a unit's state for the promoted cluster, at one index past
- * its last applied entry. That extra entry is in no log: it stands for the membership change to
- * `self` alone, in a new term.
+ * Returns the changes that store a unit's state for the new cluster that a surviving server founds,
+ * at one index past its last applied entry. That extra entry is in no log: it stands for the
+ * membership change to `self` alone, in a new term.
  */
 export function successorWriteBatch(self: ServerId, { machine, books }: StoppedUnit): WriteBatch {
   machine.skip(machine.index + 1, machine.term + 1);
@@ -18,8 +18,8 @@ export function successorWriteBatch(self: ServerId, { machine, books }: StoppedU
 }
 
 /**
- * Returns the topology of the cluster that a promotion founds: only the surviving server, under its
- * old id. The ids of all other servers are never reused.
+ * Returns the topology of the new cluster that a surviving server founds after a disaster: only
+ * that server, under its old id. The ids of all other servers are never reused.
  */
 export function successorTopology({ self, topology }: Survivor): Topology {
   const { name, city } = zoneOfServer(topology, self)!;
@@ -36,10 +36,10 @@ export function successorTopology({ self, topology }: Survivor): Topology {
 }
 
 /**
- * Returns the first entry of the promoted cluster's registry log. Ledgers, grants and four-eyes
- * approval carry over. Requests that wait for approval were about the predecessor, and are dropped.
- * So is an archive horizon whose epoch seal (balance snapshot) some unit has lost, because the
- * successor will seal that epoch with different rows.
+ * Returns the first metadata log entry of the new cluster that a surviving server founds. Ledgers,
+ * grants and the four-eyes rule carry over; requests that wait for approval are dropped. So is the
+ * archive cut-off (horizon), if some unit has lost the cluster-wide snapshot that defines it,
+ * because the new cluster will reuse that snapshot's number for different transfers.
  */
 export function successionEntry(survivor: Survivor, former: Predecessor): RegistryEntry {
   const { access, formers, horizon, feeds } = survivor.registry;

@@ -1,5 +1,6 @@
 /**
- * Loads the files of a stopped server, as the first step of its disaster promotion. See README.md.
+ * Loads the files of a stopped server, as the first step of founding a new cluster from it after a
+ * disaster. See README.md.
  */
 import { decodeMembership, votersOnly } from '../../../consensus/membership.ts';
 import { type Entry, EntryKind, type Membership, type ServerId } from '../../../consensus/types.ts';
@@ -86,25 +87,29 @@ export class StoppedUnit {
   }
 }
 
-/** The state of a stopped server that is to be promoted to a cluster of its own. */
+/** The state of a stopped server that is to found a new cluster after all others were lost. */
 export interface Survivor {
   readonly self: ServerId;
   /**
-   * The cluster registry after its whole log. None of that log is dropped, because no registry
-   * entry depends on a unit.
+   * The cluster's metadata after its whole Raft log is applied. None of that log is dropped,
+   * because no entry of it depends on a unit.
    */
   readonly registry: RegistryState;
   readonly topology: Topology;
-  /** The registry's Raft membership at its commit index, followed by each later one in the log. */
+  /**
+   * The metadata group's Raft membership at its commit index, followed by each later one in the
+   * log.
+   */
   readonly registryMemberships: readonly Membership[];
   /** All units in order: unit n is at index n - 1. */
   readonly units: readonly StoppedUnit[];
 }
 
 /**
- * Loads a stopped server's registry and units for a disaster promotion. Writes nothing, provided
- * that `log` is never flushed. `booksOf` returns null for a unit without SQLite books. Throws
- * `log_damaged`, `not_all_units`, and the errors of a server's start if log and books don't match.
+ * Loads a stopped server's cluster metadata and units, to found a new cluster from them. Writes
+ * nothing, provided that `log` is never flushed. `booksOf` returns a unit's SQLite database, or
+ * null if there is none. Throws `log_damaged`, `not_all_units`, and the errors of a server's start
+ * if log and database don't match.
  */
 export function loadSurvivor(
   self: ServerId,

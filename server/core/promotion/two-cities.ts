@@ -6,10 +6,9 @@ import type { SiteOf, Topology } from '../topology.ts';
  * Whether no commit can have been made without this server. All `memberships` must require two
  * cities, and all other servers must be in a single city: a second server in this one's city could
  * have acknowledged in its place.
- *
- * False with an arbiter (tie-breaker), where only its records can decide (arbiter/claim.ts). Also
- * false if the groups' waiver numbers differ: after an arbiter was removed, a lagging group may
- * have gone on alone.
+ * False with an arbiter (tie-breaker), which may have let one city commit alone. Also false if the
+ * groups have different fencing tokens (`waiver`) from a removed arbiter, because a lagging group
+ * may still have committed in one city.
  */
 export function hasEveryCommit(
   self: ServerId,

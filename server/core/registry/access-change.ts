@@ -6,8 +6,8 @@ import { type ClusterChange, changeProblem } from './cluster-change.ts';
 import { type ClusterHorizon, horizonProblem, timeText } from './horizon.ts';
 
 /**
- * A change of access rights. The cluster registry applies it itself, whereas a server carries out a
- * `GuardedOperation`.
+ * A change of access rights, which takes effect when its entry in the cluster's metadata log is
+ * applied.
  */
 export type RightsChange =
   | ({ readonly change: 'grant' } & Grants)
@@ -16,26 +16,27 @@ export type RightsChange =
    */
   | ({ readonly change: 'revoke' } & Pick<Grants, 'name' | 'role' | 'ledgers'>)
   /**
-   * Reserves the bank's accounts in these ledgers, so that only the bank may book on them. `undo`
-   * opens them to all writers again.
+   * Protects the accounts of the built-in banking module (loans, interest and so on) in these
+   * ledgers, so that only that module may book on them. `undo` opens them to all writers again.
    */
   | { readonly change: 'reserve'; readonly ledgers: readonly number[]; readonly undo: boolean }
   /**
    * Enables access control, and optionally four-eyes approval. Neither can be switched off again.
-   * `keepLocal` grants all roles to the caller `local`.
+   * `keepLocal` grants all roles to the anonymous caller named `local`.
    */
   | {
       readonly change: 'enable';
       readonly keepLocal: boolean;
       readonly fourEyes: boolean;
       /**
-       * Makes `keepLocal` also grant `lender` and `compliance`. Entries of older releases lack this
-       * field, and must replay without these roles.
+       * Whether the anonymous caller `local`, if it keeps its rights, also gets the roles `lender`
+       * and `compliance`. Entries of older releases lack this field, and must replay without these
+       * roles.
        */
       readonly withNewerRoles?: true;
       /**
-       * Makes `keepLocal` also grant `overdrawer`. Entries of older releases lack this field, and
-       * must replay without that role.
+       * Whether the anonymous caller `local`, if it keeps its rights, also gets the role
+       * `overdrawer`. Entries of older releases lack this field, and must replay without that role.
        */
       readonly withOverdrawer?: true;
     };
@@ -58,14 +59,16 @@ export interface NoteErasureOperation {
 }
 
 /**
- * A request to set the archive horizon, even if the change feeds in `ignoredFeeds` have not read up
- * to it.
+ * A request to archive and delete the transfers up to `horizon`, even if the change feeds in
+ * `ignoredFeeds` have not read that far.
  */
 export interface ArchiveOperation {
   readonly change: 'archive';
   readonly horizon: ClusterHorizon;
   readonly ignoredFeeds: readonly string[];
-  /** Ledgers whose institutions' open business days are not checked against the horizon. */
+  /**
+   * Ledgers that skip the check that the transfers to archive belong only to closed business days.
+   */
   readonly ignoredLedgers?: readonly number[];
 }
 
@@ -86,7 +89,7 @@ export type AccessChange =
   | { readonly change: 'approve' | 'reject' | 'close'; readonly number: number };
 
 /**
- * A change of access rights or approvals, as stored in the cluster registry's log. The server that
+ * A change of access rights or approvals, as stored in the cluster's metadata log. The server that
  * took the call has already checked the caller's role.
  */
 export interface AccessRequest {

@@ -33,15 +33,15 @@ export interface AccessState {
   readonly isInForce: boolean;
   readonly fourEyes: boolean;
   /**
-   * Whether four-eyes approval covers every grant, revoke and layout change, and refuses the caller
-   * `local` as a person. A separate log entry sets this, so that earlier entries replay as in older
-   * releases.
+   * Whether four-eyes approval covers every grant, revoke and layout change, and refuses the
+   * anonymous caller `local` as requester or approver. A separate log entry sets this, so that
+   * earlier entries replay as in older releases.
    */
   readonly isStrict: boolean;
   readonly grants: readonly Grant[];
   /**
-   * The ledgers in which only the bank may book on the bank's accounts. Absent if no ledger was
-   * ever reserved.
+   * The ledgers in which only the built-in banking module may book on the accounts that it manages.
+   * Absent if that was never set for any ledger.
    */
   readonly reserved?: readonly number[];
   readonly approvals: readonly Approval[];
@@ -71,8 +71,8 @@ export interface AccessStep {
 }
 
 /**
- * The initial access state. The registry keeps this very object until its first entry about rights,
- * so it can be compared by identity.
+ * The access state before any change of rights. This very object is kept until the first change, so
+ * it can be compared by identity.
  */
 export const INITIAL_ACCESS: AccessState = {
   isInForce: false,
@@ -123,7 +123,9 @@ export function closeLayoutRequest(state: AccessState, id: string | undefined): 
   return closed(state, ({ number }) => layoutRequestId(number) === id);
 }
 
-/** Marks as done the four-eyes requests for the archive horizon whose base backup has this hash. */
+/**
+ * Marks as done the four-eyes requests to archive transfers up to the full backup with this hash.
+ */
 export function closeArchiveRequests(state: AccessState, baseHash: string): AccessState {
   return closed(state, ({ asked }) => 'horizon' in asked && asked.horizon.baseHash === baseHash);
 }
@@ -144,7 +146,10 @@ function decide(state: AccessState, request: AccessRequest): AccessStep {
   return isChange && isGuarded ? wait(state, change, request) : step;
 }
 
-/** Whether a change of rights needs approval even under the older, non-strict four-eyes rule. */
+/**
+ * Whether a change of rights needs a second person's approval even under the rule of older
+ * releases, which exempts grants and revokes of roles other than operator and administrator.
+ */
 function isSensitive(change: RightsChange): boolean {
   return !('role' in change) || ['operator', 'administrator'].includes(change.role);
 }
@@ -288,8 +293,8 @@ function settle(
 }
 
 /**
- * Refuses the caller `local` under four eyes: a person with a name could also call as `local`, and
- * so be both requester and approver.
+ * Refuses the anonymous caller `local` under four eyes: a person with a name could also call as
+ * `local`, and so be both requester and approver.
  */
 function refuseLocal(state: AccessState, what: string): AccessStep {
   const text = `${LOCAL} can be anybody, so it does not count as a person under four eyes: ${what} with a certificate or a token`;

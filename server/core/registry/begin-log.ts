@@ -6,10 +6,10 @@ import { encodeRegistryEntry, type RegistryEntry } from './entry.ts';
 const FIRST_TERM = 1;
 
 /**
- * Fills the empty log of a founding server whose data comes from a predecessor cluster, by a
- * restore or a disaster promotion. `books` has the snapshot index and term of each unit, from unit
- * 1. All founders get the same entries, so these are committed from the start. The caller must
- * flush.
+ * Fills the empty log of a new cluster's server whose data comes from an earlier cluster, by a
+ * restore or a disaster recovery. `registry` holds the first entries of the cluster's metadata, and
+ * `books` the snapshot index and term of each unit, from unit 1. All founding servers get the same
+ * entries, so these are committed from the start. The caller must flush.
  */
 export function beginLog(
   log: Log,

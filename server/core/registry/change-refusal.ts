@@ -9,30 +9,31 @@ import { sitesOf, type Topology, type TopologyServer, zoneOfServer } from '../to
 import type { ChangeRefusal, ClusterChange } from './cluster-change.ts';
 
 /**
- * What only the cluster registry's leader knows when it checks a change of servers or zones: which
- * servers respond, and whether an earlier change is complete.
+ * What only the leader of the cluster's metadata group knows when it checks a change of servers or
+ * zones: which servers respond, and whether an earlier change is complete.
  */
 export interface ClusterHealth {
   readonly isHeard: (server: ServerId) => boolean;
   /**
-   * Whether the registry's Raft group has all the members that it should have, except for servers
-   * that are away.
+   * Whether the cluster's metadata Raft group has all the members that it should have, except for
+   * unreachable servers.
    */
   readonly settled: boolean;
   /**
-   * Whether the arbiter (tie-breaker) currently lets the registry's Raft group commit in one city
-   * instead of two.
+   * Whether the arbiter (tie-breaker) currently lets the cluster's metadata Raft group commit in
+   * one city instead of two.
    */
   readonly isWaived?: boolean;
   /**
-   * Whether the server is a voter of the registry's Raft group, in either half of a joint
+   * Whether the server is a voter of the cluster's metadata Raft group, in either half of a joint
    * configuration, or may become one through an entry in flight.
    */
   readonly mayVote: (server: ServerId) => boolean;
   /** The voter sets of all Raft groups. */
   readonly voterSets: readonly (readonly ServerId[])[];
   /**
-   * Returns the voters that the registry's Raft group would have if the cluster had these servers.
+   * Returns the voters that the cluster's metadata Raft group would have if the cluster had these
+   * servers.
    */
   readonly votersAmong: (servers: readonly TopologyServer[]) => readonly ServerId[];
 }
@@ -93,8 +94,8 @@ function removeRefusal(topology: Topology, ids: readonly ServerId[]): ChangeRefu
 }
 
 /**
- * Returns why a change is refused by what only the registry's leader sees, or null. A change may be
- * valid and yet leave too few servers that respond.
+ * Returns why a change of servers or zones is refused given which servers respond now, or null. A
+ * change may be valid and yet leave no quorum.
  */
 export function refusalByHealth(
   topology: Topology,
@@ -128,9 +129,9 @@ export function refusalByHealth(
 }
 
 /**
- * With an arbiter (tie-breaker), refuses to add a server outside the first city if there is one
- * already: each could acknowledge commits in the other's place, so neither would have all. A
- * replacement must wait until the first city commits alone.
+ * With an arbiter (tie-breaker between two cities), refuses to add a server outside the primary
+ * city if there is one already: each could acknowledge commits in the other's place, so neither
+ * would have all. A replacement must wait until the primary city commits alone.
  */
 function farServerRefusal(
   topology: Topology,

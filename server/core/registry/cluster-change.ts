@@ -5,7 +5,7 @@ import type { Topology, TopologyServer } from '../topology.ts';
 
 /**
  * An operator's change of the cluster's servers, or the draining or restoring of a zone. The
- * registry's log stores the request itself.
+ * cluster's metadata log stores the request itself.
  */
 export type ClusterChange =
   | { readonly change: 'addServer'; readonly server: TopologyServer }

@@ -7,17 +7,20 @@ import type { ClusterHealth } from './change-refusal.ts';
 
 export interface KnownMembers {
   /**
-   * Returns the inputs for choosing the members of the registry's Raft group, if the cluster had
-   * these servers.
+   * Returns the inputs for choosing the members of the cluster's metadata Raft group, if the
+   * cluster had these servers.
    */
   membersView(topology: PlacementTopology): MembersView;
-  /** Returns the Raft memberships of the registry, and of each unit that is on all servers. */
+  /**
+   * Returns the Raft memberships of the cluster's metadata group, and of each unit that is on all
+   * servers.
+   */
   memberships(): readonly Membership[];
 }
 
 /**
  * Collects the leader's view of the cluster's health, for checking an operator's change.
- * `membership` is that of the registry's Raft group, which this server must lead.
+ * `membership` is that of the metadata Raft group, which this server must lead.
  */
 export function clusterHealthOf(
   topology: Topology,

@@ -27,8 +27,8 @@ export interface VersionRefusal {
 }
 
 /**
- * Turns a refusal for lack of a cluster version into the error for the client, marked as having had
- * no effect. Returns null for null.
+ * Turns the refusal of a feature that not all servers support yet into the error for the client,
+ * marked as having had no effect. Returns null for null.
  */
 export function tooOldError(refusal: VersionRefusal | null): EvenkeelError | null {
   if (refusal === null) return null;

@@ -4,8 +4,8 @@ import { isRemote, type Site, type SiteOf, sitesOf, type Topology } from '../top
 import type { RegistryState } from './state.ts';
 
 /**
- * The cluster's topology as this server knows it: from the replicated registry, or from the
- * configuration until the registry has one.
+ * The cluster's topology as this server knows it: from the replicated metadata (registry), or from
+ * the configuration until that has one.
  */
 export class Cluster {
   readonly #self: ServerId;
@@ -44,9 +44,9 @@ export class Cluster {
       : this.#registry.siteOf(server);
 
   /**
-   * Returns the number of a server's zone, for consensus, or UNKNOWN_ZONE. A leader whose registry
-   * lags may have a voter that it doesn't know, which then never counts as a second zone for a
-   * commit.
+   * Returns the number of a server's zone, for consensus, or UNKNOWN_ZONE. A leader whose cluster
+   * metadata lags may have a voter that it doesn't know, which then never counts as a second zone
+   * for a commit.
    */
   zoneOf(server: ServerId): number {
     return this.#numberOf('zone', server);

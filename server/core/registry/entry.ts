@@ -9,8 +9,8 @@ import type { ClusterHorizon } from './horizon.ts';
 import type { Predecessor } from './predecessor.ts';
 
 /**
- * A command in the cluster registry's log. The first one has the topology; later ones add ledgers,
- * and change servers, rights and layout.
+ * A command in the log of the cluster's metadata Raft group (registry). The first one has the
+ * topology; later ones add ledgers, and change servers, rights and layout.
  */
 export type RegistryEntry =
   | { readonly entry: 'topology'; readonly topology: Topology }
@@ -20,8 +20,8 @@ export type RegistryEntry =
    */
   | { readonly entry: 'topologyWithRights'; readonly topology: Topology }
   /**
-   * The first entry of a cluster that a disaster promotion founded. `formers` are its predecessors,
-   * oldest first.
+   * The first entry of a cluster that a surviving server founded after a disaster. `formers` are
+   * the clusters that it replaces, oldest first.
    */
   | {
       readonly entry: 'succession';
@@ -35,7 +35,7 @@ export type RegistryEntry =
   /** From this entry on, four-eyes approval covers all grants and the layout (access-state.ts). */
   | { readonly entry: 'strictFourEyes' }
   | { readonly entry: 'layout'; readonly revision: LayoutRevision }
-  /** Sets the archive horizon, which all units then adopt. */
+  /** Sets the time up to which all units archive and delete their transfers. */
   | { readonly entry: 'horizon'; readonly horizon: ClusterHorizon }
   | { readonly entry: 'feed'; readonly mark: FeedProgress }
   | { readonly entry: 'ledger'; readonly ledger: LedgerDefinition }
@@ -44,9 +44,9 @@ export type RegistryEntry =
   | { readonly entry: 'cluster'; readonly change: ClusterChange };
 
 /**
- * Wraps the first registry entry of a cluster with spare (nearly empty) units. A release without
- * spare units stops at this unknown kind, where it would ignore an unknown field and look for
- * accounts in the wrong units.
+ * Wraps the first metadata entry of a cluster that keeps some nearly empty (spare) units for
+ * growth. A release without that feature stops at this unknown kind, where it would ignore an
+ * unknown field and look for accounts in the wrong units.
  */
 interface WithSpareUnits {
   readonly entry: 'withSpareUnits';

@@ -3,11 +3,11 @@ import { FEEDS_MAX, FEEDS_PER_CALLER_MAX } from '../limits.ts';
 import type { ClusterHorizon, HorizonRefusal } from './horizon.ts';
 
 /**
- * How far a change feed has delivered events to its target. The cluster registry stores it, so that
- * archiving doesn't delete rows that the feed still needs.
+ * How far a change feed has delivered events to its target. The cluster's metadata stores it, so
+ * that archiving doesn't delete transfers that the feed still needs.
  */
 export interface FeedProgress {
-  /** The feed's name, which begins with the `feedPrefix` of the caller that reported it. */
+  /** The feed's name. It begins with `CALLER/` if a named caller reported it. */
   readonly name: string;
   /** The time before which the feed's target has all events, in ms since 1970. */
   readonly beforeMs: number;
@@ -17,7 +17,7 @@ export interface FeedProgress {
 
 export interface FeedReport {
   readonly mark: FeedProgress;
-  /** The least progress, in ms, that is worth an entry in the registry's log. */
+  /** The least progress, in ms, that is worth an entry in the cluster's metadata log. */
   readonly stepMs: number;
 }
 
@@ -64,17 +64,18 @@ export function feedRefusal(
 }
 
 /**
- * Whether the archive horizon has passed a feed's progress. It compares with the horizon's time and
- * not its last rows, because note erasures after those rows are archived too.
+ * Whether archiving has overtaken a change feed: its progress is not past the time up to which data
+ * is archived (horizon). It compares with that time and not the last archived transfer, because
+ * later erasures of remittance information are archived too.
  */
 export function isBehind({ beforeMs }: FeedProgress, horizon: ClusterHorizon | null): boolean {
   return horizon !== null && BigInt(horizon.time) >= BigInt(beforeMs) * 1_000_000n;
 }
 
 /**
- * Whether a feed's progress report should be logged. Feeds report every second, but the registry's
- * log is never compacted. So a feed that keeps up gets an entry every `stepMs`, and one that
- * catches up gets one whenever it has halved its lag.
+ * Whether a change feed's progress report should be stored in the cluster's metadata log. Feeds
+ * report every second, but that log is never compacted. So a feed that keeps up gets an entry every
+ * `stepMs`, and one that catches up gets one whenever it has halved its lag.
  */
 export function isWorthAnEntry(
   { mark, stepMs }: FeedReport,

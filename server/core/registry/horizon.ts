@@ -10,9 +10,9 @@ import { isIntegerIn } from '../integer.ts';
 import { isoTime } from '../iso-time.ts';
 
 /**
- * The archive horizon of all units (the point up to which transfers are archived; see
- * ledger/horizon.ts), as JSON. A base backup states it, the cluster registry stores it, and backup
- * increments (cuts) carry it. Timestamps are in decimal digits, and hashes in hex.
+ * The cluster-wide snapshot up to which transfers are archived and deleted (horizon), as JSON. A
+ * full backup defines it, the cluster's metadata stores it, and later backup increments carry it.
+ * Timestamps are in decimal digits, and hashes in hex.
  */
 export interface ClusterHorizon {
   readonly epoch: number;
@@ -21,11 +21,11 @@ export interface ClusterHorizon {
   readonly idsToMs: number;
   readonly rules: readonly (Omit<KeepRule, 'since'> & { readonly since: string })[];
   /**
-   * For each unit from 1 on, the timestamp of its last row at the horizon, and the Merkle root of
-   * its audit log there.
+   * For each unit from 1 on, the time of booking of its last archived transfer, and the Merkle root
+   * of its audit log at the archive cut-off.
    */
   readonly units: readonly { readonly row: string; readonly root: string }[];
-  /** The SHA-256 of the manifest of the base backup that states this horizon. */
+  /** The SHA-256 of the manifest of the full backup that defines this archive cut-off. */
   readonly baseHash: string;
 }
 
@@ -34,7 +34,9 @@ export interface HorizonRefusal {
   readonly message: string;
 }
 
-/** Returns one unit's part of the cluster's archive horizon. */
+/**
+ * Returns one unit's view of the cluster-wide cut-off up to which transfers are archived (horizon).
+ */
 export function horizonOfUnit(horizon: ClusterHorizon, unit: number): Horizon {
   const { row, root } = horizon.units[unit - 1]!;
   return Horizon.of({
@@ -69,8 +71,8 @@ export function timeText(ns: string | bigint): string {
 }
 
 /**
- * Returns why an archive horizon is malformed, or null. Throws TypeError if whole fields are
- * missing.
+ * Returns why an archive cut-off (horizon) is malformed, or null. Throws TypeError if whole fields
+ * are missing.
  */
 export function horizonProblem(horizon: ClusterHorizon): string | null {
   const { epoch, time, idsFromMs, idsToMs, rules, units, baseHash } = horizon;
@@ -94,8 +96,8 @@ export function horizonProblem(horizon: ClusterHorizon): string | null {
 }
 
 /**
- * Returns why an archive horizon can't follow the `previous` one, or null. Repeating the same
- * horizon is allowed.
+ * Returns why the cut-off up to which transfers are archived (horizon) can't move from `previous`
+ * to `horizon`, or null. Repeating the same one is allowed.
  */
 export function horizonRefusal(
   horizon: ClusterHorizon,
@@ -121,7 +123,7 @@ export function tooNearRefusal(ms: number, nowMs: number, days: number): Horizon
   return { code: 'horizon_too_near', message };
 }
 
-/** Returns why a unit would not adopt this archive horizon after `previous`, or null. */
+/** Returns why a unit would not move its archive cut-off from `previous` to `horizon`, or null. */
 export function unitRefusal(horizon: Horizon, previous: Horizon | null): HorizonRefusal | null {
   if (previous === null || horizon.follows(previous)) return null;
   if (horizon.words.join() === previous.words.join()) return null;

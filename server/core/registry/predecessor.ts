@@ -1,6 +1,6 @@
 /**
- * A predecessor cluster, which this one replaced in a disaster promotion. The registry stores this
- * as JSON.
+ * An earlier cluster, from whose surviving server this one was founded after a disaster. The
+ * cluster's metadata stores this as JSON.
  */
 export interface Predecessor {
   readonly clusterId: string;
@@ -9,7 +9,7 @@ export interface Predecessor {
    * acknowledged.
    */
   readonly resendFrom: string;
-  /** Whether everything that the predecessor cluster acknowledged survived the promotion. */
+  /** Whether everything that the earlier cluster acknowledged survived the disaster. */
   readonly isLossless: boolean;
   /**
    * For each unit from 1 on, the timestamp (in decimal digits) up to which both clusters have the
@@ -23,8 +23,8 @@ export interface Predecessor {
    */
   readonly peerAddresses: readonly string[];
   /**
-   * The notice to the predecessor's servers that they are superseded, signed with that cluster's
-   * audit secret.
+   * The notice to the earlier cluster's servers that they are superseded, signed with the secret
+   * that they share.
    */
   readonly notice: string;
 }

@@ -5,8 +5,8 @@ import { decodeRegistryEntry } from './entry.ts';
 import { RegistryState } from './state.ts';
 
 /**
- * Rebuilds the cluster registry's state from the committed entries in the local log. The state has
- * no topology if this server has not received the first entry yet.
+ * Rebuilds the cluster's metadata (registry) from the committed entries in the local log. It has no
+ * topology if this server has not received the first entry yet.
  */
 export function replayCommitted(log: Log): { state: RegistryState; index: number } {
   const unit = log.unit(REGISTRY_UNIT);
@@ -20,8 +20,8 @@ export function replayCommitted(log: Log): { state: RegistryState; index: number
 }
 
 /**
- * Adapts the cluster registry to the state machine interface of a Raft group. The registry has no
- * storage but its log, so it is always ready and never installs a snapshot.
+ * Adapts the cluster's metadata (registry) to the state machine interface of a Raft group. It has
+ * no storage but its log, so it is always ready and never installs a snapshot.
  */
 export class RegistryStateMachine {
   readonly ready = true;

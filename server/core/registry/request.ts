@@ -61,8 +61,8 @@ export function decodeLedgers(words: Uint32Array): LedgerDefinition[] {
 }
 
 /**
- * Returns why a peer's request to the cluster registry is malformed, or null. The sender may be
- * faulty, or run another release.
+ * Returns why a peer's request to the cluster's metadata group is malformed, or null. The sender
+ * may be faulty, or run another release.
  */
 export function registryRequestProblem({ kind, body }: RequestMessage): string | null {
   switch (kind) {

@@ -53,8 +53,9 @@ export const LedgerOutcome = {
 } as const;
 
 /**
- * The cluster registry's state machine: the topology, access rights, ledgers, archive horizon and
- * feed positions that result from its Raft log. Ledgers are only ever added.
+ * The state machine of the cluster's metadata Raft group (registry): topology, access rights,
+ * ledgers, the cut-off for archiving, and the progress of change feeds. Ledgers are only ever
+ * added.
  */
 export class RegistryState {
   /**
@@ -87,20 +88,23 @@ export class RegistryState {
     return this.#access;
   }
 
-  /** The predecessor clusters that this one replaced by disaster promotions, oldest first. */
+  /**
+   * The earlier clusters from whose surviving servers this one descends after disasters, oldest
+   * first.
+   */
   get formers(): readonly Predecessor[] {
     return this.#formers;
   }
 
-  /** The archive horizon that all units are to adopt, or null if nothing is archived. */
+  /**
+   * The cut-off up to which all units are to archive and delete their transfers, or null if nothing
+   * is archived.
+   */
   get horizon(): ClusterHorizon | null {
     return this.#horizon;
   }
 
-  /**
-   * The reported progress of change feeds. A feed is forgotten once the archive horizon has passed
-   * it.
-   */
+  /** The reported progress of change feeds. A feed is forgotten once archiving has overtaken it. */
   get feeds(): readonly FeedProgress[] {
     return this.#feeds;
   }
@@ -280,9 +284,9 @@ export class RegistryState {
 }
 
 /**
- * Throws `topology_differs` if a server's configuration contradicts the cluster registry. Servers
- * and ledgers are added through the registry's log, so only those that both know must agree. The
- * configured zones only seed a new cluster.
+ * Throws `topology_differs` if a server's configuration contradicts the cluster's replicated
+ * metadata. Servers and ledgers are added through its log, so only those that both know must agree.
+ * The configured zones only seed a new cluster.
  */
 export function checkConfigured(state: RegistryState, configured: Topology): void {
   const { topology } = state;
@@ -303,7 +307,7 @@ export function checkConfigured(state: RegistryState, configured: Topology): voi
   }
 }
 
-/** Lists the ledgers that are in the configuration but not in the cluster registry. */
+/** Lists the ledgers that are in the configuration but not in the cluster's replicated metadata. */
 export function missingLedgers(state: RegistryState, configured: Topology): LedgerDefinition[] {
   return configured.ledgers.filter(({ ledger }) => state.ledger(ledger) === undefined);
 }
