@@ -32,8 +32,8 @@ export const BOUNDS = z.strictObject({
    */
   failBackMs: MS.exactOptional(),
   /**
-   * Exact number of server starts that must be refused because the release is older than the
-   * cluster version allows.
+   * Exact number of server starts that must be refused because the server was downgraded to a
+   * release that is too old for the cluster's data formats.
    */
   olderRefused: COUNT.exactOptional(),
   /**
@@ -56,12 +56,13 @@ export const BOUNDS = z.strictObject({
   /** Longest time from the end of the load surge until latency is back to normal. */
   calmAfterSurgeMs: MS.exactOptional(),
   /**
-   * True: the disaster promotion must succeed, and all servers of the predecessor cluster must
-   * stop. False: it must be refused.
+   * True: after a disaster, the surviving server must succeed in founding a new cluster
+   * (promotion), and all servers of the old cluster must stop. False: the promotion must be
+   * refused.
    */
   promoted: z.boolean().exactOptional(),
   /**
-   * Recovery point objective: a disaster promotion may lose the transfers that were acknowledged in
+   * Recovery point objective: a disaster failover may lose the transfers that were acknowledged in
    * the last `rpoMs` before it. 0 allows no loss.
    */
   rpoMs: MS.exactOptional(),

@@ -105,8 +105,8 @@ export function initialTopology(spec: ClusterSpec): Topology {
 }
 
 /**
- * Returns the topology without its explicit placements, so that units go where a new cluster would
- * put them.
+ * Returns the topology without its explicit assignment of units to servers, so that units go where
+ * a new cluster would put them.
  */
 export function unplaced(topology: ClusterSpec['topology']): ClusterSpec['topology'] {
   if (typeof topology === 'string') return topology;
@@ -114,14 +114,20 @@ export function unplaced(topology: ClusterSpec['topology']): ClusterSpec['topolo
   return others;
 }
 
-/** Whether the layout names any full replica or any unit's placement. */
+/**
+ * Whether the layout assigns anything explicitly: a server that holds all units (full replica), or
+ * the servers of any unit.
+ */
 export function hasLayout(
   layout: TopologySpec['layout'],
 ): layout is NonNullable<TopologySpec['layout']> {
   return layout !== undefined && layout.keepers.length + layout.placements.length > 0;
 }
 
-/** Returns why the cluster would refuse the plan's two-city commit rule or its arbiter, or null. */
+/**
+ * Returns why the cluster would refuse the plan's rule that commits need two cities, or its
+ * external tie-breaker (arbiter). Null if it would accept them.
+ */
 export function ruleProblem({ survives, arbiter, ...spec }: ClusterSpec): string | null {
   if (survives === undefined) return null;
   const change = { change: 'survive', survives, ...(arbiter && { arbiter: BUCKET_URL }) } as const;
@@ -129,7 +135,10 @@ export function ruleProblem({ survives, arbiter, ...spec }: ClusterSpec): string
   return isRefusal(decision) ? decision.message : null;
 }
 
-/** Returns the registry's decision on a layout change, assuming that all servers are healthy. */
+/**
+ * Returns what the production code decides on a change to the placement of replicas or to the
+ * quorum rule, assuming that all servers are healthy.
+ */
 function decided(topology: Topology, change: LayoutChange): LayoutDecision {
   const isHealthy = (): boolean => true;
   return decide(

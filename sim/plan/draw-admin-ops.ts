@@ -64,7 +64,8 @@ class AdminOpDrawer {
       case 'move':
         return this.#series(atMs, [this.#move(random.chance(0.3) ? undefined : unit)]);
       case 'move beside a cut': {
-        // A server that is cut off from the registry's leader acts on outdated entries.
+        // A server that is cut off from the leader of the metadata group (unit 0) acts on outdated
+        // metadata.
         const cut: Fault = { kind: 'cut', from: { leaderOf: 0 }, to: { zone } };
         return [this.#lasting(atMs, cut), ...this.#series(atMs + 1, [this.#move(undefined)])];
       }

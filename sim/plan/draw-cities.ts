@@ -6,14 +6,14 @@ const FIRST_CITY = { city: 'hz' };
 const FAR = { city: 'sh' };
 const BETWEEN = { from: FIRST_CITY, to: FAR };
 /**
- * Time that a run needs before it loses the first city, for the far server to be elected and
- * deposed again.
+ * Time that a run needs before it loses its primary city, so that the remote city's server can
+ * first be elected leader and deposed again.
  */
 export const DEPOSED_MS = 2_600;
 
 /**
- * Draws the faults that end a run with the loss of the first city, and the disaster promotion of
- * the server in the far city. They are added to the plan's other faults.
+ * Draws the faults that end a run with the loss of the primary city, after which the remote city's
+ * server founds a new cluster (promotion). They are added to the plan's other faults.
  */
 export function drawPromotion(random: Random, { durationMs }: RunPlan): TimedFault[] {
   const atMs = durationMs - 200 - random.below(Math.floor(durationMs / 5));
@@ -34,14 +34,14 @@ export function drawPromotion(random: Random, { durationMs }: RunPlan): TimedFau
 }
 
 /**
- * Draws partitions between two cities that have an arbiter (a tie-breaker bucket), so that the
- * first city goes on alone and then rejoins. In the last partition, both cities ask the arbiter at
- * about the same time.
+ * Draws partitions between two cities that have an arbiter (a tie-breaker in an object store), so
+ * that the primary city goes on alone and then rejoins. In the last partition, both cities ask the
+ * arbiter at about the same time.
  */
 export function drawSplits(random: Random, { durationMs }: RunPlan): TimedFault[] {
   const splitMs = durationMs - 500 - random.below(100);
   const faults = [slowLink(random, 20), ...farOutages(random, splitMs)];
-  // It takes most of a second until the arbiter's record says `both` again.
+  // It takes most of a second until the arbiter again records that both cities have every commit.
   for (let left = splitMs > 1_000 ? 1 + random.below(2) : 0; left > 0; left -= 1) {
     const what = random.pick<Fault>([
       { kind: 'cut', ...BETWEEN },
@@ -83,7 +83,10 @@ export function drawSplits(random: Random, { durationMs }: RunPlan): TimedFault[
   ];
 }
 
-/** Draws up to 2 commands of an operator: one removes the arbiter, and the next sets it again. */
+/**
+ * Draws up to 2 commands of an operator: one removes the external tie-breaker between the two
+ * cities (arbiter), and the next sets it again.
+ */
 export function drawRuleChanges(random: Random, { durationMs }: RunPlan): TimedFault[] {
   const changes: Fault[] = [
     { kind: 'survive', survives: random.pick(['zone', 'city']) },
@@ -96,8 +99,9 @@ export function drawRuleChanges(random: Random, { durationMs }: RunPlan): TimedF
 }
 
 /**
- * Returns a delay on one near zone's link to the far city, for the whole run. With equal links, all
- * logs of the far server end at about the same moment, which hides most bugs.
+ * Returns a delay on the link from one zone of the primary city to the remote city, for the whole
+ * run. With equal links, the remote server's logs of all units end at about the same moment, which
+ * hides most failover bugs.
  */
 function slowLink(random: Random, spreadMs: number): TimedFault {
   const ms = 10 + random.below(spreadMs);
@@ -125,9 +129,11 @@ function farOutages(random: Random, beforeMs: number): TimedFault[] {
 }
 
 /**
- * Returns faults that get the far server elected and then deposed, shortly before `lostMs`.
- * 1. Only the far server receives hz1's last entries, and hz1 crashes, so the far server wins.
- * 2. It is cut off from both near zones, and then reconnected to hz2 alone.
+ * Returns faults that get the remote city's server elected leader and then deposed, shortly before
+ * the primary city (zones hz1 and hz2) is lost at `lostMs`.
+ * 1. Only the remote server receives hz1's last entries, and hz1 crashes, so the remote server
+ *    wins.
+ * 2. It is cut off from hz1 and hz2, and then reconnected to hz2 alone.
  * In the units that hz1 leads, its logs thus still end with its own uncommitted entries.
  */
 function deposed(random: Random, lostMs: number): TimedFault[] {
@@ -142,7 +148,10 @@ function deposed(random: Random, lostMs: number): TimedFault[] {
   ];
 }
 
-/** Draws whether the far server stops by a power cut, instead of gracefully, for its promotion. */
+/**
+ * The remote city's server is stopped before it founds a new cluster. Draws whether that is by a
+ * power cut, instead of gracefully.
+ */
 function stopOf(random: Random): { readonly crash?: true } {
   return random.chance(0.5) ? { crash: true } : {};
 }

@@ -12,7 +12,10 @@ const TEN_SECONDS_MS = 10_000;
 const LIE_MS = 1_200;
 /** Time after which a process that exited on its own is restarted. */
 const RESTART_MS = 1_000;
-/** Length of a series of attacks on one unit's leader. It removes 3 or 4 leaders. */
+/**
+ * Length of a series of faults that crash or isolate whichever server leads one unit. It removes 3
+ * or 4 leaders.
+ */
 const HUNT_MS = 2_000;
 
 /**
@@ -54,7 +57,7 @@ class FaultDrawer {
     if (patterns.length === 0) patterns.push(this.#random.pick(PATTERNS));
     const count = 1 + this.#random.below(this.#random.chance(0.2) ? 16 : 7);
     const faults = this.#background();
-    // Few hunts make the logs diverge, so hunts are frequent.
+    // Only a few attacks on a leader make the logs diverge, so they are drawn often.
     if (this.#random.chance(0.25)) faults.push(...this.#leaderHunt());
     for (let i = 0; i < count; i += 1) faults.push(...this.#pattern(this.#random.pick(patterns)));
     return faults;

@@ -1,4 +1,4 @@
-// Generates the random plans of the swarm (swarm testing). Each concern draws from its own random
+// Generates the random plans of the fuzzer (swarm testing). Each concern draws from its own random
 // stream, so that adding one doesn't change the rest of a seed's plan.
 
 import { Random } from '../world/random.ts';
@@ -12,11 +12,11 @@ import { hasOlderRelease, type LoadPlan, type RunPlan, type TimedFault } from '.
 import { DAMAGE, unsurvivable } from './survivable.ts';
 
 /**
- * The `drill` name of randomly generated plans. Their servers get tiny limits, so that they take
- * rare code paths.
+ * The scenario name (`drill`) of randomly generated plans. Their servers get tiny limits, so that
+ * they take rare code paths.
  */
 export const SWARM = 'swarm';
-/** Fraction of uncontended plans whose servers are short of CPU. */
+/** Fraction of the ordinary (not high-contention) random plans whose servers are short of CPU. */
 const STARVED_SHARE = 0.08;
 /**
  * Fraction of ordinary plans that get a redrawn, often larger topology and administrative commands.
@@ -28,13 +28,16 @@ const CONTENDED_SHARE = 0.3;
 const NONSTOP_SHARE = 0.1;
 /** Fraction of the remaining contended plans whose load is mostly reads. */
 const READ_HEAVY_SHARE = 0.3;
-/** Fraction of plans with faults that end with the loss of a city and a disaster promotion. */
+/**
+ * Fraction of random plans with faults that end with the loss of a city, after which a surviving
+ * server founds a new cluster.
+ */
 const PROMOTION_SHARE = 0.12;
 /** Fraction of eligible plans that partition two cities with an arbiter (tie-breaker). */
 const SPLIT_SHARE = 0.12;
 /**
- * Fraction of plans whose transfers carry notes. Most of these also erase notes and freeze
- * accounts.
+ * Fraction of random plans whose transfers carry remittance information (notes). Most of these also
+ * erase notes and freeze accounts.
  */
 const NOTES_SHARE = 0.5;
 /** Fraction of plans with faults and a steady load that also archive old transfers. */
@@ -72,8 +75,8 @@ function drawAnyPlan(seed: number): RunPlan {
 }
 
 /**
- * Generators of small, specialized random plans, by their flag of `drill swarm`. They are small so
- * that thousands can be run.
+ * Generators of small, specialized random plans, by the command-line flag of the fuzzer (`drill
+ * swarm`) that selects them. They are small so that thousands can be run.
  */
 export const SMALL_PLANS = {
   contended: (seed: number) => withNotes(withSpareUnits(drawContendedPlan(seed))),
@@ -87,8 +90,8 @@ export const SMALL_PLANS = {
 export type SwarmMode = keyof typeof SMALL_PLANS;
 
 /**
- * Randomly adds transfer notes, erasures and account blocks (freezes) to a plan's load. They have
- * their own random stream, so the rest of the plan doesn't depend on them.
+ * Randomly adds remittance information (notes), its erasure, and account freezes to a plan's load.
+ * They have their own random stream, so the rest of the plan doesn't depend on them.
  */
 function withNotes(plan: RunPlan): RunPlan {
   const random = new Random(plan.seed, 'notes');
@@ -116,8 +119,8 @@ function withSpareUnits(plan: RunPlan): RunPlan {
 }
 
 /**
- * Returns the plan without coalesced requests, in which clients send independent transfers
- * together.
+ * Returns the plan with coalescing turned off, so that clients don't merge independent single
+ * transfers into one request.
  */
 export function withoutCoalescing(plan: RunPlan): RunPlan {
   const { bundles, batchMs: _, ...load } = plan.load;
@@ -168,9 +171,9 @@ export function withoutHorizons(plan: RunPlan): RunPlan {
 }
 
 /**
- * Draws a plan in which one server is down for so long that the others may archive rows that it
- * hasn't got. The first archiving comes before the crash, because a cluster accepts its first
- * archive horizon only while all servers respond.
+ * Draws a plan in which one server is down for so long that the others may archive transfers that
+ * it hasn't received. The first archiving comes before the crash, because a cluster accepts its
+ * first archive command only while all servers respond.
  */
 function drawArchivePlan(seed: number): RunPlan {
   const random = new Random(seed, 'aging plan');
@@ -264,7 +267,10 @@ function withFaults(plan: RunPlan, more: readonly TimedFault[]): RunPlan {
   return { ...plan, faults: [...plan.faults, ...more].toSorted((a, b) => a.atMs - b.atMs) };
 }
 
-/** Draws a plan's topology, load and faults, without a disaster promotion or an arbiter. */
+/**
+ * Draws a plan's topology, load and faults, without a disaster failover or a tie-breaker between
+ * cities.
+ */
 function drawWithinCluster(seed: number): RunPlan {
   const contended = new Random(seed, 'contended');
   if (contended.chance(CONTENDED_SHARE)) {

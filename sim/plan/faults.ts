@@ -127,8 +127,8 @@ const ADMIN_OPS = [
   fault('add server', ZONE),
   // Removes the server that joined the zone last.
   fault('remove server', ZONE),
-  // Moves the replica at index `place` of the unit's placement (0 is the leader) to any server that
-  // may take it. Without `unit`, all units move.
+  // Moves the replica at index `place` of the unit's server list (0 is the leader) to any server
+  // that may take it. Without `unit`, all units move.
   fault('move', {
     unit: UNIT.optional(),
     place: z.int().min(0).max(4),
@@ -136,14 +136,15 @@ const ADMIN_OPS = [
   }),
   fault('balance', { copies: COPIES.optional() }),
   fault('limit', { unit: UNIT, zones: z.array(z.string()) }),
-  // Toggles whether the server is a full replica. If there are 2 already, it replaces one.
+  // Toggles whether the server holds all units (full replica). If 2 others do already, it replaces
+  // one.
   fault('keeper', SERVER),
   fault('survive', { survives: z.enum(['zone', 'city']), arbiter: z.literal(true).optional() }),
 ] as const;
 
 /**
- * Schemas of the faults in some servers' calls to the arbiter's object-store bucket. They need a
- * plan with an arbiter.
+ * Schemas of the faults in some servers' calls to the object-store bucket that breaks ties between
+ * two cities (arbiter). The plan must have one.
  */
 const BUCKET = [
   fault('bucket away', AT),
@@ -154,9 +155,9 @@ const BUCKET = [
 ] as const;
 
 /**
- * Schema of a disaster promotion. Operators stop the far city's server that holds all units,
- * promote it as if no other server had answered, and start it as a new cluster. If the promotion is
- * refused, they restart the server unchanged.
+ * Schema of a disaster failover (promotion). Operators stop the remote city's server that holds all
+ * units, and restart it as a new cluster, as if no other server had answered. If that is refused,
+ * they restart the server unchanged.
  */
 const PROMOTE = fault('promote', {
   // Stops the server by a power cut instead of gracefully.
@@ -169,17 +170,17 @@ const PROMOTE = fault('promote', {
 });
 
 /**
- * Schema of a round of archiving. Operators back up all units to a consistent cut, and make a base
- * backup of it. Later they request an archive horizon at that cut, until it is accepted or the
- * fault ends.
+ * Schema of a round of archiving. Operators make a full backup of a consistent snapshot of all
+ * units. Later they ask the cluster to delete the transfers up to that snapshot, until it accepts
+ * or the fault ends.
  */
 const ARCHIVE = fault('archive', {
-  // Wait between making the base backup and requesting the horizon.
+  // Wait between making the full backup and asking the cluster to delete what it covers.
   ageMs: z.number().min(0).max(60_000),
-  // Retires the ids whose embedded time is this long before the horizon. If unset, acts like
-  // `--keep-ids`.
+  // Transfer ids whose embedded time is this long before the snapshot are forgotten, and refused
+  // from then on. If unset, acts like `--keep-ids`.
   retireMs: z.int().min(0).max(60_000).optional(),
-  // Adds a rule that keeps the rows of the accounts in this range of ids.
+  // Adds a retention rule: the transfers of the accounts in this range of ids are not deleted.
   keep: z.strictObject({ from: z.uint32(), to: z.uint32() }).optional(),
 });
 
@@ -216,8 +217,8 @@ export const FAULT_KINDS: readonly string[] = FAULT.options.map(
 );
 
 /**
- * An administrative command that changes the zones, the servers, the placement of units or the
- * commit rule.
+ * An administrative command that changes the zones, the servers, the placement of units, or whether
+ * commits need two zones or two cities.
  */
 export type AdminOp = Readonly<z.infer<(typeof ADMIN_OPS)[number]>>;
 

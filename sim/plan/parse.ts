@@ -27,7 +27,7 @@ const CORES_MAX = 1_024;
 const TIMEOUT_MS_MAX = 60_000;
 
 /**
- * Maximum number of accounts in a contended load, because one consistent read asks for the
+ * Maximum number of accounts in a high-contention load, because a single snapshot read asks for the
  * statements of all of them.
  */
 const CONTENDED_ACCOUNTS_MAX = 256;

@@ -8,7 +8,7 @@ import type { Fault } from './faults.ts';
  * all units have leaders and all accounts exist.
  */
 export interface RunPlan {
-  /** Name of the drill, or `swarm` for a randomly generated plan. */
+  /** Name of the scripted failure scenario (drill), or `swarm` for a randomly generated plan. */
   readonly drill: string;
   /** One sentence that says what should hold, and that a run can refute. */
   readonly hypothesis?: string;
@@ -16,7 +16,10 @@ export interface RunPlan {
   readonly bounds?: Bounds;
   readonly seed: number;
   readonly topology: TopologyName | TopologySpec;
-  /** Leader weights of a built-in topology's zones, as hz1:hz2:sh1. */
+  /**
+   * The relative share of Raft leaders that each of a built-in topology's 3 zones gets, in the
+   * order hz1:hz2:sh1.
+   */
   readonly weights?: WeightsName;
   /** Replicas per unit, in topologies that spread units over the servers. Defaults to 3. */
   readonly copies?: 3 | 5;
@@ -43,7 +46,10 @@ export interface RunPlan {
   readonly faults: readonly TimedFault[];
 }
 
-/** Whether the plan has a disaster promotion or an arbiter between two cities. */
+/**
+ * Whether the plan has a disaster failover to the remote city (promotion), or an external
+ * tie-breaker between two cities (arbiter).
+ */
 export function isAboutCities({ arbiter, faults }: Pick<RunPlan, 'arbiter' | 'faults'>): boolean {
   return arbiter === true || faults.some(({ what }) => what.kind === 'promote');
 }
@@ -97,7 +103,7 @@ export interface LoadPlan {
   readonly idClashes?: number;
   /** Fraction of single transfers that ask for the accounts' balances in the response. */
   readonly balances?: number;
-  /** Fraction of transfers with a spread (sharded) account on one side. */
+  /** Fraction of transfers that have, on one side, the account that is sharded over all units. */
   readonly spread?: number;
   /** Fraction of transfers that name an account that doesn't exist. */
   readonly nobodys?: number;
@@ -111,8 +117,8 @@ export interface LoadPlan {
    */
   readonly batchMs?: number;
   /**
-   * Whether transfers that a client sends together form a coalesced request, in which each is
-   * booked and answered independently.
+   * Whether the single transfers that a client sends together are merged into requests in which
+   * each is still booked and answered independently.
    */
   readonly bundles?: boolean;
   /** Fraction of the run, at its start, in which historical transfers are imported. */
@@ -127,9 +133,14 @@ export interface LoadPlan {
    * notes (sim/load/compliance.ts).
    */
   readonly notes?: number;
-  /** Fraction of requests that erase transfer notes. Needs `notes`. */
+  /**
+   * Fraction of requests that erase the remittance information of transfers. Needs `notes` above 0.
+   */
   readonly erasures?: number;
-  /** Fraction of requests that set or lift an account block (freeze). Needs `notes`. */
+  /**
+   * Fraction of requests that freeze or unfreeze an account. Needs `notes` above 0, because every
+   * freeze carries a remittance text.
+   */
   readonly blocks?: number;
   /**
    * Fraction of transfers that may overdraw their debit account. Above 0, half of all account

@@ -75,7 +75,10 @@ export function unsurvivable(
   return lying === undefined ? null : lyingDiskProblem(faults, lying, [...victims][0]!);
 }
 
-/** Returns why the other faults can't be combined with the victim's lying disk, or null. */
+/**
+ * Returns why the cluster need not survive the other faults together with `lying`, in which the
+ * disk of the server `victim` ignores syncs. Null if it must.
+ */
 function lyingDiskProblem(
   faults: readonly TimedFault[],
   lying: TimedFault,

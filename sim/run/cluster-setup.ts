@@ -15,7 +15,8 @@ const POLL_MS = 10;
 
 /**
  * Runs a newly started cluster until every unit has its replicas on the assigned servers, and is
- * led by its preferred one. First sets the two-city commit rule and the arbiter, if they are given.
+ * led by its preferred one. If they are given, first sets the rule that commits need two cities,
+ * and the external tie-breaker between them (arbiter).
  */
 export function runUntilPlaced(world: World, survives?: 'city', arbiter?: true): void {
   const { copies = Number.POSITIVE_INFINITY, servers, zones } = world.topology;

@@ -44,7 +44,10 @@ export interface RunRecord {
   readonly coverage: Readonly<Record<string, number>>;
   readonly acknowledged: AcknowledgedProof;
   readonly money: readonly MoneyProof[];
-  /** The cost of a disaster promotion. Present only if the plan has a promotion or an arbiter. */
+  /**
+   * What the disaster failover to the remote city has cost, such as lost transfers. Present only if
+   * the plan has such a failover, or a tie-breaker between two cities.
+   */
   readonly cities?: PromotionSummary | undefined;
 }
 
@@ -53,27 +56,30 @@ export interface RunRecord {
  * if there was none.
  */
 export interface PromotionSummary {
-  /** When the promoted server started as the new cluster, or null if it never did. */
+  /** When the surviving server started as the new cluster, or null if it never did. */
   readonly promotedMs: number | null;
   /** Error code with which the promotion was refused, or null. */
   readonly refusal: string | null;
-  /** Number of transfers that the predecessor cluster acknowledged and the promotion lost. */
+  /** Number of transfers that the old cluster acknowledged and the failover to the new one lost. */
   readonly lost: number;
   /**
-   * Recovery point (RPO): the time from the first acknowledgement of a lost transfer to the
-   * predecessor cluster's last acknowledged booking.
+   * Recovery point (RPO): the time from the first acknowledgement of a lost transfer to the old
+   * cluster's last acknowledged booking.
    */
   readonly rpoMs: number;
-  /** Number of requests that clients resent because the promotion might have lost them. */
+  /**
+   * Number of requests that clients resent because the failover to the new cluster might have lost
+   * them.
+   */
   readonly sentAgain: number;
   /** Number of lost transfers that were not booked when they were resent. */
   readonly refusedAgain: number;
   /**
-   * Duration of split brain: how long after the promoted server's start the predecessor cluster
-   * still acknowledged transfers that are lost.
+   * Duration of split brain: how long after the new cluster's start the old one still acknowledged
+   * transfers that are lost.
    */
   readonly twoBanksMs: number;
-  /** Number of servers of the predecessor cluster that were still running at the end. */
+  /** Number of servers of the old, replaced cluster that were still running at the end. */
   readonly unfenced: number;
 }
 

@@ -87,8 +87,8 @@ export class RunRecorder {
   }
 
   /**
-   * Records a disaster promotion. From then on only the promoted server counts as a leader, and its
-   * terms are not compared with earlier ones.
+   * Records that the server `successor` has founded a new cluster after a disaster. From then on
+   * only it counts as a leader, and its terms are not compared with earlier ones.
    */
   promoted(successor: ServerId): void {
     this.#successor = successor;

@@ -42,8 +42,8 @@ export interface RunProgress {
 }
 
 /**
- * Interval between trial balances. It is shorter in the brief random runs of the swarm than in
- * drills.
+ * Interval at which the simulated auditor requests a trial balance. It is shorter in the brief
+ * random runs (swarm) than in scripted scenarios (drills).
  */
 const BALANCE_MS = { swarm: 200, drill: 5_000 } as const;
 const SLICE_MS = 1_000;
@@ -51,7 +51,10 @@ const SLICE_MS = 1_000;
 const IDLE_SLICE_MS = 100;
 const IDLE_SLICES = 50;
 const CUT_OFF_POLL_MS = 100;
-/** Time within which a disaster promotion that faults have delayed must finish after they end. */
+/**
+ * Time, after all faults have ended, within which a failover to the surviving server that is still
+ * in progress must finish.
+ */
 const PROMOTED_MS = 10_000;
 
 /**
@@ -299,8 +302,8 @@ class Run {
   }
 
   /**
-   * Every 100 ms, lets each server check whether it is cut off from its peers, as server/node does,
-   * and updates the observers of the registry and of promotions.
+   * Every 100 ms, lets each server check whether it is cut off from its peers, as a real server
+   * does, and updates the checks of replica moves and of disaster failover.
    */
   #pollCutOff(): void {
     this.#world.followRegistry();

@@ -8,23 +8,23 @@ import { OLDER_RELEASE } from '../world/releases.ts';
 import type { WorldOptions } from '../world/world.ts';
 
 /**
- * Short intervals for purging erased transfer notes from the files, so that it happens several
- * times per run and during faults.
+ * Short intervals for purging erased remittance texts from the servers' files, so that it happens
+ * several times per run and during faults.
  */
 const ERASURE_TIMES = { roundMs: 400, waitMs: 60, stepMs: 10 };
 
 /**
  * Settings for a very short Raft log, so that a replica that was down needs a snapshot, as it would
- * after the weeks between two archive horizons.
+ * after the weeks between two real rounds of archiving.
  */
 const SHORT_LOG = { segmentBytes: 16 << 10, logKeepBytes: 4 << 10, tickMs: 10 };
 
-/** Fraction of the swarm's random plans whose storage engine keeps its production sizes. */
+/** Fraction of randomly generated plans whose storage engine keeps its production sizes. */
 const USUAL_BOOKS_SHARE = 0.1;
 
 /**
- * Returns the server options for a plan. Drills get realistic sizes. The swarm's random plans get
- * tiny caches and logs, so that rare code paths are taken.
+ * Returns the server options for a plan. Scripted scenarios (drills) get realistic sizes. Randomly
+ * generated plans get tiny caches and logs, so that rare code paths are taken.
  */
 export function serverSettings(plan: RunPlan): Partial<ServerOptions> {
   // Servers that the plan upgrades start on the older release.
@@ -33,9 +33,9 @@ export function serverSettings(plan: RunPlan): Partial<ServerOptions> {
 }
 
 /**
- * Returns the storage options for a plan. In the swarm's random plans a power cut loses unsynced
- * commits. Most of them also get such small sizes that LSM compactions and pruning take many steps,
- * however few rows a unit has.
+ * Returns the storage options for a plan. In randomly generated plans a power cut loses unsynced
+ * commits. Most of them also get such small sizes that LSM compactions and the deletion of archived
+ * transfers take many steps, however little data a unit has.
  */
 export function booksSettings({
   drill,
@@ -90,9 +90,9 @@ function sizesOf(plan: RunPlan): Partial<ServerOptions> {
 }
 
 /**
- * Draws small limits for plans with a disaster promotion or an arbiter. A short run must sometimes
- * reach the limits on the write-backs that the far server holds back, and must produce several
- * arbiter records.
+ * Draws small limits for plans with a disaster failover or a tie-breaker between two cities
+ * (arbiter). To stay ready for a failover, the remote server delays its writes to SQLite, and a
+ * short run must sometimes reach the limits on that. It must also produce several arbiter records.
  */
 function citySettings(random: Random): Partial<ServerOptions> {
   const holdLimits = { bytes: random.pick([1, 16 << 10]), stallMs: random.pick([100, 400]) };
@@ -106,8 +106,8 @@ function citySettings(random: Random): Partial<ServerOptions> {
 }
 
 /**
- * Server sizes for drills. Those that affect only memory use are smaller than in production,
- * because all simulated servers share one process.
+ * Server sizes for scripted failure scenarios (drills). Those that affect only memory use are
+ * smaller than in production, because all simulated servers share one process.
  */
 const DRILL_SIZES: Partial<ServerOptions> = {
   residentTransfersMax: 16_384,

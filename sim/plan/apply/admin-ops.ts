@@ -33,13 +33,13 @@ export interface OpIssuer {
 
 /**
  * Executes a plan's administrative commands concurrently, with retries. Hosts are started and
- * switched off according to the cluster registry, not the responses, because a change may commit
- * after its operator has given up.
+ * switched off according to the cluster's committed metadata, not the responses, because a change
+ * may commit after its operator has given up.
  */
 export class AdminOps {
   readonly #world: World;
   readonly #name: string;
-  /** New hosts that will be started once the cluster registry lists them. */
+  /** New hosts that will be started once the cluster's metadata lists them. */
   readonly #joining = new Set<ServerId>();
   /** Servers being removed. Each is switched off once no Raft group needs it. */
   readonly #leaving = new Set<ServerId>();
@@ -235,8 +235,8 @@ export class AdminOps {
   }
 
   /**
-   * Whether a removed server must keep running: a placement still lists it, or some Raft group has
-   * no leader with a committed membership that excludes it.
+   * Whether a removed server must keep running: a unit is still assigned to it, or some Raft group
+   * has no leader with a committed membership that excludes it.
    */
   #isNeeded(id: ServerId): boolean {
     const { hosts, topology } = this.#world;

@@ -19,8 +19,8 @@ const RETRY_US = 100_000;
 const RECORDS_PER_POLL = 16;
 
 /**
- * Simulates the operator of an `archive` fault: backs up all units to a consistent cut, makes a
- * base backup of it, and later requests the archive horizon.
+ * Simulates the operator of an `archive` fault: makes a full backup of a consistent snapshot of all
+ * units, and later asks the cluster to delete the transfers up to that snapshot.
  */
 export class ArchiveOperator {
   /** Number of times that a backup lost the replica that it was reading from. */
@@ -33,8 +33,9 @@ export class ArchiveOperator {
   #isCutting = false;
 
   /**
-   * With `mayPromote`, backups read only from the far city's server. A disaster promotion may lose
-   * rows that are seconds old, but none that this server has stored.
+   * `mayPromote` says that the run may fail over to the remote city's server. Backups then read
+   * only from that server, because the failover may lose recent transfers, but none that it has
+   * stored.
    */
   constructor(world: World, seed: number, mayPromote: boolean) {
     this.#world = world;
@@ -69,7 +70,8 @@ export class ArchiveOperator {
   }
 
   /**
-   * Returns how often each rare path of archiving was taken, or nothing if no base backup was made.
+   * Returns how often each rare code path of archiving was taken, or nothing if no full backup was
+   * made.
    */
   coverage({ status, archived }: RequestTable): Record<string, number> {
     const { horizons } = this.#world.backup;
@@ -109,8 +111,8 @@ export class ArchiveOperator {
   }
 
   /**
-   * Requests an archive horizon through random servers, until it is accepted or no longer wanted.
-   * The request is idempotent.
+   * Asks the cluster, through random servers, to archive and delete the transfers up to `horizon`,
+   * until it accepts or the command is no longer wanted. The request is idempotent.
    */
   #request(horizon: ClusterHorizon, issuer: OpIssuer): void {
     if (!issuer.isWanted()) return;

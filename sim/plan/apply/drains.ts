@@ -7,8 +7,9 @@ import { Operator } from './operator.ts';
 const POLL_US = 500_000;
 
 /**
- * Drains and restores zones as a plan's `drain` faults require. It polls the cluster registry,
- * because a drain may commit after its request has timed out, even after the zone was restored.
+ * Drains zones (moves all leaders out of them) and restores them, as a plan's `drain` faults
+ * require. It polls the cluster's metadata, because a drain may commit after its request has timed
+ * out, even after the zone was restored.
  */
 export class ZoneDrainer {
   readonly #world: World;
@@ -54,8 +55,8 @@ export class ZoneDrainer {
   }
 
   /**
-   * Returns the zones as the cluster registry's leader knows them. The list is empty without a
-   * leader, and after a disaster promotion.
+   * Returns the zones as the leader of the cluster's metadata Raft group knows them. The list is
+   * empty without a leader, and after a disaster failover.
    */
   #zones(): Topology['zones'] {
     if (this.#world.successor !== null) return [];

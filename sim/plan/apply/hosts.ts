@@ -5,8 +5,8 @@ import type { Fault } from '../faults.ts';
 import { type ActiveFault, activeAt, product } from './active.ts';
 
 /**
- * Free space on a "full" disk: less than half of the server's reserve, so that it accepts no more
- * entries.
+ * Free space on a "full" disk: less than half of what the server keeps in reserve, so that it
+ * accepts no more log entries.
  */
 const FULL_FREE_BYTES = 3 << 20;
 
@@ -16,7 +16,10 @@ const FULL_FREE_BYTES = 3 << 20;
  */
 const SLOWNESS_MAX = 2_000;
 
-/** Sets each host's disk, CPU, clock, pause and arbiter faults from all active faults. */
+/**
+ * Sets each host's faults from all active ones: those of its disk, CPU and clock, pauses, and
+ * failing calls to the object store that breaks ties between cities.
+ */
 export function setHosts(world: World, active: readonly ActiveFault[]): void {
   for (const host of world.machines) {
     const here = active.filter(({ servers }) => servers.includes(host.id));

@@ -34,13 +34,13 @@ interface Started extends ActiveFault {
   /** Number of processes that the fault has ended. For a command: 1 once it was accepted. */
   ended: number;
   /**
-   * The fault's effect counter when it started. The fault took effect if the counter has risen
-   * since.
+   * Value, when the fault started, of the counter of its effects, such as dropped messages. The
+   * fault took effect if the counter has risen since.
    */
   countBefore: number;
   /**
-   * The fault's effect counter when it ended. Null while the fault lasts, or while its damage may
-   * still be found.
+   * Value, when the fault ended, of the counter of its effects, such as dropped messages. Null
+   * while the fault lasts, or while its damage may still be found.
    */
   countAtEnd: number | null;
 }

@@ -12,20 +12,27 @@ import type { Supervisor } from './supervisor.ts';
 
 const POLL_US = 10_000;
 /**
- * Error codes with which a disaster promotion may legitimately be refused. Any other fails the run.
+ * Error codes with which the promotion of a surviving server to a new cluster may legitimately be
+ * refused. Any other fails the run.
  */
 const REFUSALS: readonly string[] = ['books_beyond_cut', 'not_all_units', 'log_damaged'];
 
-/** Callbacks that report the outcome of a simulated disaster promotion to the run's checks. */
+/**
+ * Callbacks that tell the run's checks whether a surviving server was promoted to a new cluster, or
+ * refused.
+ */
 export interface PromotionEvents {
   refused(host: Host, code: string, text: string): void;
-  /** Called when the promoted server's files are written, before its process starts. */
+  /**
+   * Called when the surviving server's files have been rewritten for the new cluster, before its
+   * process starts. `cut` says how much of each unit's log is kept.
+   */
   promoted(survivor: Survivor, cut: PromotionCut): void;
 }
 
 /**
- * Simulates a disaster promotion of the far city's server, using the core code of `evenkeel
- * promote`.
+ * Simulates a disaster failover, in which the remote city's server founds a new cluster alone. It
+ * uses the core code of `evenkeel promote`.
  */
 export class SimPromotion {
   readonly #world: World;
@@ -43,8 +50,8 @@ export class SimPromotion {
   }
 
   /**
-   * Starts the promotion. With `whenAloneMs` it first waits until the server has been isolated for
-   * that long, and gives up if `isWanted` turns false.
+   * Starts the failover to the remote city's server. With `whenAloneMs` it first waits until that
+   * server has been isolated for that long, and gives up if `isWanted` turns false.
    */
   begin(fault: PromoteFault, isWanted: () => boolean): void {
     const host = farHost(this.#world);
@@ -88,7 +95,10 @@ export class SimPromotion {
     else this.#claim(host, survivor, cut, fault.acceptLoss === true);
   }
 
-  /** Asks the arbiter for permission to promote, and retries for as long as its bucket fails. */
+  /**
+   * Asks the tie-breaker in the object store (arbiter) whether this server may found a new cluster,
+   * and retries for as long as the store fails.
+   */
   #claim(host: Host, survivor: Survivor, cut: PromotionCut, acceptsLoss: boolean): void {
     const bucket = this.#world.bucket.clientOf(host.id);
     claimPromotion(bucket, CLUSTER_ID, survivor, acceptsLoss, (_, verdict) => {
@@ -116,7 +126,10 @@ export class SimPromotion {
   }
 }
 
-/** Returns the host in the far city that operators would promote after a disaster, if any. */
+/**
+ * Returns the host in the remote city from which operators would found a new cluster after a
+ * disaster, if any.
+ */
 export function farHost({ members, topology, farCity }: World): Host | undefined {
   const far = farServerOf(topology, farCity, members);
   return members.find(({ id }) => id === far);

@@ -20,7 +20,7 @@ const FATAL: readonly string[] = ['failed sync', 'full disk'];
 const HAND_OVER_US_MAX = 1_000_000;
 /** Time limit for answering the requests in flight in a graceful stop. */
 const ANSWER_US_MAX = 300_000;
-/** Time limit for writing dirty state back to SQLite in a graceful stop. */
+/** Time limit, in a graceful stop, for writing applied changes from memory to SQLite. */
 const WRITE_BACK_US_MAX = 3_000_000;
 const POLL_US = 10_000;
 
@@ -161,8 +161,8 @@ export class Supervisor {
 
 /**
  * Stops a server as after SIGTERM: it hands over leadership, answers the requests in flight, closes
- * its connections, writes back dirty state and exits. `ended` is not called if the process dies
- * first.
+ * its connections, writes its applied changes to SQLite and exits. `ended` is not called if the
+ * process dies first.
  */
 function stopGracefully(world: World, host: Host, ended: () => void): void {
   const { server, epoch } = host;
