@@ -13,7 +13,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { emptyWriteBatch, WriteBatchMaker } from '../../core/books/books.fixture.ts';
-import { commit } from '../../core/books/under-test.fixture.ts';
+import { commit } from '../../core/books/under-test.conformance.ts';
 import { StorageThread } from '../storage/storage-thread.ts';
 import { booksFile, openToRead, openToWrite } from './connection.ts';
 import { recoverWal } from './leftover-wal.ts';

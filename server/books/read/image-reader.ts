@@ -142,8 +142,9 @@ export function* readAccounts(file: CheckedFile, assertIndex: () => void): Gener
 }
 
 /**
- * Verifies the CRC-32 that each stored account row has in its handle's word, and restores the
- * handle there. Returns `rows`.
+ * Verifies and restores stored account rows, and returns `rows`. On disk, the field for the
+ * account's index (handle) holds the row's CRC-32, because the index follows from the row's
+ * position.
  */
 function checkAccounts(file: CheckedFile, rows: Uint32Array, firstHandle: number): Uint32Array {
   let handle = firstHandle;
@@ -159,8 +160,8 @@ function checkAccounts(file: CheckedFile, rows: Uint32Array, firstHandle: number
 }
 
 /**
- * Returns all rows of a small table (open crossings, decisions, channels or seals), unpacked and in
- * key order.
+ * Returns all rows of a table that is small enough to load whole, such as the cross-unit transfers
+ * in flight, decoded and in key order.
  */
 export function readSmallTable(file: CheckedFile, table: TableName, rowWords: number): Uint32Array {
   const stored = file.reading(table, () => tableOf(file.database, table).rows());
@@ -173,9 +174,9 @@ export function readSmallTable(file: CheckedFile, table: TableName, rowWords: nu
 }
 
 /**
- * Returns all stored rows of epoch seals (balance snapshots). Throws unless the newest has the
- * epoch that `meta` names. A missing older seal is detected later, as a break in the chain of
- * seals.
+ * Returns all stored rows of the unit's balance snapshots (seals). Throws unless the newest has the
+ * snapshot number that the table `meta` records. A missing older one is detected later, as a break
+ * in their chain.
  */
 export function readSeals(file: CheckedFile): Uint32Array {
   const rows = readSmallTable(file, 'seal', SEAL_ROW_WORDS);

@@ -20,7 +20,10 @@ import { StoredRows } from './stored-rows.ts';
 
 const NOTES_AT_ONCE = 1_024;
 
-/** Reads the transfers, ids and notes from before the archive horizon that archiving must keep. */
+/**
+ * Reads the transfers, transfer ids and remittance notes that are old enough to be archived, but
+ * that retention rules exempt from deletion.
+ */
 export class KeptReader extends Retention {
   readonly #file: CheckedFile;
 
@@ -31,8 +34,8 @@ export class KeptReader extends Retention {
   }
 
   /**
-   * Yields everything that archiving keeps, as snapshot chunks. Each takes bounded time, so some
-   * may be empty.
+   * Yields all old rows that archiving exempts from deletion, as snapshot chunks. Each chunk takes
+   * bounded time to find, so some may be empty.
    */
   *chunks(): Generator<BooksChunk> {
     yield* this.transfers();
@@ -63,8 +66,8 @@ export class KeptReader extends Retention {
   }
 
   /**
-   * Yields all notes from before the archive horizon that are still stored, whether they are to be
-   * kept or not.
+   * Yields all stored remittance notes that are old enough to be archived, whether or not they are
+   * exempt from deletion.
    */
   *notes(): Generator<Uint32Array> {
     const reader = new NoteReader(this.#file);

@@ -9,8 +9,8 @@ const CHUNK_SHIFT = 12;
 /** Number of accounts that are read at a time, small enough to fit in the processor's cache. */
 export const CHUNK_ACCOUNTS = 1 << CHUNK_SHIFT;
 /**
- * Typical size in words of a packed entry of balances, with its widths word: an entry with 2
- * non-zero balances below 2^32.
+ * Typical size in 32-bit words of one account's compressed balances (2 non-zero balances below
+ * 2^32, and a header). Buffers grow by this size per account.
  */
 const USUAL_WORDS = 7;
 
@@ -22,15 +22,15 @@ const USUAL_WORDS = 7;
 export class NewestBalances {
   readonly #file: CheckedFile;
   /**
-   * For each chunk of accounts, their newest packed entries, each preceded by its widths word. Null
-   * if there are none, or once they are applied.
+   * For each chunk of accounts, their newest balances in compressed form, each entry preceded by a
+   * word with its field widths. Null if there are none, or once they are applied.
    */
   readonly #chunks: (Uint32Array | null)[];
   readonly #lengths: Uint32Array;
 
   /**
-   * Reads the log of balances. The caller must have a transaction open in which account_row has
-   * `accounts` rows.
+   * Reads the append-only log of account balances. `accounts` is the number of stored accounts,
+   * read in a transaction that is still open.
    */
   constructor(file: CheckedFile, accounts: number) {
     const { database } = file;
@@ -46,8 +46,9 @@ export class NewestBalances {
   }
 
   /**
-   * Overwrites the balances in `rows`, one chunk of account rows with their handles restored. Pass
-   * each chunk once, in order.
+   * Overwrites the balances in `rows`, one chunk of account rows, with the newest from the log of
+   * balances. The rows must contain their accounts' indexes (handles). Pass each chunk once, in
+   * order.
    */
   applyTo(rows: Uint32Array): void {
     const firstHandle = rows[AccountRowWord.handle]!;
@@ -63,8 +64,8 @@ export class NewestBalances {
   }
 
   /**
-   * Keeps the block's newest entry for each account that is not yet in the bitmap `seen`, and marks
-   * it there.
+   * Saves the newest balances that `block` has for each account not yet in the bitmap `seen`, and
+   * marks the account there. Blocks must come newest first.
    */
   #keepNew(block: AccountBlock, seen: Int32Array, accounts: number): void {
     const { entries, stride, widths } = block;

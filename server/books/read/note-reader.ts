@@ -17,22 +17,22 @@ import { candidatesIn, PART_SEQUENCES, partOf } from '../notes/references.ts';
 import { lastSequence, NoteFinder, readNotes, scanNotes } from '../notes/rows.ts';
 
 /**
- * Number of index parts after which a search by reference ends its page, which limits it to some
- * milliseconds.
+ * Number of index partitions after which a search for remittance notes by payment reference returns
+ * its page, which limits it to some milliseconds.
  */
 const SEARCHED_PARTS_MAX = 512;
 
 type PartRow = [number: bigint, first: bigint, last: bigint, fences: Buffer];
 
 /**
- * Reads transfer notes from a unit's SQLite file: by transfer, by sequence number or by reference.
- * `Books` documents the methods' contracts.
+ * Reads transfers' remittance information (notes) from a unit's SQLite file: by transfer, by audit
+ * event number or by payment reference.
  */
 export class NoteReader {
   readonly #file: CheckedFile;
   /**
-   * Cache of the table note_part, valid while its Merkle checksum is unchanged. Every search needs
-   * all rows, and they seldom change.
+   * Cached list of the partitions of the index of notes by payment reference, valid while their
+   * table's checksum is unchanged. Every search needs the whole list, and it seldom changes.
    */
   #parts: { readonly checksum: number; readonly rows: readonly PartRow[] } | null = null;
 
@@ -86,9 +86,10 @@ export class NoteReader {
   }
 
   /**
-   * Returns one page of the notes with a reference. Index parts may overlap in time, because
-   * imported transfers bring their own timestamps. So parts are searched in the order of their
-   * nearer time bound, and the result is complete up to the bound of the next unsearched part.
+   * Returns one page of the remittance notes that have a payment reference. The index's partitions
+   * may overlap in time, because imported transfers bring their own timestamps. So they are
+   * searched in the order in which their time ranges begin (or end, if reversed), and the page is
+   * complete up to the next unsearched one.
    */
   #search(query: ReferenceQuery): ReferencePage {
     const { database } = this.#file;
@@ -127,8 +128,8 @@ export class NoteReader {
 }
 
 /**
- * Returns the keys (id and timestamp) of the notes at `offsets` that match the query's reference
- * and time range.
+ * Returns the transfer id and timestamp of each remittance note at `offsets` that matches the
+ * query's payment reference and time range.
  */
 function keysWithReference(
   rows: Uint32Array,

@@ -31,8 +31,8 @@ export class PendingReader {
   }
 
   /**
-   * Returns the PENDING row (state, deadline, time of resolution) of the pending transfer with this
-   * row timestamp, or null.
+   * Returns the packed state, deadline and time of resolution of the pending transfer booked at
+   * `timestamp`, or null if none is stored.
    */
   rowAt(timestamp: bigint): Uint32Array | null {
     const stored = this.#file.reading('pending_row', () => this.#all.get<Stored>(timestamp));

@@ -19,7 +19,10 @@ import { RunReader } from '../runs/reader.ts';
 import { PendingReader } from './pending-reader.ts';
 import { type RowSpan, StoredRows } from './stored-rows.ts';
 
-/** Finds transfer rows by id or by row timestamp, and fills in each row's pending state. */
+/**
+ * Finds stored transfers by id or by booking time, and fills in the current state of those that are
+ * pending transfers.
+ */
 export class RowReader {
   readonly pendings: PendingReader;
   readonly runs: RunReader;
@@ -68,7 +71,10 @@ export class RowReader {
     }
   }
 
-  /** Returns the transfer row with this row timestamp. Throws `BooksDamage` if it is missing. */
+  /**
+   * Returns the stored transfer that was booked at `timestamp`. Throws a corruption error if it is
+   * missing.
+   */
   transferAt(timestamp: bigint): Uint32Array {
     const row = this.#stored.at(timestamp);
     if (row === null) throw this.#file.corrupt('transfer_row', `row ${timestamp} is missing`);
@@ -76,8 +82,8 @@ export class RowReader {
   }
 
   /**
-   * Returns the transfer row with this row timestamp, or null if archiving has deleted it. Throws
-   * if a newer row is missing.
+   * Returns the stored transfer that was booked at `timestamp`, or null if archiving has deleted
+   * it. Throws if it is missing but too recent to be archived.
    */
   unlessDeleted(timestamp: bigint): Uint32Array | null {
     const row = this.#stored.at(timestamp);
@@ -125,8 +131,8 @@ export class RowReader {
   }
 
   /**
-   * Returns the row at `timestamp`, to which the id index maps `ids[at]`, or 'archived' if it is
-   * deleted. Throws if the row has another id.
+   * Loads the transfer that the index of ids found for `ids[at]`, by its booking time `timestamp`.
+   * Returns 'archived' if it is deleted, and throws if it has another id.
    */
   #ofId(timestamp: bigint, ids: Uint32Array, at: number): LookUp {
     const row = this.unlessDeleted(timestamp);

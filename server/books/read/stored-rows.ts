@@ -12,8 +12,8 @@ const COUNT_AFTER = `SELECT coalesce(sum(${ROW_COUNT}), 0) FROM ${TABLE} WHERE t
 type Stored = [key: bigint, value: Buffer];
 
 /**
- * Selects up to `limit` transfer rows with row timestamps from `from` through `to`, newest first if
- * `reversed`.
+ * Selects up to `limit` stored transfers with booking times from `from` through `to`, newest first
+ * if `reversed`.
  */
 export interface RowSpan {
   readonly from: bigint;
@@ -32,8 +32,8 @@ interface BlockRange {
 }
 
 /**
- * Reads transfer rows by row timestamp, whether they are stored in blocks or singly. Throws
- * `BooksDamage` for a corrupt value.
+ * Reads stored transfers by booking time, whether they are packed into blocks or stored singly.
+ * Throws if a value is corrupt.
  */
 export class StoredRows {
   readonly #file: CheckedFile;
@@ -49,7 +49,7 @@ export class StoredRows {
     this.#table = tableOf(file.database, TABLE);
   }
 
-  /** Returns the transfer row with this row timestamp, or null if there is none. */
+  /** Returns the stored transfer that was booked at `timestamp`, or null if there is none. */
   at(timestamp: bigint): Uint32Array | null {
     const block = this.#reaching(timestamp);
     if (block === null) return null;

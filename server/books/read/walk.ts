@@ -3,22 +3,25 @@ import type { AccountTransfersQuery } from '../../core/books/books.ts';
 import { sideOf } from '../../core/books/row.ts';
 import { u64At } from '../../core/words.ts';
 
-/** The reads that `walkTransfers` needs to follow the linked list of an account's rows. */
+/**
+ * The reads needed to list an account's transfers. They form a linked list: each stored transfer
+ * has the booking time of the account's previous one.
+ */
 export interface LinkedHistory {
   transferAt(timestamp: bigint): Uint32Array;
   /**
-   * Returns the timestamp of one of the account's rows that is at least `rows` of its rows after
-   * `from`, or null if the balance history has none.
+   * Returns the booking time of a transfer of the account that is at least `rows` transfers after
+   * the time `from`, as the start of a backward walk. Null if the sparse index of past balances has
+   * no entry so late.
    */
   historyTimestamp(accountId: Uint32Array, from: bigint, rows: number): bigint | null;
 }
 
 /**
- * Returns an account's transfer rows in a time range, by following each row's link to the account's
- * previous row. The balance history, which has an entry at least every HISTORY_EVERY rows, supplies
- * the starting point. So a query reads at most `limit` + 2 * HISTORY_EVERY rows, whatever the
- * account's age and the direction, and holds at most `limit`. Reading a row takes a few
- * microseconds.
+ * Returns an account's transfers in a time range, by following each one's link to the account's
+ * previous transfer. The index of past balances, which has an entry at least every 64 transfers,
+ * supplies the starting point. So a query reads at most `limit` + 128 rows, whatever the account's
+ * age and the direction, and holds at most `limit`. Reading a row takes a few microseconds.
  */
 export function walkTransfers(history: LinkedHistory, query: AccountTransfersQuery): Uint32Array[] {
   if (query.newestRowTimestamp === 0n || query.limit <= 0) return [];
@@ -31,9 +34,9 @@ function newestFirst(history: LinkedHistory, query: AccountTransfersQuery): Uint
 }
 
 /**
- * Returns the oldest `limit` rows of the query's range. Links only lead backwards, so the walk
- * starts at least `limit` rows after `fromTimestamp`, and keeps the last rows seen in a ring
- * buffer.
+ * Returns the account's oldest `limit` transfers in the query's range. Each transfer links only to
+ * the previous one, so the walk starts at least `limit` transfers after `fromTimestamp`, and keeps
+ * the last ones seen in a ring buffer.
  */
 function oldestFirst(history: LinkedHistory, query: AccountTransfersQuery): Uint32Array[] {
   const enough = startAtOrAfter(history, query, query.limit, query.fromTimestamp);
@@ -49,8 +52,8 @@ function oldestFirst(history: LinkedHistory, query: AccountTransfersQuery): Uint
 }
 
 /**
- * Returns the timestamp at which to start a backward walk: a row of the account at least `rows`
- * rows after `timestamp`, or else its newest row.
+ * Returns the booking time at which to start walking backwards through an account's transfers: that
+ * of one at least `rows` transfers after `timestamp`, or else of its newest.
  */
 function startAtOrAfter(
   history: LinkedHistory,

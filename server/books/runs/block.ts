@@ -6,7 +6,7 @@ import { HISTORY, type LsmIndex, type RunKey } from './entries.ts';
  * Maximum number of entries in a block of an LSM run. A block stores sorted entries column by
  * column, with frame-of-reference encoding: a header with each column's minimum (u32) and width (0
  * to 4 bytes), then the columns as differences from their minimum. Last is a CRC-32 seeded with the
- * block's key (`place`), so a misplaced block is detected.
+ * block's number, so a misplaced block is detected.
  */
 export const BLOCK_ENTRIES = 128;
 const HEAD_BYTES = 5;
@@ -17,8 +17,8 @@ const packed = new Uint8Array(HISTORY.entryWords * (HEAD_BYTES + 4 * BLOCK_ENTRI
 const packedView = new DataView(packed.buffer);
 
 /**
- * Encodes sorted index entries as a block to be stored under the key `place`. The result is valid
- * until the next call.
+ * Encodes sorted LSM index entries as a block. The block's number seeds its CRC-32. The result is
+ * valid until the next call.
  */
 export function packBlock(
   { entryWords }: LsmIndex,

@@ -11,9 +11,9 @@ import { isZero } from '../../../ledger/u128.ts';
 import { hasOwnId, rowKindOf } from '../../core/books/row.ts';
 
 /**
- * Name and entry layout of one LSM index. An entry is an indexed value, a transfer row's timestamp,
- * and an optional payload. Value and timestamp form the key, each with its most significant word
- * first, so that keys compare word by word.
+ * Name and entry layout of one LSM index, with sizes in 32-bit words. An entry is an indexed value,
+ * a transfer's booking time, and an optional payload. Value and time form the key, each with its
+ * most significant word first, so that keys compare word by word.
  */
 export interface LsmIndex {
   readonly name: string;
@@ -36,8 +36,8 @@ function indexOf(name: string, valueWords: number, moreWords = 0): LsmIndex {
 
 export const IDS: LsmIndex = { ...indexOf('transfer_id', 4), uniqueWords: 4 };
 /**
- * The LSM index of past balances. The key is an account's handle (index) and a row timestamp, and
- * the payload is its balances after that row.
+ * The LSM index of past balances. The key is an account's index within the unit and a transfer's
+ * booking time, and the payload is the account's balances after that transfer.
  */
 export const HISTORY: LsmIndex = indexOf('history', 1, BALANCES_WORDS);
 export const USER_DATA = {
@@ -67,8 +67,8 @@ export function compare(a: RunKey, aAt: number, b: RunKey, bAt: number, words: n
 }
 
 /**
- * Returns the smallest index key greater than `key`. Only the timestamp changes: it is below 2^63,
- * so it can't overflow into the value.
+ * Returns the smallest LSM index key greater than `key`. A key is an indexed value followed by a
+ * timestamp below 2^63, so incrementing the timestamp can't overflow into the value.
  */
 export function keyAfter(key: RunKey): Uint32Array {
   const next = Uint32Array.from(key);
@@ -83,8 +83,8 @@ export function timestampOf(index: LsmIndex, entries: Uint32Array, at: number): 
 }
 
 /**
- * Writes to `keys[to]` the index key of the transfer row at `rows[at]`: its field at offset `word`,
- * then its row timestamp.
+ * Writes to `keys[to]` the LSM index key of the transfer at `rows[at]`: the indexed field, which is
+ * at offset `word`, then the transfer's booking time.
  */
 export function putKey(
   { valueWords }: LsmIndex,
@@ -154,7 +154,10 @@ export function transferEntries(rows: Uint32Array): [LsmIndex, Uint32Array][] {
   return [ids, wide, middle, narrow].map((entries) => entries.take());
 }
 
-/** For each word of an entry in the history index, its offset in a HISTORY row. */
+/**
+ * Maps between the 2 layouts of a record of an account's past balances: for each 32-bit word of the
+ * LSM index entry, its offset in the row that the state machine produces.
+ */
 const HISTORY_WORDS = Uint8Array.of(
   HistoryRowWord.handle,
   HistoryRowWord.rowTimestamp + 1,

@@ -6,8 +6,8 @@ import { tableOf } from '../file/checksums/tables.ts';
 import { keyAfter, type RunKey } from './entries.ts';
 
 /**
- * A sorted run of an LSM index: entries in key order. Runs are listed by age, so of two entries
- * with the same value, the older is never in the later run.
+ * A sorted run of an LSM index, whose keys are an indexed value and a timestamp. Runs are listed
+ * oldest first, and a value's entries are in time order across them.
  */
 export interface Run {
   readonly number: number;
@@ -29,13 +29,13 @@ export interface Run {
    */
   inputs: Run[];
   /**
-   * Epoch of the archive horizon whose archived entries this run leaves out. Undefined unless
-   * archiving created the run.
+   * Number of the cluster-wide snapshot up to which archived entries are filtered out of this run.
+   * Undefined unless archiving created the run.
    */
   pruned?: number;
   /**
-   * While archiving rewrites the run's single input, the last key processed. The input holds the
-   * entries after it, instead of those after `last`.
+   * Progress of archiving, which copies one input run into this run without the archived entries:
+   * the last key processed. The input still holds the entries after it. Undefined otherwise.
    */
   through?: number[] | undefined;
 }

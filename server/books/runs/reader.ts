@@ -41,13 +41,14 @@ export function keyOf(value: RunKey, timestamp: bigint): Uint32Array {
 }
 
 /**
- * Finds entries in the LSM indexes. Call all other methods inside `reading`, because compaction
- * deletes blocks between transactions.
+ * Finds entries in the LSM indexes. Call its methods inside a callback of `reading`, which holds
+ * one SQLite transaction, because compaction deletes blocks between transactions.
  */
 export class RunReader {
   readonly #database: Database;
   /**
-   * Merkle checksum of the run list from which `#spans` was built, or null before the first read.
+   * Checksum of the LSM manifest when it was last loaded, to detect that it has changed. Null
+   * before the first read.
    */
   #listChecksum: number | null = null;
   #spans = new Map<LsmIndex, RunSpan[]>();

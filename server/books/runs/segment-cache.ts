@@ -4,8 +4,8 @@ import type { Segment } from './segment.ts';
 import type { RunStore } from './store.ts';
 
 /**
- * The cached segments of one run, in key order. `tops` has the first word of each segment's last
- * key, to speed up the binary search.
+ * The cached segments (groups of fence pointers and Bloom filters) of one LSM run, in key order.
+ * `tops` has the first word of each segment's last key, to speed up the binary search.
  */
 interface CachedRun {
   run: Run;
@@ -30,8 +30,8 @@ export class SegmentCache {
   }
 
   /**
-   * Returns the segment that contains the run's first entry at or after `key`, from the cache if
-   * possible. `key` must not be beyond the run's last key.
+   * Returns the segment (group of fence pointers) that leads to the LSM run's first entry at or
+   * after `key`, from the cache if possible. `key` must not be beyond the run's last key.
    */
   segment(index: LsmIndex, run: Run, key: Uint32Array): Segment {
     const cached = this.#runs.get(run.number) ?? this.#add(run);

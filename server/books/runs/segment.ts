@@ -15,8 +15,8 @@ const FILTER_PROBES = 4;
 const PROBE_FACTOR = 0x9e37_79b1;
 
 /**
- * Returns the size in words of a fence, which describes one block of an LSM run: its last key,
- * first key, number (`place`, 2 words), entry count, and a Bloom filter of its values.
+ * Returns the size in 32-bit words of a fence pointer, which describes one block of an LSM run: its
+ * last key, first key, number (2 words), entry count, and a Bloom filter of its values.
  */
 export function fenceWords({ keyWords }: LsmIndex): number {
   return 2 * keyWords + 3 + FILTER_WORDS;

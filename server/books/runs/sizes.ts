@@ -27,9 +27,9 @@ export interface WriteSizes {
   readonly mergePace: number;
   /** Minimum number of blocks that one step of an LSM compaction processes. */
   readonly sliceBlocksMin: number;
-  /** Number of table rows that one step of archive pruning examines. */
+  /** Number of table rows that one step of deleting archived data examines. */
   readonly pruneRows: number;
-  /** Number of blocks of transfers that one step of archive pruning examines. */
+  /** Number of stored blocks of transfers that one step of deleting archived data examines. */
   readonly pruneBlocks: number;
   /**
    * Number of transfers from a snapshot that are buffered and inserted together. Each group becomes
@@ -38,7 +38,10 @@ export interface WriteSizes {
   readonly snapshotRows: number;
 }
 
-/** The sizes that servers use. With them, one step of archive pruning takes some milliseconds. */
+/**
+ * The tuning parameters for SQLite writes that real servers use. With them, one step of deleting
+ * archived data takes some milliseconds.
+ */
 export const WRITE_SIZES: WriteSizes = {
   blockEntries: BLOCK_ENTRIES,
   segmentBlocks: SEGMENT_BLOCKS,

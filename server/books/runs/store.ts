@@ -33,8 +33,8 @@ export interface BlockRef {
 export type NextKey = (key: Uint32Array) => Uint32Array;
 
 /**
- * Reads the segments and blocks of LSM runs. Throws `BooksDamage` if one is missing or fails its
- * CRC-32. Use it in the transaction in which the list of runs was read.
+ * Reads the blocks of LSM runs and their segments (groups of fence pointers). Throws if one is
+ * missing or fails its CRC-32. Use it in the transaction in which the LSM manifest was read.
  */
 export class RunStore {
   readonly #file: string;
@@ -48,8 +48,8 @@ export class RunStore {
   }
 
   /**
-   * Reads the segment that contains the run's first entry at or after `key`. `key` must not be
-   * beyond the run's last key.
+   * Reads the segment (group of fence pointers) that leads to the LSM run's first entry at or after
+   * `key`. `key` must not be beyond the run's last key.
    */
   segment(index: LsmIndex, { number }: Run, key: RunKey): Segment {
     const [row] = this.#segments.rows({ start: [number, keyBytes(key)], limit: 1 });
@@ -119,8 +119,8 @@ export class RunStore {
   }
 
   /**
-   * Returns the entries of these blocks with keys through `last`, sorted. The result may be
-   * overwritten by the next `sortEntries`.
+   * Returns the entries of these LSM blocks with keys through `last`, sorted. The result may be in
+   * a shared buffer that the next sort overwrites.
    */
   entries(index: LsmIndex, parts: readonly BlockRef[], last: RunKey): Uint32Array {
     const count = parts.reduce((sum, { fence }) => sum + fence.count, 0);

@@ -36,7 +36,8 @@ export class RunWriter {
   readonly #segments: CheckedTable;
 
   /**
-   * Runs numbered below `heldBelow` are exempt from compaction, because a snapshot is reading them.
+   * Opens the LSM indexes for writing. Runs numbered below `heldBelow` are exempt from compaction,
+   * because a snapshot is reading them.
    */
   constructor(database: Database, sizes: WriteSizes = WRITE_SIZES, heldBelow = 0) {
     this.#heldBelow = heldBelow;
@@ -87,9 +88,9 @@ export class RunWriter {
   }
 
   /**
-   * Does one step of removing archived entries from an index: it rewrites part of a run that
-   * reaches before the archive horizon, keeping the entries for which `stays` is true. Returns
-   * false if no such run is left.
+   * Does one step of removing archived entries from an index. It rewrites part of a run that has
+   * entries old enough to be archived, keeping those for which `stays` is true. Returns false if no
+   * such run is left.
    */
   prune(
     index: LsmIndex,

@@ -9,7 +9,8 @@ type OnHas = (error: Error | null, has: BooksState | null) => void;
 export interface BuildPlan {
   readonly task: SnapshotTask & { readonly kind: 'build' };
   /**
-   * Resolves when the previous build has closed the snapshot file, so that this build may open it.
+   * Resolves when the previous attempt to receive a snapshot has closed the target file, so that
+   * this attempt may open it.
    */
   readonly free: Promise<void>;
   /** Makes the finished snapshot file the unit's current file. */
@@ -87,7 +88,10 @@ export class SqliteBuild implements BooksBuild {
     return this.#thread;
   }
 
-  /** Sends a request whose result is the state that the new file has. */
+  /**
+   * Sends a request to the worker thread, whose reply says which rows the snapshot file has stored
+   * so far. Also updates `bytes`.
+   */
   #requestHas(message: ToSnapshot, done: OnHas): void {
     this.#open.send(message, (error, { has = null }) => {
       this.bytes = statSync(this.#plan.task.file, { throwIfNoEntry: false })?.size ?? 0;

@@ -72,8 +72,9 @@ function* checkSums(file: CheckedFile, partRows: number): Generator<boolean> {
 }
 
 /**
- * Reads the file as a snapshot, checks its counts and sums, and adds its transfer rows to `sums`.
- * Returns the last row's timestamp.
+ * Reads the file in the chunks of a snapshot, and verifies its row counts and checksums as a
+ * receiver would. Adds its transfers to `sums`, for a later comparison with the indexes. Returns
+ * the last transfer's booking time.
  */
 function* checkRows(path: string, partRows: number, sums: EntrySums): Generator<boolean, bigint> {
   const totals = new SnapshotTotals(NO_ROWS);

@@ -7,7 +7,8 @@ import type {
 
 /**
  * The job of a snapshot worker thread: read a snapshot, build a file from one, check for
- * corruption, or compute an archive base. `file` is the SQLite file that it works on.
+ * corruption, or compute the summary that replaces archived rows (base). `file` is the SQLite file
+ * that it works on.
  */
 export type SnapshotTask =
   | {
@@ -22,10 +23,7 @@ export type SnapshotTask =
    * slice.
    */
   | { readonly kind: 'check'; readonly file: string }
-  /**
-   * Computes the archive base (the unit's state at the archive horizon), and returns it in chunks
-   * (`newBase`).
-   */
+  /** Computes the summary that replaces archived rows (base), and returns it in chunks. */
   | { readonly kind: 'base'; readonly file: string; readonly saltKey: Uint8Array }
   | {
       readonly kind: 'build';
@@ -43,8 +41,8 @@ export type SnapshotTask =
     };
 
 /**
- * The `table` of a corruption check's empty chunk when no transaction is open, so that the caller
- * may pause the check.
+ * Value of the field `table` in a progress reply of the background corruption check, meaning that
+ * no SQLite transaction is open, so the caller may pause the check.
  */
 export const MAY_PAUSE = 1;
 

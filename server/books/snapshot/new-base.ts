@@ -9,9 +9,9 @@ import { KeptReader } from '../read/kept-reader.ts';
 import { SnapshotRows } from './rows.ts';
 
 /**
- * Computes the archive base (the unit's state at its archive horizon) from its SQLite file, and
- * yields it as chunks for `BooksWriter.addToBase`. The file may be written meanwhile, but not
- * pruned.
+ * Computes the summary that will replace a unit's archived rows (base): its state at the time up to
+ * which transfers are archived. Yields it as chunks to be stored. The SQLite file may be written
+ * meanwhile, but no archived rows may be deleted.
  */
 export function* newBase(
   path: string,

@@ -42,8 +42,8 @@ import { SnapshotRows } from './rows.ts';
 import { runChunks } from './runs.ts';
 
 /**
- * Factor by which a snapshot part has more rows if the receiver needn't index them, because they
- * then take a fraction of the time.
+ * A snapshot is sent in resumable parts of limited size. This factor enlarges them if the receiver
+ * needn't index the rows, because each row then takes a fraction of the time.
  */
 const UNINDEXED_PART_TIMES = 4;
 
@@ -59,8 +59,8 @@ export class SnapshotReader {
   readonly #base: BooksBase | null;
   readonly #isBaseNew: boolean;
   /**
-   * Row timestamp after which transfers are sent: the receiver's last row or the archive base's,
-   * whichever is later.
+   * Booking time after which transfers are sent: that of the receiver's last transfer or of the
+   * last archived one, whichever is later.
    */
   readonly #after: bigint;
   /** Sequence number after which audit events are sent. */
@@ -68,8 +68,8 @@ export class SnapshotReader {
   readonly #partRows: number;
   readonly #form: SnapshotForm;
   /**
-   * The list of LSM runs to send with this part. 'later' if a later part will carry the runs, and
-   * null if the receiver builds its own indexes.
+   * The manifest of the LSM runs to send with this part of the snapshot. 'later' if a later part
+   * will carry the runs, and null if the receiver builds its own indexes.
    */
   readonly #runs: RunList | 'later' | null = null;
 
@@ -124,8 +124,8 @@ export class SnapshotReader {
   }
 
   /**
-   * Throws `copy_failed` if the archive base has changed since the offer. A part is read in many
-   * transactions, so archiving may have deleted rows in between.
+   * Throws `copy_failed` if more rows were archived since this reader was opened. A snapshot part
+   * is read in many transactions, so rows may have been deleted in between.
    */
   #assertSameBase(): void {
     if (this.#archive.base?.horizon.epoch === this.offer.state.baseEpoch) return;
@@ -145,8 +145,8 @@ export class SnapshotReader {
   }
 
   /**
-   * Yields the next batch of append-only rows, up to the offered state. Every replica at that log
-   * index has the same rows.
+   * Yields the snapshot's next batch of append-only rows, none newer than the log index announced
+   * to the receiver. Every replica at that index has the same rows.
    */
   *#part(): Generator<BooksChunk> {
     const { lastRowTimestamp, eventCount } = this.offer.state;
@@ -214,8 +214,9 @@ export class SnapshotReader {
 }
 
 /**
- * Reads the summary of a unit's file that snapshots exchange: log position, row counts and sums. As
- * the first read of a transaction, it fixes the state that all later reads see.
+ * Reads the summary of a unit's SQLite file that a snapshot's sender and receiver exchange: Raft
+ * log position, row counts and checksums. As the first read of a transaction, it fixes the state
+ * that all later reads see.
  */
 export function readState(file: Pick<CheckedFile, 'database' | 'reading'>): BooksState {
   const meta = file.reading('meta', () => readMeta(file.database));

@@ -24,8 +24,8 @@ import { RunReader } from '../runs/reader.ts';
 import { firstValues, packValues } from './stored-values.ts';
 
 /**
- * Number of consecutive fruitless reads of the history after which an empty chunk is sent, as a
- * keepalive for the waiting receiver.
+ * While a snapshot scans the index of past balances, many reads may find nothing to send. After
+ * this number in a row, it sends an empty chunk as a keepalive for the receiver.
  */
 const QUIET_SEARCHES = 64;
 
@@ -99,7 +99,7 @@ export class SnapshotRows {
 
   /**
    * Yields the audit events with sequence numbers in (`after`, `upTo`]. Each chunk is followed by
-   * its transfer notes, without content if they are erased by then.
+   * the remittance notes that its events record, without content if they are erased by then.
    */
   *events(after: number, upTo: number): Generator<BooksChunk> {
     const notes = new NoteReader(this.#file);

@@ -58,8 +58,9 @@ export class CopiedRuns {
   readonly #list: RunList;
   readonly #indexOfRun = new Map<number, LsmIndex>();
   /**
-   * Tally of the segments and blocks received (`places` sums the blocks' numbers), minus those that
-   * the list of runs refers to. All must end at 0.
+   * Detects missing or surplus data: the number of LSM segments (groups of fence pointers) and
+   * blocks received, and the sum of the blocks' ids, minus what the manifest refers to. All must
+   * end at 0.
    */
   readonly #unused = { segments: 0, blocks: 0, places: 0 };
 
@@ -94,8 +95,8 @@ export class CopiedRuns {
   }
 
   /**
-   * Checks that exactly the listed runs have arrived. Returns the checksum sum of the balance
-   * history after the row timestamp `after`.
+   * Checks that exactly the LSM runs in the manifest have arrived. Returns the sum of the checksums
+   * of their past balances after the time `after`, for comparison with the sender's.
    */
   finish(after: bigint): number {
     try {

@@ -63,8 +63,8 @@ export class SnapshotThread {
 export type ReadTask = Exclude<SnapshotTask, { readonly kind: 'build' }>;
 
 /**
- * Reads chunks from a unit's SQLite file in a worker thread: for a snapshot, a corruption check or
- * a new archive base.
+ * Reads chunks from a unit's SQLite file in a worker thread: for a snapshot, a corruption check, or
+ * the summary that replaces archived rows.
  */
 export class SqliteReading implements SnapshotCursor {
   readonly #thread: SnapshotThread;

@@ -62,8 +62,9 @@ const MUTABLE = ['pending_row', 'opened', 'decision', 'channel', 'seal', 'transf
 const LACKS_RUNS = -1;
 
 /**
- * Writes a received snapshot into a new SQLite file (generation), using a rollback journal. If the
- * transfer breaks off, the file reverts to the last `keep`, and the next writer resumes there.
+ * Writes a received snapshot into a new SQLite file for the unit. The snapshot comes in parts, and
+ * `keep` commits each. If the transfer breaks off, the file reverts to the last commit, and the
+ * next writer resumes there.
  */
 export class SnapshotWriter {
   readonly #file: string;
@@ -76,19 +77,22 @@ export class SnapshotWriter {
   readonly #pending: BulkPending;
   readonly #notes: NoteWriter;
   /**
-   * Writer of the indexes. Null while the file waits for the source's LSM runs instead of building
-   * its own.
+   * Writer of the LSM indexes. Null while the file waits for the sender's ready-made sorted runs
+   * instead of indexing the rows itself.
    */
   #indexes: BulkIndexes | null;
   #runs: CopiedRuns | null = null;
   /**
-   * Whether the current snapshot part began with `SnapshotTable.withoutRuns`, which means that its
-   * rows are not to be indexed.
+   * Whether the sender has announced, for the current part of the snapshot, that its rows need no
+   * indexing because it will send its LSM runs.
    */
   #isWithoutRuns = false;
   #transfers: Uint32Array[] = [];
   #transferRows = 0;
-  /** The last chunk of audit events received. The notes that follow belong to it. */
+  /**
+   * The last chunk of audit events received. It is kept because the next chunks have the remittance
+   * notes that these events record.
+   */
   #events: Uint32Array = new Uint32Array(0);
   #has: BooksState;
   #hasErased = false;
@@ -134,16 +138,16 @@ export class SnapshotWriter {
   }
 
   /**
-   * The state whose append-only rows the file has stored durably. An interrupted snapshot resumes
-   * from it.
+   * How far the file has durably stored the snapshot's append-only rows. An interrupted snapshot
+   * resumes from here.
    */
   get has(): BooksState {
     return this.#has;
   }
 
   /**
-   * Commits all rows received so far, and returns the state now stored. `state` is the source's
-   * state for this snapshot part, and must include those rows.
+   * Commits all rows received so far, at the end of one resumable part of the snapshot, and returns
+   * the state now stored. `state` is the sender's state for this part, and must include those rows.
    */
   keep(state: BooksState): BooksState {
     this.#insertTransfers();
@@ -265,8 +269,8 @@ export class SnapshotWriter {
   }
 
   /**
-   * Verifies and adopts the LSM runs, if this snapshot part carried them. That part completes the
-   * append-only rows of `state`, so the sums must equal the source's.
+   * Verifies and adopts the sender's LSM runs, if they have just arrived. They come after all
+   * append-only rows of `state`, so the checksums of those rows must now equal the sender's.
    */
   #takeRuns(state: BooksState): void {
     if (this.#runs === null) return;
@@ -278,8 +282,8 @@ export class SnapshotWriter {
   }
 
   /**
-   * Stores a chunk of the source's archive base. A receiver that already has the rows up to the
-   * base skips the kept rows, and only indexes them.
+   * Stores a chunk of the sender's summary of its archived rows (base), or of the old rows that are
+   * exempt from deletion. A receiver that already has those old rows only indexes them.
    */
   #addToBase({ table, rows }: BooksChunk): void {
     const database = this.#database;
@@ -318,8 +322,8 @@ export class SnapshotWriter {
   }
 
   /**
-   * Removes index entries of account blocks (freezes) before the archive base that have no pending
-   * state. The source may have deleted a lifted block's state while this replica still has its row.
+   * Removes lifted account freezes that are old enough to be archived from the index of freezes.
+   * The sender may have deleted their pending state, while this replica still has their transfers.
    */
   #dropLiftedBlocks(): void {
     const blocking = tableOf(this.#database, 'blocking_row');
@@ -327,7 +331,7 @@ export class SnapshotWriter {
       if (!tableOf(this.#database, 'pending_row').get(...key)) blocking.delete(key);
   }
 
-  /** Closes the file. SQLite rolls back everything since the last `keep`. */
+  /** Closes the file. SQLite rolls back the uncommitted part of the snapshot. */
   close(): void {
     this.#database.close();
   }
@@ -358,9 +362,9 @@ export class SnapshotWriter {
   }
 
   /**
-   * Empties the tables with mutable rows, which the snapshot replaces in full. account_row stays,
-   * because each of its rows is overwritten, but account_block is emptied, because its entries
-   * would override those rows.
+   * Empties the tables with mutable rows, which the snapshot replaces in full. The accounts stay,
+   * because each is overwritten. The log of their balances (account_block) is emptied, because it
+   * would override the new rows.
    */
   #clearMutable(): void {
     const database = this.#database;

@@ -7,23 +7,26 @@ const POLL_MS = 250;
 /** Delay before failed archiving is retried, for example after a full disk. */
 const RETRY_MS = 60_000;
 /**
- * Maximum pause between two pruning steps. A pause lasts as long as the step took, which may
- * include a long wait for another program's lock.
+ * Maximum pause between two steps of deleting archived rows. A pause lasts as long as the step
+ * took, which may include a long wait for another program's lock.
  */
 const PAUSE_MS_MAX = 1_000;
 
 export interface ArchiverOptions {
-  /** Returns the SQLite books of all units that the server currently holds. */
+  /** Returns the SQLite databases of all units that the server currently holds. */
   readonly books: () => readonly SqliteBooks[];
   /**
-   * Returns a unit's key for salting audit log hashes. Null if the server has no audit secret, in
-   * which case archiving fails.
+   * Returns a unit's key for salting audit log hashes. Null if the server is not configured with
+   * the secret from which the keys are derived; archiving then fails.
    */
   readonly saltKeyOf: ((unit: number) => Uint8Array) | null;
   readonly log: LogLine;
 }
 
-/** Background job that deletes the rows before each unit's archive horizon, one unit at a time. */
+/**
+ * Background job that deletes archived transfers and related rows from the units' SQLite files, one
+ * unit at a time.
+ */
 export class Archiver {
   readonly #options: ArchiverOptions;
   readonly #failures = new WeakMap<SqliteBooks, { readonly ms: number; readonly text: string }>();
@@ -39,7 +42,8 @@ export class Archiver {
   }
 
   /**
-   * Stops polling, and resolves once the running job has ended. Closing that unit's books ends it.
+   * Stops polling, and resolves once the running job has ended. To cut that job short, close its
+   * unit's database.
    */
   async close(): Promise<void> {
     clearInterval(this.#timer);
@@ -79,8 +83,8 @@ export class Archiver {
 }
 
 /**
- * Archives one unit: computes and stores its base (its state at the archive horizon) if that is
- * missing, then deletes the archived rows step by step.
+ * Deletes one unit's archived rows step by step. If the summary that replaces them (base) is
+ * missing, it first computes and stores that.
  */
 export async function archive(books: SqliteBooks, saltKey: Uint8Array): Promise<void> {
   const { generation } = books;

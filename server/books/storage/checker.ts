@@ -6,8 +6,8 @@ import { MAY_PAUSE } from '../snapshot/messages.ts';
 import type { SqliteBooks } from './sqlite-books.ts';
 
 /**
- * Maximum interval between polls for a due check. It also delays the first check, because a server
- * that has just started or received a snapshot has more urgent work.
+ * Maximum interval between polls for a unit whose corruption check is due. It also delays the first
+ * check, because a server that has just started or received a snapshot has more urgent work.
  */
 const POLL_MS_MAX = 60_000;
 /** Number of poll intervals before a check that failed without finding corruption is retried. */
@@ -22,7 +22,7 @@ const BYTES_PER_MS = 25_000;
 const PAUSE_MS_MAX = 5_000;
 
 export interface CheckerOptions {
-  /** Returns the SQLite books of all units that the server currently holds. */
+  /** Returns the SQLite databases of all units that the server currently holds. */
   readonly books: () => readonly SqliteBooks[];
   /**
    * Time within which every unit's file is checked once. A file is due after half of it, and checks

@@ -50,8 +50,9 @@ export function openFeed(bytesMax = FEED_BYTES_MAX): {
 }
 
 /**
- * Offers a committed write batch to the audit thread. Returns true if it was sent, and the receiver
- * then owns its transfers and events. Returns false if the batch is too small or the feed is full.
+ * Offers the changes of one SQLite commit to the thread that builds the audit log. Returns true if
+ * they were sent, and the receiver then owns the buffers of transfers and events. Returns false if
+ * the batch is too small or the receiver is too far behind.
  */
 export function sendCommit({ port, freeBytes }: FeedEnd, batch: WriteBatch): boolean {
   const { unit, transfers: rows, requested, events } = batch;

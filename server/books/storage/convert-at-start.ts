@@ -24,10 +24,9 @@ interface Owner {
 }
 
 /**
- * Converts a server's SQLite files from older formats at startup. `recovered` is the result of
- * `waitForLocks`. The previous release can't open converted files, so identities, schemas and free
- * space are checked before any file is changed.
- *
+ * Converts a server's SQLite files from older formats at startup. `recovered` lists those whose
+ * leftover WAL is already recovered. The previous release can't open converted files, so
+ * identities, schemas and free space are checked before any file is changed.
  * Returns the corrupt files, each with its problem. They stay unchanged, and the server fetches
  * them from other replicas. A server without peers throws instead.
  */

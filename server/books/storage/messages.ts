@@ -24,8 +24,8 @@ export type ToStorage =
   | { readonly kind: 'scrub'; readonly id: number; readonly unit: number }
   | { readonly kind: 'hold'; readonly id: number; readonly unit: number; readonly below: number }
   /**
-   * One archiving step: stores `chunk` of the next archive base, or deletes some archived rows if
-   * `chunk` is null.
+   * One archiving step: stores `chunk` of the summary that will replace the archived rows, or
+   * deletes some of those rows if `chunk` is null.
    */
   | {
       readonly kind: 'archive';
@@ -44,8 +44,8 @@ export type ToStorage =
 
 /**
  * Messages from the storage thread to the main thread.
- * - `postponed`: a reader prevented a `scrub`, or there is more to prune. If archiving failed, it
- *   carries the error, and commits continue.
+ * - `postponed`: a reader kept the WAL from being emptied, or more archived rows remain to be
+ *   deleted. If archiving failed, it carries the error, and commits continue.
  * - `failed`: the unit's file can't be opened, written or synced, so all its later commits fail.
  * - `corrupt`: the thread found corruption. The reply to the current request follows.
  * - `locked`: another program has locked the unit's file, and its commits wait until `unlocked`.

@@ -30,8 +30,8 @@ export interface UnitStorage {
   scrub: Books['scrub'];
   holdRuns(below: number, done: () => void): void;
   /**
-   * One archiving step: stores `chunk` of the next archive base, or deletes some archived rows if
-   * it is null. Resolves to false if more remain to be deleted.
+   * One archiving step: stores `chunk` of the summary that will replace the archived rows, or
+   * deletes some of those rows if it is null. Resolves to false if more remain to be deleted.
    */
   archive(chunk: BooksChunk | null): Promise<boolean>;
   /**
@@ -60,9 +60,12 @@ export class SqliteBooks extends BooksReads implements Books {
    * work compares it to detect either.
    */
   generation = 0;
-  /** Whether rows before the archive horizon are still waiting to be deleted. */
+  /** Whether archived rows are still waiting to be deleted from the file. */
   isArchiving = false;
-  /** Epoch of the archive horizon stored in the file, or 0 if there is none. */
+  /**
+   * Number of the cluster-wide snapshot up to which transfers are archived, as stored in the file.
+   * 0 if nothing is archived.
+   */
   horizonEpoch = 0;
   archivedIndex = 0;
   /**
@@ -74,7 +77,10 @@ export class SqliteBooks extends BooksReads implements Books {
   /** The read-only connection, or null while the file is too corrupt to be opened. */
   #reader: BooksReader | null = null;
   readonly #storage: UnitStorage;
-  /** The latest outgoing snapshot, or null. `close` closes it too. */
+  /**
+   * Cursor of the latest snapshot sent to another replica, or null. It is kept so that `close` can
+   * close it.
+   */
   #reading: SqliteReading | null = null;
   #build: SqliteBuild | null = null;
   /**
@@ -193,8 +199,8 @@ export class SqliteBooks extends BooksReads implements Books {
   }
 
   /**
-   * Whether the archive horizon is newer than the stored base (the unit's state at a horizon), so
-   * that a new base must be computed.
+   * Whether archiving has advanced beyond the stored summary that replaces archived rows (base), so
+   * that a new summary must be computed.
    */
   get lacksBase(): boolean {
     return this.reading(() => {
@@ -204,8 +210,9 @@ export class SqliteBooks extends BooksReads implements Books {
   }
 
   /**
-   * Stores a chunk of the new archive base that `newBase` computes. Throws if the file was replaced
-   * or closed since `generation` was read.
+   * Stores a chunk of the new summary that will replace archived rows (base). `generation` is the
+   * value of `this.generation` when the job began: it throws if the file was since replaced or
+   * closed.
    */
   async addToBase(generation: number, chunk: BooksChunk): Promise<void> {
     this.#assertGeneration(generation);
@@ -213,9 +220,10 @@ export class SqliteBooks extends BooksReads implements Books {
   }
 
   /**
-   * Deletes some archived rows, and resolves to true once none is left. This thread requests each
-   * step, so none of its reads can span both the switch to a new base and deletions behind that
-   * base.
+   * Deletes some archived rows, and resolves to true once none is left. Throws if the file was
+   * replaced or closed since `this.generation` had the given value. The reading thread requests
+   * each step, so that none of its reads can see the old archive boundary and then miss rows
+   * deleted under the new one.
    */
   async prune(generation: number): Promise<boolean> {
     this.#assertGeneration(generation);
@@ -257,8 +265,8 @@ export class SqliteBooks extends BooksReads implements Books {
   }
 
   /**
-   * Starts a background corruption check (`checkBooks`). Each `next` runs one time slice of it. The
-   * caller must close the result.
+   * Starts a background check of the file for corruption. Each `next` on the result runs one time
+   * slice of it. The caller must close the result.
    */
   check(): SqliteReading {
     return this.read({ kind: 'check', file: this.file });

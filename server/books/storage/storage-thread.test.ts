@@ -8,7 +8,7 @@ import Sqlite from 'better-sqlite3';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { until } from '../../../proto/testing/clock.ts';
 import { emptyWriteBatch, WriteBatchMaker } from '../../core/books/books.fixture.ts';
-import { commit } from '../../core/books/under-test.fixture.ts';
+import { commit } from '../../core/books/under-test.conformance.ts';
 import { booksFile, openToWrite } from '../file/connection.ts';
 import { FORMAT_VERSION, readMeta, writeMeta } from '../file/schema.ts';
 import { verifyBooks } from '../verify/verify.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { WriteBatchMaker } from '../../core/books/books.fixture.ts';
-import { commit } from '../../core/books/under-test.fixture.ts';
+import { commit } from '../../core/books/under-test.conformance.ts';
 import { booksFile, prepareFile } from '../file/connection.ts';
 import { StorageThread } from '../storage/storage-thread.ts';
 import { BooksWriter } from '../write/writer.ts';
