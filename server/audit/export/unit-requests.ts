@@ -1,7 +1,7 @@
 /**
- * The requests that an export sends to a unit's replicas. The exporting server has the log of
- * epochs, but perhaps none of the units. The requests are stateless, so any replica can serve the
- * next one. Between servers they are sent as compressed JSON.
+ * The requests that an export sends to a unit's replicas. The exporting server has the cluster-wide
+ * audit log, but perhaps none of the units. The requests are stateless, so any replica can serve
+ * the next one. Between servers they are sent as compressed JSON.
  */
 
 import { zstdCompressSync, zstdDecompressSync } from 'node:zlib';
@@ -13,8 +13,8 @@ import type { ArchiveReach } from '../log/base.ts';
 import type { CutAbout } from './cut-about.ts';
 
 /**
- * Limit on a request from another server, after decompression. It must fit the largest kind,
- * `notes`, which lists the transfer notes of an audit bundle.
+ * Limit on an export's request from another server, after decompression. It must fit the largest
+ * request, which lists every transfer whose remittance information is exported.
  */
 const JSON_BYTES_MAX = 16 << 20;
 
@@ -30,8 +30,8 @@ const scope = z.union([
 ]);
 
 /**
- * Builds the schema of one kind of request. Each has an `epoch`: a replica responds only once it
- * has a checkpoint that covers that epoch's seal.
+ * Builds the schema of one kind of request. Each names a cluster-wide snapshot (`epoch`): a replica
+ * responds only once it has a signed checkpoint that covers that snapshot.
  */
 const kind = <Kind extends string, Shape extends z.ZodRawShape>(name: Kind, shape: Shape) =>
   z.strictObject({ kind: z.literal(name), epoch: count, ...shape });
@@ -39,8 +39,8 @@ const kind = <Kind extends string, Shape extends z.ZodRawShape>(name: Kind, shap
 const requestSchema = z.discriminatedUnion('kind', [
   kind('survey', { fromNs: big.optional(), toNs: big.optional() }),
   kind('head', {}),
-  // `bound` lists the epochs whose entries are in the bundle, and `since` the auditor's
-  // checkpoints.
+  // `bound` lists the snapshots whose entries of the cluster-wide audit log are exported, and
+  // `since` the auditor's older checkpoints.
   kind('folder', {
     scope,
     clusterId: z.string(),
@@ -48,7 +48,7 @@ const requestSchema = z.discriminatedUnion('kind', [
     toEpoch: count,
     bound: counts,
     since: texts,
-    // Older epochs whose seals must be proved in the folder.
+    // Numbers of older balance snapshots that must be proved in the folder.
     linked: counts.optional(),
     archived: z.object({ leaf: count, entry: z.base64(), tile: z.base64() }).optional(),
   }),
@@ -71,8 +71,9 @@ export type UnitRequestOf<Kind> = Extract<UnitRequest, { kind: Kind }>;
  */
 export interface UnitResults {
   /**
-   * `covered` is the newest epoch under a signed checkpoint. `from` and `to` are the epochs around
-   * the requested times (`epochAround`), and `base` is how far the replica has archived.
+   * What a replica reports so that an export can be planned. `covered` is the number of its newest
+   * snapshot under a signed checkpoint. `from` and `to` are the snapshots just before and after the
+   * requested period, and `base` is how far the replica has archived.
    */
   survey: {
     covered: number;
@@ -82,21 +83,24 @@ export interface UnitResults {
     base: ArchiveReach | null;
   };
   /**
-   * The audit log's size and root at the epoch's seal. `time` is the seal's timestamp, and `row`
-   * the timestamp of the last transfer row before it.
+   * The audit log's size and root at the requested balance snapshot. `time` is the snapshot's
+   * timestamp, and `row` the time at which the unit booked its last transfer before it.
    */
   head: { size: number; root: string; time: string; row: string };
   /**
-   * Metadata of the unit's folder in the audit bundle, where `transfer` is the requested transfer's
-   * entry. Null, without files, if the unit has nothing in scope. If it may have archived the
-   * transfer, how far it has archived, because another unit may still have it.
+   * Metadata of the unit's folder in an audit export. `transfer` is the log entry of the requested
+   * transfer, if any. The result is null if the unit has nothing to export, and an `ArchiveReach`
+   * (how far it has archived) if the transfer may be among its archived ones.
    */
   folder:
     | { fromTime: string; toTime: string; hasMoreClearing: boolean; transfer: string }
     | ArchiveReach
     | null;
   holds: { leaf: number; entry: string }[];
-  /** The sequence number of each requested transfer note, or null if the unit does not have it. */
+  /**
+   * For each requested note (a transfer's remittance information): its sequence number in the unit,
+   * or null if the unit does not have it.
+   */
   sequences: (number | null)[];
   notes: null;
   cutEnd: { end: CutAbout['units'][number]; timeMs: number; generation: number; hasNotes: boolean };
@@ -115,8 +119,8 @@ export type RequestUnit = <Kind extends keyof UnitResults>(
 ) => UnitStream<Kind>;
 
 /**
- * Returns a unit's cross-unit transfer state at one of its newest epoch seals, or undefined if it
- * is not known. Only a running server has it.
+ * Returns a unit's in-flight cross-unit transfers at one of its newest balance snapshots (number
+ * `epoch`), or undefined if they are not known. Only a running server has them.
  */
 export type CrossingsOf = (unit: number, epoch: number) => CrossingRows | undefined;
 

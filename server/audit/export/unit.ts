@@ -16,7 +16,10 @@ import { exportStates, exportTotals } from './states.ts';
 import { checkedTransfer, findTransfer } from './transfer.ts';
 import type { UnitRequestOf, UnitStream } from './unit-requests.ts';
 
-/** Yields the files of one unit's folder in an audit bundle, and returns the folder's metadata. */
+/**
+ * Yields one unit's folder of an audit export (its checkpoint, and the requested records and
+ * balances with their Merkle proofs), and returns the folder's metadata.
+ */
 export function* unitFolder(
   logged: LoggedUnit,
   request: UnitRequestOf<'folder'>,
@@ -27,8 +30,8 @@ export function* unitFolder(
   const from = fromEpoch === 0 ? null : sealAt(store, fromEpoch);
   if (!hasAccount(logged, to, scope)) return null;
   const sizes = request.bound.map((epoch) => sealAt(store, epoch).leaf + 1);
-  // The auditor's checkpoint commits to no leaf after the last epoch, though the unit's checkpoint
-  // may have more.
+  // The auditor's cluster-wide checkpoint commits to no leaf after its last snapshot, though the
+  // unit's checkpoint may have more.
   const bound = Math.max(...sizes);
   sizes.push(...request.since.map((note) => sizeSince(store, request.clusterId, note)));
   const base = store.base();
@@ -59,8 +62,9 @@ export function* unitFolder(
 }
 
 /**
- * Yields the account states at an auditor's older `epoch` within the period. The verifier's replay
- * of one account or ledger must match them.
+ * Yields the account states at the snapshot (`epoch`) where the auditor's previous checkpoint ends,
+ * which is within the exported period. The verifier replays the records of one account or ledger,
+ * and must arrive at them.
  */
 function* statesWithin(
   logged: LoggedUnit,
@@ -75,8 +79,8 @@ function* statesWithin(
 }
 
 /**
- * Yields one unit's files for the period between 2 epoch seals. `from` is null for the beginning of
- * the books.
+ * Yields one unit's files of an audit export, for the period between 2 balance snapshots (seals).
+ * `from` is null for the unit's very beginning.
  */
 function* exportUnit(
   logged: LoggedUnit,
@@ -94,8 +98,8 @@ function* exportUnit(
   const isTrial = scope.kind === 'trial-balance';
   if (isWhole || isTrial || scope.kind === 'ledger') yield* slots(logged, log);
   if (isTrial || (isWhole && from?.leaf === to.leaf)) yield content(folder, to.content);
-  // Recomputing a thinned seal's states takes the memory of a whole log, so the first is released
-  // before the second is read.
+  // Recomputing the deleted states of an old snapshot takes the memory of a whole log, so the first
+  // is released before the second is read.
   let states = new SealStates(logged, to);
   if (isTrial || scope.kind === 'ledger') {
     yield* exportTotals(states, scope, `${folder}/totals`);
@@ -120,16 +124,16 @@ function* exportUnit(
 }
 
 /**
- * False if the scope is one account that did not exist in this unit at the seal `to`, and otherwise
- * true.
+ * False if the export is of a single account that did not exist in this unit at the balance
+ * snapshot `to`, and otherwise true.
  */
 function hasAccount(logged: LoggedUnit, to: StoredSeal, scope: BundleScope): boolean {
   return !('account' in scope) || (logged.handleOf(scope.account) ?? to.accounts) < to.accounts;
 }
 
 /**
- * Whether the scope includes a second clearing account for some other unit, which is created when
- * the first is nearly full, and needs a newer bundle version.
+ * Whether the exported accounts include more than one clearing account for the same other unit,
+ * which needs a newer export format. A further one is created when the previous one is nearly full.
  */
 function hasMoreClearing({ content }: StoredSeal, scope: BundleScope): boolean {
   if (scope.kind !== 'all' && scope.kind !== 'ledger') return false;
@@ -149,8 +153,8 @@ function* seal(logged: LoggedUnit, log: LogFolder, name: string, { leaf, record 
 }
 
 /**
- * Yields the proof of the slot map, which assigns accounts to units. The log is searched for it,
- * because a new unit may log several changes of rules while it waits for the cluster registry.
+ * Yields the proof of the audit record that maps hash slots, and so accounts, to units. The log is
+ * searched for it, because a new unit may log several version changes before it receives the map.
  */
 function* slots(logged: LoggedUnit, log: LogFolder): Generator<BundlePart> {
   const ofBase = logged.store.base()?.slots();

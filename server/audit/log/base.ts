@@ -23,32 +23,36 @@ import type { LoggedEntries, StoredSeal } from './records.ts';
 export type HorizonBase = StoredBase & { readonly horizon: Horizon };
 
 /**
- * A unit's books as the source of its audit records. `read` throws `archived` for records before
- * the archive horizon.
+ * A unit's SQLite database (books) as the source of its audit records. `read` throws `archived` for
+ * records that have been archived and deleted.
  */
 export interface BooksSource extends AuditSource {
   /**
-   * Returns the current base (what is kept of the archived records), or null if nothing is
+   * Returns the summary that replaces the unit's archived records (base), or null if nothing is
    * archived.
    */
   base(): HorizonBase | null;
 }
 
 /**
- * How far a unit has archived: the archive horizon's epoch and time. The unit's seals up to the
- * epoch `after` are archived.
+ * How far a unit has archived its records: up to the cluster-wide snapshot number `epoch`, at
+ * `timeMs`. `after` is the number of the unit's balance snapshot before that, the last one that is
+ * no longer available.
  */
 export type ArchiveReach = Readonly<Record<'after' | 'epoch' | 'timeMs', number>>;
 
 const { body } = AuditRecordWord;
 
 /**
- * Reads what the books keep of a unit's audit log up to the archive horizon: seals, account states
- * and hashes. The audit store holds only what follows, so an empty store starts here without
- * copying anything.
+ * Reads the summary (base) that a unit's database keeps in place of archived audit records: balance
+ * snapshots, account states and Merkle hashes. The audit log's own file holds only what follows, so
+ * a new file starts here without copying anything.
  */
 export class AuditBase {
-  /** The epoch seal at the archive horizon, without its content. */
+  /**
+   * The balance snapshot (seal) up to which the unit's records are archived. Its `content` is left
+   * empty.
+   */
   readonly seal: StoredSeal;
   readonly #stored: HorizonBase;
 
@@ -67,8 +71,8 @@ export class AuditBase {
   }
 
   /**
-   * Returns the seal of an epoch up to the archive horizon. Only the horizon's own seal has its
-   * content.
+   * Returns the balance snapshot (seal) with this number, which must be in the archived period.
+   * Only the snapshot that ends that period has its `content`.
    */
   sealOf(epoch: number): StoredSeal {
     const { read, sealEpoch } = this.#stored;
@@ -84,8 +88,8 @@ export class AuditBase {
   }
 
   /**
-   * Returns the states at the archive horizon of up to `count` accounts, from number `first`, which
-   * must be a multiple of PART_STATES.
+   * Returns the states of up to `count` accounts at the end of the archived period, from account
+   * number `first`, which must be a multiple of PART_STATES.
    */
   states(first: number, count: number): Uint32Array {
     const parts: Uint32Array[] = [];
@@ -112,15 +116,16 @@ export class AuditBase {
   }
 
   /**
-   * Throws `archived` unless the books still have the seal of this epoch and all records after it.
+   * Throws `archived` unless the unit still has the balance snapshot with this number (epoch), and
+   * all records after it.
    */
   assertKeeps(epoch: number, advice?: string): void {
     if (epoch <= this.seal.after) throw archived(this.reach, advice);
   }
 
   /**
-   * Throws `archived` unless the hashes needed to prove the log's root at `size` leaves are still
-   * stored.
+   * Throws `archived` if archiving has deleted Merkle hashes that are needed to prove the audit
+   * log's root at `size` leaves.
    */
   assertProves(size: number): void {
     const known = (this.tile(0, Math.floor(size / TILE_HASHES))?.length ?? 0) / HASH_BYTES;

@@ -6,8 +6,9 @@ import { SealStates } from './seal-states.ts';
 import type { AuditStore } from './store.ts';
 
 /**
- * The sizes that an audit store's writer knows from memory, against which the check detects lost
- * rows.
+ * The audit log's sizes at its newest balance snapshot and its newest checkpoint, as its writer
+ * knows them from memory. The background check for corruption compares the file with them to detect
+ * lost rows.
  */
 export interface WrittenSizes {
   readonly sealedSize: number;
@@ -15,9 +16,9 @@ export interface WrittenSizes {
 }
 
 /**
- * One phase of an audit store's background check (scrub). It reads one kind of row in steps of
- * milliseconds, and throws if one is wrong or missing. A step may yield a key, which a later
- * process can pass as `from` to resume.
+ * One phase of the background check (scrub) of an audit log's SQLite file. It reads one kind of row
+ * in steps of milliseconds, and throws if one is wrong or missing. A step may yield a key, which a
+ * later process can pass as `from` to resume.
  */
 export type CheckPhase = (from: number) => Generator<number | undefined>;
 
@@ -30,8 +31,8 @@ export function unitPhases(log: LogWithBooks, written: WrittenSizes): CheckPhase
 }
 
 /**
- * Returns the phases of the background check for the log of epochs, whose store has the entries
- * from epoch `first` on.
+ * Returns the phases of the background check for corruption of the cluster-wide audit log, whose
+ * file has the entries from number `first` on.
  */
 export function epochsPhases(
   store: AuditStore,
@@ -69,7 +70,7 @@ function treePhases(store: AuditStore, { checkpointSize }: WrittenSizes): CheckP
 
 function* checkMarks(log: LogWithBooks, from: number, written: WrittenSizes): Generator<number> {
   for (let leaf = from; leaf < Math.max(written.sealedSize, written.checkpointSize); yield leaf) {
-    // Reading 2 marks also checks that they are in order.
+    // Reading 2 index entries also checks that they are in order.
     const [, mark] = log.store.marks(leaf, 2);
     if (mark === undefined) return;
     assertMark(log, mark);

@@ -7,13 +7,13 @@ import { AuditStore, CHECKED_END } from './store.ts';
 export interface CheckerOptions {
   readonly storeFile: string;
   /**
-   * The log's first public key, by which `AuditStore` detects a file that was made with another
-   * secret.
+   * The audit log's first public key. The log's file stores it too, so that a file made with
+   * another secret is detected.
    */
   readonly firstKey: string;
   /**
-   * Period within which the whole store is checked once. A check starts after half of it. 0
-   * disables periodic checks.
+   * Period within which the audit log's whole file is checked for corruption once. A check starts
+   * after half of it. 0 disables periodic checks.
    */
   readonly checkMs: number;
   readonly nowMs: () => number;
@@ -21,23 +21,23 @@ export interface CheckerOptions {
 }
 
 /**
- * Progress of an audit store's check: when the last one ended, and when the current one began (0 if
- * none is running), with the phase (`part`) and key at which it resumes.
+ * Progress of the corruption check of an audit log's file: when the last one ended, and when the
+ * current one began (0 if none is running), with the phase (`part`) and key at which it resumes.
  */
 type CheckProgress = Record<'endedMs' | 'beganMs' | 'part' | 'key', number>;
 
 const NEVER: CheckProgress = { endedMs: 0, beganMs: 0, part: 0, key: 0 };
 /**
- * Interval for saving the check's progress. A killed server repeats at most this much work, plus
- * one seal.
+ * Interval for saving the corruption check's progress. A killed server repeats at most this much
+ * work, plus the check of one balance snapshot.
  */
 const SAVE_MS = 2_000;
 /** Delay before resuming a check that failed for a reason other than corruption. */
 const RETRY_MS = 60_000;
 
 /**
- * Periodically checks (scrubs) one audit store for corruption, in small steps, and saves its
- * progress in a file next to the store.
+ * Periodically checks (scrubs) one audit log's SQLite file for corruption, in small steps, and
+ * saves its progress in a file next to it.
  */
 export class StoreChecker {
   readonly #options: CheckerOptions;
@@ -64,7 +64,7 @@ export class StoreChecker {
     return this.#steps !== null && checkMs > 0 && this.#since(dueMs) > checkMs / 4;
   }
 
-  /** Starts a check of the whole store now, unless one was already requested. */
+  /** Starts a corruption check of the whole file now, unless one was already requested. */
   suspect(): void {
     if (this.#isRequested) return;
     this.#isRequested = true;
@@ -77,8 +77,8 @@ export class StoreChecker {
   }
 
   /**
-   * Runs one step of the check, or returns false if none is due. Throws if the store or the books
-   * are corrupt.
+   * Runs one step of the corruption check, or returns false if none is due. Throws if the audit
+   * log's file or the unit's database is corrupt.
    */
   step(phasesOf: (reader: AuditStore) => CheckPhase[]): boolean {
     const { checkMs, nowMs, storeFile, log } = this.#options;
@@ -92,7 +92,8 @@ export class StoreChecker {
       this.close();
       const { message } = error as Error;
       if (blameOf(error as Error) !== null) throw error;
-      // The same error twice means corruption: books that were only behind would have grown since.
+      // The same error twice means corruption: a database that was only behind would have grown
+      // since.
       assertIntact(!(error instanceof BooksBehind) || message !== this.#failed.message, message);
       this.#failed = { atMs: nowMs(), message };
       log('warn', `the check of ${storeFile} continues later: ${message}`);

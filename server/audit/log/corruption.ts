@@ -3,8 +3,8 @@ import { BooksDamage } from '../../books/file/checksums/corruption-error.ts';
 import { isCorruption } from '../../books/file/corruption.ts';
 
 /**
- * A report of corruption in a unit's `books` or in an audit log's `store`. A store that is only
- * `suspect` is checked, not rebuilt.
+ * A report of corruption in a unit's database (`books`) or in an audit log's SQLite file (`store`).
+ * `suspect` means that the audit log's file may be corrupt, and is to be checked, not rebuilt.
  */
 export interface CorruptionReport {
   readonly log: number;
@@ -13,14 +13,15 @@ export interface CorruptionReport {
 }
 
 /**
- * Thrown when the books have fewer records than their audit store, which can be the case for a
- * while after a power cut.
+ * Thrown when a unit's database (books) has fewer records than the audit log that was derived from
+ * it, which can be the case for a while after a power cut.
  */
 export class BooksBehind extends Error {}
 
 /**
- * Runs `prove`, ignoring `BooksBehind`. Books that are behind their audit store can't confirm it
- * yet, and the background check does so later.
+ * Runs a check of the audit log against the unit's database, and ignores the failure if the
+ * database merely lags behind the log, as after a power cut. The background scrub repeats the check
+ * later.
  */
 export function unlessBehind(prove: () => unknown): void {
   try {
@@ -30,7 +31,9 @@ export function unlessBehind(prove: () => unknown): void {
   }
 }
 
-/** Throws `audit_damaged` unless the condition on data read from an audit store holds. */
+/**
+ * Throws `audit_damaged` unless a condition holds on data that was read from an audit log's file.
+ */
 export function assertIntact(isIntact: boolean, text: string): asserts isIntact {
   if (!isIntact) throw new AuditError('audit_damaged', text);
 }
@@ -40,8 +43,9 @@ export function isSame(a: Uint8Array, b: Uint8Array): boolean {
 }
 
 /**
- * Returns which file an error shows to be corrupt or suspect, or null for errors such as a full
- * disk, a lock or a refusal.
+ * Returns which file an error shows to be corrupt: the unit's database ('books'), or the audit
+ * log's file ('store', or 'suspect' if unsure). Null for errors such as a full disk, a lock or a
+ * refusal.
  */
 export function blameOf(error: Error): CorruptionReport['what'] | null {
   if (error instanceof BooksDamage) return isCorruption(error) ? 'books' : null;
@@ -54,7 +58,7 @@ export function blameOf(error: Error): CorruptionReport['what'] | null {
 }
 
 /**
- * Whether an error means that the audit store is corrupt, counting a `suspect` one too. Use it only
+ * Whether an error means that the audit log's file is certainly or possibly corrupt. Use it only
  * where no caller's input could have caused the error.
  */
 export function isStoreCorrupt(error: Error): boolean {
@@ -63,8 +67,8 @@ export function isStoreCorrupt(error: Error): boolean {
 }
 
 /**
- * Runs a read of the books, and rethrows corruption errors as `BooksDamage`. Otherwise they would
- * be blamed on the audit store, which raises the same SQLite errors.
+ * Runs a read of the unit's database (books), and rethrows corruption errors as `BooksDamage`.
+ * Otherwise they would be blamed on the audit log's file, which raises the same SQLite errors.
  */
 export function inBooks<T>(file: string, read: () => T): T {
   try {
@@ -76,8 +80,8 @@ export function inBooks<T>(file: string, read: () => T): T {
 }
 
 /**
- * Wraps a reader of the books so that corruption errors from any method are blamed on the books,
- * and not on the audit store.
+ * Wraps a reader of the unit's database (books) so that corruption errors from any method are
+ * blamed on that database, and not on the audit log's SQLite file.
  */
 export function blamingBooks<Reader extends object>(file: string, reader: Reader): Reader {
   return new Proxy(reader, {

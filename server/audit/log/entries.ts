@@ -18,8 +18,8 @@ import type { LoggedEntries } from './records.ts';
 import type { AuditStore, ReadMark } from './store.ts';
 
 /**
- * What is needed to read one unit's audit log: the store has the hashes, and the books have the
- * records.
+ * What is needed to read one unit's audit log: `store` has the Merkle hashes, and `source`, the
+ * unit's database, has the records.
  */
 export interface LogWithBooks {
   readonly store: AuditStore;
@@ -27,32 +27,32 @@ export interface LogWithBooks {
   readonly saltKey: Uint8Array;
 }
 
-/** A unit's audit log together with the lookups in its books that an export needs. */
+/** A unit's audit log, together with the lookups in the unit's database that an export needs. */
 export interface LoggedUnit extends LogWithBooks {
   readonly unit: number;
   /**
-   * Returns the timestamp of the transfer's row in this unit, or null if there is none. For an
-   * archived row it may return 0, or null if the id is retired too.
+   * Returns the time at which this unit booked the transfer, or null if it has not. An archived
+   * transfer returns 0 or null.
    */
   rowOf(transfer: bigint): bigint | null;
   /**
-   * Returns the account's handle in the books, which is also its number in the audit log, or null
-   * if it does not exist.
+   * Returns the account's index in its unit (handle), which is also its number in the audit log, or
+   * null if it does not exist.
    */
   handleOf(account: bigint): number | null;
   /**
-   * Returns the requested amount for each row timestamp, or null where none is stored because it
-   * equals the booked amount.
+   * Returns the amount that the client requested for each transfer booked at these timestamps, or
+   * null where none is stored because it equals the booked amount.
    */
   requestedAt(timestamps: Uint32Array): (Uint32Array | null)[];
-  /** Counts the transfers that the unit has booked after the row with this timestamp. */
+  /** Counts the transfers that the unit has booked after the timestamp `row`. */
   readonly transfersAfter: (row: bigint) => number;
   readonly notes: UnitNotes;
 }
 
 /**
- * Reads a unit's transfer notes from its books. They reflect the current state, including erasures
- * after any epoch seal.
+ * Reads transfers' remittance information (notes) from a unit's database. The results reflect the
+ * current state, including erasures after the exported period.
  */
 export type UnitNotes = Pick<Books, 'notesAt' | 'notesBetween' | 'erasuresAfter'>;
 
@@ -60,8 +60,8 @@ export const RECORDS_AT_ONCE = 4_096;
 const { body } = AuditRecordWord;
 
 /**
- * Connects an audit store to the books, from which it then reads its archived base and recomputes
- * the leaf hashes that it does not store.
+ * Connects an audit log's file to the unit's database (books). The log then reads the summary of
+ * archived records from there, and recomputes the leaf hashes that it does not store.
  */
 export function attachBooks(log: LogWithBooks): void {
   const { store, source } = log;
@@ -71,8 +71,9 @@ export function attachBooks(log: LogWithBooks): void {
 }
 
 /**
- * Reads the records of the leaves [from, to) from the books. Throws `archived` before the archive
- * horizon, and `audit_damaged` if the store has a wrong read position or seal for them.
+ * Reads the records of the audit log's leaves [from, to) from the unit's database. Throws
+ * `archived` if they are archived, and `audit_damaged` if the log's file has a wrong index entry or
+ * balance snapshot for them.
  */
 export function* entriesOf(log: LogWithBooks, from: number, to: number): Generator<LoggedEntries> {
   const mark = log.store.markBefore(from);
@@ -92,8 +93,8 @@ export function assertLeaf(log: LogWithBooks, leaf: number, record: Uint32Array)
 }
 
 /**
- * Verifies a stored read position (mark): throws `audit_damaged` unless reading the books from the
- * previous mark arrives at it.
+ * Verifies an entry (mark) of the sparse index from audit log leaves to positions in the unit's
+ * database. Throws `audit_damaged` unless reading on from the previous entry arrives at it.
  */
 export function assertMark(log: LogWithBooks, mark: ReadMark): void {
   if (mark.leaf === log.store.firstMark().leaf) return;
@@ -108,9 +109,10 @@ export function assertMark(log: LogWithBooks, mark: ReadMark): void {
 }
 
 /**
- * Returns `mark` if the books can be read from it, and otherwise blames the audit store: a wrong
- * position makes intact books look corrupt or archived. Checksum failures can't come from a
- * position, and are blamed on the books.
+ * Returns `mark`, an index entry from the audit log's file, if the unit's database can be read from
+ * its position. Otherwise throws `audit_damaged`, because a wrong position makes an intact database
+ * look corrupt or archived. Checksum failures can't come from a position, and are blamed on the
+ * database.
  */
 function readable({ store, source }: LogWithBooks, mark: ReadMark): ReadMark {
   const first = store.firstMark();
@@ -158,8 +160,8 @@ function* unprovedEntries(
 }
 
 /**
- * Returns the entries as they were hashed, ENTRY_BYTES each: the salt, then the record. `first` is
- * the first record's leaf index.
+ * Returns audit records as the Merkle tree's leaves were hashed, ENTRY_BYTES each: the salt, then
+ * the record. `first` is the first record's leaf index.
  */
 export function saltedEntries(
   { saltKey }: Pick<LogWithBooks, 'saltKey'>,
@@ -180,8 +182,8 @@ export function saltedEntries(
 }
 
 /**
- * Recomputes the hashes of the leaves [from, to) from the books, for a store that does not keep
- * them.
+ * Recomputes the Merkle hashes of the leaves [from, to) from the records in the unit's database,
+ * because the audit log's file omits most leaf hashes.
  */
 function hashLeaves(log: LogWithBooks, from: number, to: number): Uint8Array {
   const hashes: Uint8Array[] = [];
@@ -195,8 +197,9 @@ function hashLeaves(log: LogWithBooks, from: number, to: number): Uint8Array {
 }
 
 /**
- * Replaces each seal record from the books by the audit store's, which also has the fields that the
- * audit log computes, such as the Merkle roots.
+ * Completes the records of balance snapshots (seals) in place. As read from the unit's database,
+ * they are missing the fields that the audit log computes, such as the Merkle roots, so they are
+ * replaced by those in the log's file.
  */
 function complete(store: AuditStore, records: Uint32Array): void {
   for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS) {

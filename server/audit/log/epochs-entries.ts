@@ -1,9 +1,10 @@
 import type { Database, Statement } from 'better-sqlite3';
 
 /**
- * The table with the entries of the log of epochs, which a server without all units can't
- * recompute. Stored entries are contiguous, and end at the newest leaf. Older releases store only
- * the leaf hashes, and ignore this table.
+ * The table with the entries of the cluster-wide audit log, one for each snapshot of all units
+ * (epoch). They are stored because a server without all units can't recompute them. Stored entries
+ * are contiguous, and end at the newest leaf. Older releases store only the leaf hashes, and ignore
+ * this table.
  */
 export class EpochEntries {
   readonly #database: Database;
@@ -28,8 +29,8 @@ export class EpochEntries {
   }
 
   /**
-   * Returns the first epoch from which all entries up to `size` are stored, or `size + 1` if there
-   * are none. Clears the table if the last entry is missing.
+   * Returns the number of the first entry from which all up to `size` are stored, or `size + 1` if
+   * there are none. Clears the table if the last entry is missing.
    */
   firstOf(size: number): number {
     // An older release has appended leaves without storing their entries.

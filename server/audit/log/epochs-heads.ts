@@ -4,26 +4,30 @@ import type { StoredSeal } from './records.ts';
 import type { AuditStore } from './store.ts';
 
 /**
- * A server's audit stores, from unit 1 on. Null for a unit that is not hosted here, or whose store
- * is not open.
+ * The files of a server's audit logs, from unit 1 on. Null for a unit that is not hosted here, or
+ * whose file is not open.
  */
 export type UnitStores = readonly (AuditStore | null)[];
 
 /**
- * One server's view of an epoch: each unit's audit log head (size and root) from unit 1 on, with
- * the size 0 where it is unknown.
+ * One server's report of each unit's audit log head (size and root) at one cluster-wide snapshot,
+ * from unit 1 on. The size is 0 where it is unknown. A head is accepted once servers in 2 zones
+ * report it.
  */
 export interface HeadsVote {
   readonly zone: string;
   readonly heads: readonly TreeHead[];
 }
 
-/** Placeholder for an unknown log head. A log that ends with a seal never has the size 0. */
+/**
+ * Placeholder for an unknown head (size and root) of an audit log at a snapshot. A real one never
+ * has the size 0, because the snapshot itself is a leaf.
+ */
 const UNKNOWN: TreeHead = { size: 0, root: new Uint8Array(32) };
 
 /**
- * Returns each unit's seal of an epoch, or null where the store does not have it. A later seal is
- * never substituted.
+ * Returns each unit's balance snapshot (seal) for the snapshot number `epoch`, or null where this
+ * server does not have it. A later snapshot is never substituted.
  */
 export function sealsOf(epoch: number, units: UnitStores): (StoredSeal | null)[] {
   const seals = units.map((store) => store?.guarded(() => store.sealOf(epoch)) ?? null);

@@ -3,14 +3,17 @@ import { addLeaves, rootAt, type TreeHead } from '../../../ledger/audit/tree.ts'
 import type { StoredSeal } from './records.ts';
 import type { AuditStore } from './store.ts';
 
-/** Returns the size and Merkle root of a unit's audit log up to and including this seal. */
+/**
+ * Returns the size and Merkle root of a unit's audit log up to and including the record of this
+ * balance snapshot (seal).
+ */
 export function headOf({ tiles }: AuditStore, { leaf }: StoredSeal): TreeHead {
   return { size: leaf + 1, root: rootAt(tiles, leaf + 1) };
 }
 
 /**
- * A server's log of epochs: a Merkle tree with one entry per epoch, which holds the size and root
- * of every unit's audit log.
+ * The cluster-wide audit log on one server: a Merkle tree with one entry for each snapshot of all
+ * units (epoch). An entry holds the size and root of every unit's audit log at that snapshot.
  */
 export class EpochsLog {
   readonly #store: AuditStore;
@@ -23,22 +26,22 @@ export class EpochsLog {
     this.#first = store.entries.firstOf(this.#size);
   }
 
-  /** The number of entries, which is also the newest epoch in the log. */
+  /** The number of entries, which is also the number of the newest snapshot in the log. */
   get size(): number {
     return this.#size;
   }
 
   /**
-   * The first epoch whose entry is stored. For earlier epochs, an older release stored only the
-   * leaf hashes.
+   * The number of the first entry that is stored in full. For earlier entries, an older release
+   * stored only the leaf hashes.
    */
   get first(): number {
     return this.#first;
   }
 
   /**
-   * Appends the entry of the next epoch, or backfills the one before `first` if it matches its leaf
-   * hash. Returns false for any other entry.
+   * Appends the entry for the next snapshot (number `epoch`), or backfills the one before the first
+   * stored entry if it matches its leaf hash. Returns false for any other entry.
    */
   add(epoch: number, entry: Uint8Array): boolean {
     const { tiles, entries } = this.#store;

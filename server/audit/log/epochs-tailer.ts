@@ -10,15 +10,15 @@ import type { LogProgress } from './progress.ts';
 import { AuditStore, EPOCHS_LOG, removeStore } from './store.ts';
 
 export interface EpochsTailerOptions extends CheckerOptions {
-  /** Called when the store was found corrupt, and is being rebuilt. */
+  /** Called when the audit log's file was found corrupt, and is being rebuilt. */
   readonly found: (finding: CorruptionReport) => void;
   readonly zone: string;
   readonly log: (level: 'warn' | 'error', text: string) => void;
 }
 
 /**
- * Entries of the log of epochs as reported by another server. A unit's head that the server doesn't
- * know has the size 0.
+ * Entries of the cluster-wide audit log as reported by another server. Each lists the size and root
+ * of every unit's log at one snapshot, with the size 0 where that server doesn't know them.
  */
 export interface HeardEntries {
   readonly server: number;
@@ -26,19 +26,24 @@ export interface HeardEntries {
   readonly entries: readonly Uint8Array[];
 }
 
-/** Approximate number of unit log heads computed in one step. Each may take a millisecond. */
+/**
+ * Approximate number of Merkle roots of units' audit logs that are computed in one step of
+ * background work. Each may take a millisecond.
+ */
 const HEADS_A_STEP = 128;
 /**
- * Approximate number of unit log heads requested from another server at once, for new epochs and
- * again for old ones.
+ * Approximate number of audit log heads (a unit's size and root at a snapshot) requested from
+ * another server at once. It applies separately to new snapshots, and to old ones that are
+ * backfilled.
  */
 const HEADS_REQUESTED = 4_096;
 
 /**
- * Extends the log of epochs as all units seal each epoch, and rebuilds it if it is corrupt.
- *
- * A server with all units uses only its own logs, so that it never signs what its books don't have.
- * Any other server accepts a unit's head (size and root) once servers in 2 zones agree on it. A
+ * Appends an entry to the cluster-wide audit log whenever all units have recorded a balance
+ * snapshot (epoch), and rebuilds the log if it is corrupt. An entry lists the size and root of
+ * every unit's log.
+ * A server with all units uses only its own logs, so that it never signs what its databases don't
+ * have. Any other server accepts a unit's size and root once servers in 2 zones agree on them. A
  * stored entry counts as its server's vote, because that server either hosts the unit or has heard
  * from 2 zones.
  */
@@ -46,7 +51,10 @@ export class EpochsTailer {
   readonly checker: StoreChecker;
   readonly #options: EpochsTailerOptions;
   #open: { readonly store: AuditStore; readonly log: EpochsLog } | null = null;
-  /** By server id: its zone, and the entries of its last response by epoch. */
+  /**
+   * By server id: its zone, and the cluster-wide audit log's entries in its last response, by
+   * snapshot number.
+   */
   readonly #heard = new Map<number, { zone: string; entries: Map<number, Uint8Array> }>();
   #error = '';
 
@@ -76,8 +84,8 @@ export class EpochsTailer {
   }
 
   /**
-   * Returns the epochs to request from other servers: the next ones if `isBehind`, and old ones
-   * whose entry is not stored. Returns none if all units are local.
+   * Returns the numbers of the cluster-wide audit log's entries to request from other servers: the
+   * next ones if `isBehind`, and old ones that are not stored. Returns none if all units are local.
    */
   missing(units: UnitStores, isBehind: boolean): number[] {
     if (this.#open === null || !units.includes(null)) return [];
@@ -89,8 +97,9 @@ export class EpochsTailer {
   }
 
   /**
-   * Returns this server's entries for these epochs, stored or computed from its own units, with the
-   * size 0 for unknown heads. The work is bounded, so later epochs may be omitted.
+   * Returns the cluster-wide audit log's entries for these snapshot numbers, for another server.
+   * They are stored, or computed from the local units with the size 0 for all other units. The work
+   * is bounded, so later entries may be omitted.
    */
   known(epochs: readonly number[], units: UnitStores): Uint8Array[] {
     const newest = Math.max(
@@ -112,8 +121,9 @@ export class EpochsTailer {
   }
 
   /**
-   * Appends the next epochs, then backfills entries that an older release did not store. Returns
-   * true if there may be more to do. After an error, such as a full disk, it must be called again.
+   * Appends the entries for any new cluster-wide snapshots, then backfills entries that an older
+   * release did not store. Returns true if there may be more to do. After an error, such as a full
+   * disk, it must be called again.
    */
   follow(units: UnitStores): boolean {
     const { storeFile, firstKey } = this.#options;
@@ -181,7 +191,10 @@ export class EpochsTailer {
   }
 }
 
-/** Returns the number of epochs to process in one step. */
+/**
+ * Returns how many entries of the cluster-wide audit log to compute in one step, which is fewer the
+ * more units are local.
+ */
 function stepOf(units: UnitStores): number {
   return Math.ceil(HEADS_A_STEP / Math.max(1, units.filter(Boolean).length));
 }

@@ -12,8 +12,9 @@ import { assertLeaf, assertMark, entriesOf, type LogWithBooks } from './entries.
 import type { StoredSeal } from './records.ts';
 
 /**
- * Returns the stored seal of an epoch, or null, after verifying every column against the log's
- * hashes or the books. Throws `audit_damaged` on a mismatch.
+ * Returns the stored balance snapshot (seal) with the number `epoch`, or null, after verifying
+ * every column against the audit log's hashes or the unit's database. Throws `audit_damaged` on a
+ * mismatch.
  */
 export function provedSeal(log: LogWithBooks, epoch: number): StoredSeal | null {
   const { store } = log;
@@ -43,8 +44,8 @@ export function provedSeal(log: LogWithBooks, epoch: number): StoredSeal | null 
 }
 
 /**
- * Verifies a stored seal's key generation, which no hash covers, by reading the records since the
- * previous seal. Yields after each batch.
+ * Verifies the signing key generation stored with a balance snapshot (seal), which no hash covers,
+ * by scanning the records since the previous snapshot for key rotations. Yields after each batch.
  */
 export function* checkGeneration(log: LogWithBooks, seal: StoredSeal): Generator<undefined> {
   const before = sealBefore(log, seal);

@@ -9,9 +9,9 @@ import { TileStore } from './tile-store.ts';
 const TILES_MAX = 64;
 
 /**
- * Reads an audit store's Merkle hashes, and throws `audit_damaged` unless they lead to the root of
- * a signed checkpoint. Hashes that no checkpoint covers yet are in no export, and are returned
- * unverified.
+ * Reads an audit log's stored Merkle hashes, and throws `audit_damaged` unless they lead to the
+ * root of a signed checkpoint. Hashes that no checkpoint covers yet are in no export, and are
+ * returned unverified.
  */
 export class ProvedTiles extends TileStore {
   /**
@@ -21,8 +21,8 @@ export class ProvedTiles extends TileStore {
   signedOver: (size: number) => TreeHead | null = () => null;
   #size = 0;
   /**
-   * The incomplete last tile of each level, for a tree of `#size` leaves. Together they determine
-   * the root.
+   * The incomplete last tile (group of 256 hashes) of each level of the Merkle tree, at `#size`
+   * leaves. Together they determine the root.
    */
   #edge: Uint8Array[] = [];
   readonly #proved = new Map<string, Uint8Array>();
@@ -30,7 +30,7 @@ export class ProvedTiles extends TileStore {
   override read(level: number, index: number, count: number): Uint8Array {
     const number = Math.floor(index / TILE_HASHES);
     const key = `${level}/${number}`;
-    // The base's tiles are protected by the books' checksums.
+    // The tiles kept for archived records are protected by the database's checksums.
     const known = this.#proved.get(key) ?? this.baseTile(level, number);
     const some = known && hashesIn(known, index, count);
     if (some?.length === count * HASH_BYTES) return some;

@@ -13,7 +13,7 @@ import { type FeedCommit, openFeed } from '../../books/storage/commit-feed.ts';
 import { StorageThread } from '../../books/storage/storage-thread.ts';
 import { WriteBatchMaker } from '../../core/books/books.fixture.ts';
 import { someWriteBatches } from '../../core/books/snapshot.conformance.ts';
-import { commit } from '../../core/books/under-test.fixture.ts';
+import { commit } from '../../core/books/under-test.conformance.ts';
 import { RecentCommits } from './recent-commits.ts';
 
 const UNIT = 6;

@@ -20,9 +20,9 @@ import type { FeedCommit } from '../../books/storage/commit-feed.ts';
 let buffer = new Uint32Array(0);
 
 /**
- * Caches one unit's recent commits until its audit log has hashed them, which saves reading them
- * back from the books. Any commit may be missing or late, so only the books decide which record
- * comes next.
+ * Caches the rows of one unit's recent SQLite commits until its audit log has hashed them, which
+ * saves reading them back. Any commit may be missing or late, so only the database decides which
+ * record comes next.
  */
 export class RecentCommits {
   readonly #commits: FeedCommit[] = [];
@@ -32,15 +32,17 @@ export class RecentCommits {
     this.#release = release;
   }
 
-  /** Adds a commit. Commits must be added in the order in which they were written to the books. */
+  /**
+   * Adds a commit's rows. Commits must be added in the order in which they were written to SQLite.
+   */
   add(commit: FeedCommit): void {
     this.#commits.push(commit);
   }
 
   /**
-   * Returns the records after the cursor as the books would, but only up to the end of one commit,
-   * or null if the next record is not cached. Releases the commits before the cursor. The batch is
-   * valid until the next read of any unit.
+   * Returns the records after the cursor as the unit's database (`books`) would, but only up to the
+   * end of one commit, or null if the next record is not cached. Releases the commits before the
+   * cursor. The batch is valid until the next read of any unit.
    */
   read(books: AuditSource, after: AuditCursor, limit: number): AuditBatch | null {
     while (this.#commits.length > 0 && sizeOf(restOf(this.#commits[0]!, after)) === 0) {

@@ -20,9 +20,10 @@ import type { StoredSeal } from './records.ts';
 import { REGION_ACCOUNTS } from './state-store.ts';
 
 /**
- * Reads the account states at one epoch seal, and throws `audit_damaged` unless they match the
- * seal's root. If the seal's states were deleted (thinned), even during the read, they are replayed
- * from the last earlier seal that has them, which takes as much memory as the unit's audit log.
+ * Reads the account states at one balance snapshot (seal), and throws `audit_damaged` unless they
+ * match its Merkle root. If the states were deleted to save space, even during the read, they are
+ * recomputed by replaying the records since the last snapshot that has them, which takes as much
+ * memory as the unit's audit log.
  */
 export class SealStates {
   readonly seal: StoredSeal;
@@ -36,22 +37,25 @@ export class SealStates {
   }
 
   /**
-   * Does the slow work in steps, yielding `progress` after each: replays the seal if its states
-   * were deleted (thinned), and verifies the roots. A read would otherwise do this in one go.
+   * Prepares for reading in small steps, yielding `progress` after each: recomputes the account
+   * states if they were deleted to save space, and verifies their Merkle roots. The first read
+   * would otherwise do this in one go.
    */
   *prepare<T>(progress: T): Generator<T> {
     try {
       yield* this.#replay(progress);
     } catch (error) {
       if ((error as { code?: unknown }).code !== 'archived') throw error;
-      // The books may have adopted a new archive horizon meanwhile, from which the replay now
-      // starts.
+      // More records may have been archived meanwhile. The replay then starts after them.
       yield* this.#replay(progress);
     }
     yield* this.#proveRoots(progress);
   }
 
-  /** Verifies the seal's stored account states, one region of accounts per step. */
+  /**
+   * Verifies the stored account states against the balance snapshot's Merkle root, one range of
+   * accounts per step.
+   */
   *check(): Generator<undefined> {
     const { store } = this.#log;
     const { epoch, accounts } = this.seal;
@@ -139,8 +143,8 @@ export class SealStates {
 }
 
 /**
- * Cache of subtree roots, keyed by a digest of the states. Exports read states several times, and
- * seals share most of their states.
+ * Cache of the Merkle subtree roots of account states, keyed by a digest of the states. Exports
+ * read states several times, and balance snapshots share most of their states.
  */
 const KNOWN_ROOTS = new Map<string, Uint8Array>();
 const KNOWN_ROOTS_MAX = 4_096;

@@ -14,13 +14,14 @@ import type { AuditBase } from './base.ts';
  */
 export const REGION_ACCOUNTS = 8_192;
 /**
- * A region is written in full, instead of as a delta, once its deltas since the last full row add
- * up to this multiple of its size.
+ * The states of a range of accounts (region) are written in full, instead of as a delta, once the
+ * deltas since its last full copy add up to this multiple of its size.
  */
 const DUE_TIMES = 2;
 /**
- * The multiple of a region's size at which its deltas force a full row, after the seal has already
- * written one. Regions fall due together, and this spreads the work.
+ * Higher threshold for writing a range of accounts in full, as the total size of its deltas over
+ * its own size. It applies once a snapshot has already written one range in full, because ranges
+ * fall due together, and this spreads the work.
  */
 const OVERDUE_TIMES = 3;
 const CHUNK_BYTES = 128 << 10;
@@ -30,9 +31,10 @@ const PAGE_BYTES = 4_096;
 
 /**
  * Delta-encoded account states. A row has the accounts of one region (range of account numbers)
- * that changed at a seal: their numbers and their states. A row per account would rewrite a page
- * for each change. `behind` counts the states written since the region's last full row, where a
- * reader can stop. If `states` is shorter than its accounts need, it is a Zstandard frame.
+ * that changed at one balance snapshot (`epoch`): their numbers and their states. A row per account
+ * would rewrite a page for each change. `behind` counts the states written since the region's last
+ * full row, where a reader can stop. If `states` is shorter than its accounts need, it is a
+ * Zstandard frame.
  */
 export const STATES_TABLE = `CREATE TABLE states (
     region INTEGER NOT NULL,
@@ -48,8 +50,9 @@ const ADD = 'INSERT OR REPLACE INTO states VALUES (?, ?, ?, ?, ?)';
 const HAS_TABLE = `SELECT 1 FROM sqlite_schema WHERE name = 'states'`;
 
 /**
- * Reads account states from the table of store version 1. Returns one row per account, which is
- * null if the account has no state. A statement per account would take 7 times as long.
+ * Reads a range of account states from the table of file format version 1, which stores each
+ * account separately. Returns one row per account, which is null if the account has no state. A
+ * statement per account would take 7 times as long.
  */
 const SINGLE_STATES = `
   WITH RECURSIVE wanted (number) AS (
@@ -61,7 +64,8 @@ const SINGLE_STATES = `
 `;
 
 /**
- * Stores the states of a unit's accounts at each epoch seal, as deltas with periodic full copies.
+ * Stores the states of a unit's accounts at each balance snapshot, as deltas with periodic full
+ * copies.
  */
 export class StateStore {
   readonly #database: Database;
@@ -73,8 +77,8 @@ export class StateStore {
   #writing: { readonly behind: Statement; readonly add: Statement } | null = null;
 
   /**
-   * `base` returns the books' current base (their state at the archive horizon). Rows up to its
-   * seal are never read, because they may be stale or half deleted.
+   * `base` returns the summary that replaces the unit's archived records, with the account states
+   * at their end. Rows up to that point are never read, because they may be stale or half deleted.
    */
   constructor(database: Database, base: () => AuditBase | null = () => null) {
     this.#database = database;
@@ -82,7 +86,8 @@ export class StateStore {
   }
 
   /**
-   * Stores the states that changed at the seal of `epoch`, at which the unit has `count` accounts.
+   * Stores the account states that changed at the balance snapshot number `epoch`, at which the
+   * unit has `count` accounts.
    */
   add(epoch: number, count: number, changed: Iterable<StateChunk>, compresses: boolean): void {
     if (this.#hasTable()) this.#append(epoch, count, changed, compresses ? compressed : bytesOf);
@@ -132,8 +137,8 @@ export class StateStore {
   }
 
   /**
-   * Returns the states of all accounts in region `number` at the seal of `epoch`, at which the unit
-   * has `count` accounts.
+   * Returns the states of range `number` of REGION_ACCOUNTS accounts, at the balance snapshot
+   * number `epoch`, at which the unit has `count` accounts.
    */
   at(epoch: number, count: number, number: number): Uint32Array {
     const region = new Region(number, sizeOf(number, count));
@@ -142,8 +147,9 @@ export class StateStore {
   }
 
   /**
-   * Compacts a region's rows of the epochs (after, epoch] into one row at `epoch`, and deletes some
-   * of the others. Returns true if it must be called again.
+   * Compacts the deltas of one range of accounts (`number`) for the snapshots (after, epoch] into
+   * one row at `epoch`, and deletes some of the merged rows. Returns true if it must be called
+   * again.
    */
   thin(number: number, after: number, epoch: number, count: number): boolean {
     const sql = `SELECT epoch, behind ${NEWEST_FIRST} LIMIT 2`;
@@ -163,8 +169,8 @@ export class StateStore {
   }
 
   /**
-   * Deletes up to a few MiB of a region's oldest rows strictly between 2 epochs. Returns true if
-   * there may be more.
+   * Deletes up to a few MiB of the oldest stored states of one range of accounts (`number`),
+   * strictly between 2 snapshot numbers. Returns true if there may be more.
    */
   remove(number: number, after: number, before: number): boolean {
     const which = 'FROM states WHERE region = ? AND epoch > ? AND epoch < ?';
@@ -180,7 +186,10 @@ export class StateStore {
     return end < before;
   }
 
-  /** Fills the region from its rows of the epochs (after, epoch], newest first. */
+  /**
+   * Fills in the states of a range of accounts (region) from its stored deltas for the snapshots
+   * (after, epoch], newest first.
+   */
   #collect(region: Region, after: number, epoch: number): void {
     const sql = `SELECT accounts, states FROM states
       WHERE region = ? AND epoch > ? AND epoch <= ? ORDER BY epoch DESC`;
@@ -245,7 +254,8 @@ class Region {
   }
 
   /**
-   * Returns the states that were found. Compacts them in place, after which the region is unusable.
+   * Returns the account states that were found so far. Compacts them in place, after which this
+   * object is unusable.
    */
   filled(): StateChunk {
     const accounts = new Uint32Array(this.size - this.missing);
@@ -302,8 +312,8 @@ function sizeOf(region: number, count: number): number {
 }
 
 /**
- * Regroups changed states so that each chunk has all changes of one region of accounts. A chunk is
- * valid until the next is read.
+ * Regroups changed account states so that each chunk has all changes of one range of account
+ * numbers (region). A chunk is valid until the next is read.
  */
 function* byRegion(changed: Iterable<StateChunk>): Generator<StateChunk> {
   let length = 0;
@@ -336,8 +346,8 @@ function endOfRegion(accounts: Uint32Array, from: number): number {
 }
 
 /**
- * Scratch buffers that all stores of a thread share, which is safe because a seal is added
- * synchronously.
+ * Scratch buffers for one range of account states. All units of a thread share them, which is safe
+ * because a snapshot's states are stored synchronously.
  */
 const ACCOUNTS = new Uint32Array(REGION_ACCOUNTS);
 const STATES = new Uint32Array(REGION_ACCOUNTS * SEALED_ACCOUNT_WORDS);

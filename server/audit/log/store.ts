@@ -28,8 +28,8 @@ import { TileStore } from './tile-store.ts';
 import { TRIMMED_TABLE, trim } from './trimming.ts';
 
 /**
- * Format versions of an audit store's SQLite file. A file of an unknown version is rebuilt from the
- * books.
+ * Format versions of an audit log's SQLite file. A file of an unknown version is rebuilt from the
+ * unit's database.
  */
 export const StoreVersion = {
   first: 1,
@@ -38,8 +38,8 @@ export const StoreVersion = {
   /** Most leaf hashes are not stored, and account states are compressed. */
   compact: 3,
   /**
-   * Old seals may have no account states (thinning), and everything before the archive horizon may
-   * be deleted (trimming).
+   * Old balance snapshots may have had their account states deleted (thinning), and all data about
+   * archived records may be deleted (trimming).
    */
   thinned: 4,
 } as const;
@@ -53,24 +53,28 @@ const CACHE_KIB = 2 * 1_024;
  * the kernel's pending writes, which may come from all units at once.
  */
 const WAL_PAGES = 256;
-/** Size to which SQLite's WAL is truncated after a large seal has grown it. */
+/**
+ * Size to which SQLite's WAL is truncated after a large transaction, such as a balance snapshot,
+ * has grown it.
+ */
 const WAL_BYTES_KEPT = 4 << 20;
 
 /**
- * The schema of an audit store, at version 1:
+ * The schema of an audit log's SQLite file, at version 1:
  * - log: the log's first public key, as a C2SP vkey. With another secret, nothing in the file would
  *   be valid.
- * - tile: 32-byte hashes, 256 per full tile. Level 0 has the leaves, and hash n of level l + 1 is
- *   the root of tile n of level l. From version 3 on, a tile of leaves is stored only where a seal
- *   or its first checkpoint ends, so that seals can be proved without the books. All leaves would
- *   take 32 bytes per row forever, so the proof of a transfer rehashes its rows instead.
- * - mark: a sparse index from a leaf to the position in the books where its record is read.
- * - state: an account's state at the seals from `epoch` until its next row. Only version 1 writes
- *   it.
- * - seal: the fields of `SealState`, and the generation of the log's key at the seal.
- * - checkpoint: cosigned checkpoints: the newest ones, and the first that covers each seal. No hash
- *   covers the signatures, so `timestamp` holds a negative checksum. Older releases write a time
- *   there, and never read it.
+ * - tile: 32-byte Merkle hashes, 256 per full tile. Level 0 has the leaves, and hash n of level l +
+ *   1 is the root of tile n of level l. From version 3 on, a tile of leaves is stored only where a
+ *   balance snapshot or its first checkpoint ends, so that snapshots can be proved from this file
+ *   alone. All leaves would take 32 bytes per transfer forever, so a transfer's proof rehashes
+ *   records instead.
+ * - mark: a sparse index from a leaf to the position of its record in the unit's database.
+ * - state: an account's state from the snapshot number `epoch` until its next row. Only version 1
+ *   writes it.
+ * - seal: the unit's balance snapshots, each with the generation of the log's key at that time.
+ * - checkpoint: cosigned checkpoints: the newest ones, and the first that covers each snapshot. No
+ *   hash covers the signatures, so `timestamp` holds a negative checksum. Older releases write a
+ *   time there, and never read it.
  */
 const TABLES = `
   CREATE TABLE log (key TEXT NOT NULL) STRICT;
@@ -111,15 +115,16 @@ const TABLES = `
 `;
 
 /**
- * Subtree roots of the accounts' Merkle tree (`SealState.stateRoots`), for each seal whose states
- * are stored, except seals older than this table.
+ * Subtree roots of the Merkle tree of account states, so that one account can be proved without
+ * hashing all. There is a row for each balance snapshot (`epoch`) whose states are stored, except
+ * those older than this table.
  */
 const ROOTS_TABLE =
   'CREATE TABLE state_roots (epoch INTEGER PRIMARY KEY, hashes BLOB NOT NULL) STRICT';
 
 /**
- * An entry of the audit store's sparse index: reading the books after `cursor` returns the records
- * from leaf `leaf` on.
+ * An entry of an audit log's sparse index: reading the unit's database after `cursor` returns the
+ * records from the Merkle leaf `leaf` on.
  */
 export interface ReadMark {
   readonly leaf: number;
@@ -131,7 +136,10 @@ export interface StoredCheckpoint {
   readonly note: string;
 }
 
-/** The log number of the log of epochs. Every other audit log has the number of its unit. */
+/**
+ * The log number of the cluster-wide audit log, which has one entry for each snapshot of all units
+ * (epoch). Every other audit log has the number of its unit.
+ */
 export const EPOCHS_LOG = 0;
 
 export function storeFile(dataDir: string, log: number): string {
@@ -139,20 +147,20 @@ export function storeFile(dataDir: string, log: number): string {
 }
 
 /**
- * The SQLite file of one audit log on a server: hashes, seals, account states and checkpoints.
- * Everything in it is derived from the books, except for checkpoints, which other servers have too.
- * So a lost or corrupt file can be rebuilt.
+ * The SQLite file of one audit log on a server: Merkle hashes, balance snapshots, account states
+ * and signed checkpoints. Everything in it is derived from the units' databases, except for
+ * checkpoints, which other servers have too. So a lost or corrupt file can be rebuilt.
  */
 export class AuditStore {
   readonly tiles: TileStore;
   /**
-   * Returns the books' current base (what they keep of archived records), or null if nothing is
-   * archived. Set by `attachBooks`.
+   * Returns the summary (base) that the unit's database keeps in place of archived records, or null
+   * if nothing is archived. Set by `attachBooks`.
    */
   base: () => AuditBase | null = () => null;
   /**
-   * Returns the seal of an epoch, or null. It is unverified by default, and a reader that has the
-   * books replaces it by a function that verifies.
+   * Returns the balance snapshot (seal) with this number, or null. It is unverified by default. A
+   * reader that has opened the unit's database replaces this by a function that verifies it.
    */
   provedSeal: (epoch: number) => StoredSeal | null = (epoch) => this.sealOf(epoch);
   /**
@@ -278,8 +286,8 @@ export class AuditStore {
   }
 
   /**
-   * Returns the stored entry of an epoch, or null. Throws `audit_damaged` unless it matches its
-   * leaf hash.
+   * Returns the cluster-wide audit log's stored entry for the snapshot number `epoch`, or null.
+   * Throws `audit_damaged` unless it matches its Merkle leaf hash.
    */
   provedEntry(epoch: number): Uint8Array | null {
     const entry = this.entries.of(epoch);
@@ -290,7 +298,7 @@ export class AuditStore {
 
   /**
    * Throws `audit_damaged` unless the stored hashes yield the checkpoint's root. Ignores null, and
-   * checkpoints before the archive horizon.
+   * checkpoints that end among archived records.
    */
   assertLeadsTo(checkpoint: StoredCheckpoint | null): void {
     if (checkpoint === null || checkpoint.size < this.firstMark().leaf) return;
@@ -298,7 +306,10 @@ export class AuditStore {
     assertIntact(isSame(rootAt(this.tiles, size), root), `checkpoint ${size} has another root`);
   }
 
-  /** The table of entries, which only the log of epochs uses. */
+  /**
+   * The table of log entries. Only the cluster-wide audit log has one, because a unit's log reads
+   * its records from the unit's database.
+   */
   get entries(): EpochEntries {
     this.#entries ??= new EpochEntries(this.#database);
     return this.#entries;
@@ -356,8 +367,9 @@ export class AuditStore {
   }
 
   /**
-   * Returns the last stored read position (mark) at or before `leaf`, or else the start of the
-   * books. Throws `archived` for a leaf before the archive horizon.
+   * Returns the last entry (mark) at or before `leaf` in the sparse index from leaves to positions
+   * in the unit's database, or else the position of the first unarchived record. Throws `archived`
+   * if the leaf is archived.
    */
   markBefore(leaf: number): ReadMark {
     const first = this.firstMark();
@@ -372,8 +384,8 @@ export class AuditStore {
   }
 
   /**
-   * Returns the position of the first record that the books still have: just after the archive
-   * horizon's seal, or leaf 0.
+   * Returns the leaf index and database position of the first record that is not archived, which is
+   * leaf 0 if nothing is.
    */
   firstMark(): ReadMark {
     const seal = this.base()?.seal;
@@ -381,8 +393,9 @@ export class AuditStore {
   }
 
   /**
-   * Returns the start of the books, followed by up to `limit` stored read positions (marks) after
-   * the leaf `after`, in order. By default, all of them.
+   * Returns the sparse index from leaves to positions in the unit's database, in order: the first
+   * unarchived record, followed by up to `limit` entries (marks) after the leaf `after`. By
+   * default, all of them.
    */
   marks(after = 0, limit = -1): ReadMark[] {
     const first = this.firstMark();
@@ -401,8 +414,8 @@ export class AuditStore {
   }
 
   /**
-   * Returns a leaf index shortly before the record of the transfer row with this timestamp, from
-   * which to search for it.
+   * Returns a leaf of the audit log shortly before the transfer that was booked at the timestamp
+   * `row`, from which to search for its record.
    */
   leafBefore(row: bigint): number {
     const sql = 'SELECT leaf FROM mark WHERE row < ? ORDER BY leaf DESC LIMIT 1';
@@ -415,8 +428,8 @@ export class AuditStore {
   }
 
   /**
-   * Stores an epoch seal with its changed account states, and the hashes that the log needs to
-   * resume from it.
+   * Stores a balance snapshot (seal) with its changed account states, and the hashes that the audit
+   * log needs to resume from it.
    */
   addSeal(seal: SealState, generation: number): void {
     const { epoch, after, leaf, timestamp, accountCount, record, content, cursor, changed } = seal;
@@ -449,8 +462,9 @@ export class AuditStore {
   }
 
   /**
-   * Returns the seal of an epoch, which is the unit's first seal with that epoch or a later one, or
-   * null if there is none yet.
+   * Returns the unit's balance snapshot (seal) for the cluster-wide snapshot number `epoch`, or
+   * null if there is none yet. A unit may skip numbers, so it is the first with that number or a
+   * later one.
    */
   sealOf(epoch: number): StoredSeal | null {
     const stored = this.#seal('WHERE epoch >= ? ORDER BY epoch LIMIT 1', epoch);
@@ -460,9 +474,10 @@ export class AuditStore {
   }
 
   /**
-   * Maps a time to an epoch. For `from`, returns the last epoch sealed by that time, or 0. For
-   * `to`, returns the first epoch sealed after it, or null. A transfer at exactly a seal's time
-   * follows that seal. A time whose seal is archived returns some archived epoch.
+   * Maps a time to the number of a balance snapshot (epoch). For `from`, returns the last snapshot
+   * taken by that time, or 0. For `to`, returns the first one after it, or null. A transfer at
+   * exactly a snapshot's time follows that snapshot. A time in the archived period returns some
+   * archived snapshot.
    */
   epochAround(timeNs: bigint, side: 'from' | 'to'): number | null {
     const base = this.base();
@@ -484,7 +499,10 @@ export class AuditStore {
     });
   }
 
-  /** The generation of the log's signing key at the newest seal, or 0 if there is no seal. */
+  /**
+   * The generation of the log's signing key at the newest balance snapshot, or 0 if there is no
+   * snapshot.
+   */
   get generation(): number {
     const seal = this.newestSeal();
     return seal === null ? 0 : this.provedSeal(seal.epoch)!.generation;
@@ -510,8 +528,8 @@ export class AuditStore {
   }
 
   /**
-   * Returns the state from which the log resumes at `seal`, by default the newest. Null means that
-   * it starts from the beginning.
+   * Returns the state from which the audit log resumes at the balance snapshot `seal`, by default
+   * the newest. Null means that it starts from the beginning.
    */
   image(seal = this.newestSeal()): AuditImage | null {
     if (seal === null) return null;
@@ -520,8 +538,9 @@ export class AuditStore {
   }
 
   /**
-   * Yields the states of accounts 0 to `count - 1` at the seal of `epoch`, a few thousand at a
-   * time. The states must not have been deleted by thinning. `SealStates` handles that case.
+   * Yields the states of accounts 0 to `count - 1` at the balance snapshot number `epoch`, a few
+   * thousand at a time. They must still be stored: `SealStates` also recomputes those of old
+   * snapshots, which are deleted to save space.
    */
   *statesAt(epoch: number, count: number): Generator<Uint32Array> {
     for (let number = 0; number * REGION_ACCOUNTS < count; number += 1) {
@@ -532,8 +551,8 @@ export class AuditStore {
   }
 
   /**
-   * Returns the states of one region (range of accounts) at a seal with `count` accounts, or null
-   * if thinning has deleted them.
+   * Returns the states of one range of accounts (region `number`) at the balance snapshot `epoch`,
+   * which has `count` accounts. Null if they were deleted to save space.
    */
   regionAt(epoch: number, count: number, number: number): Uint32Array | null {
     return this.snapshot(() =>
@@ -542,7 +561,8 @@ export class AuditStore {
   }
 
   /**
-   * Returns the newest epoch at or before the seal `epoch` whose account states are still stored.
+   * Returns the number of the newest balance snapshot, at or before `epoch`, whose account states
+   * have not been deleted to save space.
    */
   keptUpTo(epoch: number): number {
     if (!this.#mayBeThinned()) return epoch;
@@ -553,8 +573,9 @@ export class AuditStore {
   }
 
   /**
-   * Returns the books' base, and throws `audit_damaged` if the store was trimmed beyond it. A power
-   * cut, or a snapshot from a slower replica, may give the books an older archive horizon again.
+   * Returns the summary (base) that replaces the unit's archived records, or null. Throws
+   * `audit_damaged` if this file has deleted data beyond it, which happens when a power cut, or a
+   * snapshot from a slower replica, takes the unit's database back to before an archiving.
    */
   #checkedBase(): AuditBase | null {
     if (!this.#mayBeThinned()) return this.base();
@@ -579,8 +600,8 @@ export class AuditStore {
   }
 
   /**
-   * Does one step, of a few milliseconds, of deleting data before the archive horizon or the
-   * account states of old seals. Returns false if there is nothing to do.
+   * Does one step, of a few milliseconds, of deleting data about archived records, or the account
+   * states of old balance snapshots. Returns false if there is nothing to do.
    */
   shrink(): boolean {
     if (!this.#mayBeThinned()) return false;
@@ -626,8 +647,9 @@ export class AuditStore {
 
   /**
    * Stores a checkpoint with the hashes up to it, unless it is not newer than the newest. The
-   * previous checkpoint is kept too, because the newest checkpoint of the epochs may commit to unit
-   * logs whose own checkpoints are not as far. Older ones are kept only if a seal needs them.
+   * previous checkpoint is kept too, because the newest cluster-wide checkpoint can't be exported
+   * until the units' checkpoints have caught up with it. An older one is kept only if it is the
+   * first to cover a balance snapshot.
    */
   addCheckpoint({ size, note }: StoredCheckpoint): void {
     if (this.#checkpointSize >= size) return;
@@ -640,7 +662,9 @@ export class AuditStore {
     if (!this.#hasSeal(this.#sizeBefore(previous), previous)) this.#removeCheckpoint.run(previous);
   }
 
-  /** Whether one of the leaves [from, to) is a seal. */
+  /**
+   * Whether one of the audit log's leaves [from, to) is the record of a balance snapshot (seal).
+   */
   #hasSeal(from: number, to: number): boolean {
     return ((this.#sealBefore.get(to) as number | undefined) ?? -1) >= from;
   }
@@ -670,8 +694,8 @@ export function removeStore(file: string): void {
 }
 
 /**
- * Deletes an audit store's files asynchronously, for a thread that must not block while a large
- * file is freed.
+ * Deletes an audit log's files asynchronously, for a thread that must not block while a large file
+ * is freed.
  */
 export async function removeStoreInBackground(file: string): Promise<void> {
   for (const end of FILE_ENDS) await rm(`${file}${end}`, { force: true });
@@ -686,8 +710,9 @@ function signedHead({ size, note }: StoredCheckpoint): TreeHead {
 }
 
 /**
- * Whether `stored` is a valid but different key of the same log, which means another secret. A
- * corrupt key fails its own checksum, and returns false.
+ * Whether `stored`, the public key in an audit log's file, is a valid key of the same log that
+ * differs from the expected `firstKey`. The file was then made with another secret. A corrupt key
+ * fails its own checksum, and returns false.
  */
 export function isOfOtherSecret(stored: unknown, firstKey: string): boolean {
   try {

@@ -15,11 +15,11 @@ import { accountsDue } from './seal-pace.ts';
 import { AuditStore, removeStore, StoreVersion } from './store.ts';
 import { UnitLog } from './unit-log.ts';
 
-/** A reader of one unit's books, from which the audit log takes its records. */
+/** A reader of one unit's SQLite database (books), from which the audit log takes its records. */
 export interface TailedBooks extends BooksSource {
-  /** Returns the number of transfer rows in the books. */
+  /** Returns the number of transfers that the unit has booked and written to SQLite. */
   transfers(): number;
-  /** Returns the number of transfer rows after this row timestamp. */
+  /** Returns the number of stored transfers that the unit booked after the timestamp `row`. */
   transfersAfter(row: bigint): number;
   close(): void;
 }
@@ -31,8 +31,8 @@ export interface TailerOptions extends CheckerOptions {
   readonly hasher: Hasher;
   readonly openBooks: () => TailedBooks;
   /**
-   * Called when a commit passed to `committed` is no longer needed, so that its memory can be
-   * reused.
+   * Called when the cached rows of a SQLite commit are no longer needed, so that their memory can
+   * be reused.
    */
   readonly release: (commit: FeedCommit) => void;
   /**
@@ -42,7 +42,10 @@ export interface TailerOptions extends CheckerOptions {
   readonly lagMax: number;
   /** Whether the machine has more runnable threads than cores. */
   readonly isCrowded: () => boolean;
-  /** Called when the books are corrupt, or when the store was corrupt and is being rebuilt. */
+  /**
+   * Called when the unit's database is corrupt, or when the audit log's file was corrupt and is
+   * being rebuilt.
+   */
   readonly found: (finding: CorruptionReport) => void;
   readonly log: (level: 'info' | 'warn' | 'error', text: string) => void;
 }
@@ -52,23 +55,23 @@ export interface TailerOptions extends CheckerOptions {
  */
 const RECORDS_AT_ONCE = 4_096;
 /**
- * Limits on the accounts hashed in one step of an epoch seal. Each step rehashes the tops of the
- * trees, so smaller steps would be wasteful.
+ * Limits on the accounts of a balance snapshot that are hashed in one step. Each step rehashes the
+ * tops of the Merkle trees, so smaller steps would be wasteful.
  */
 const ACCOUNTS_AT_ONCE = { min: 128, max: 4_096 };
 /** Delay before retrying after an error, such as a full disk. */
 const RETRY_MS = 2_000;
 /**
- * Minimum interval between restarts of a rebuild that keeps failing, because the store may not be
- * the cause.
+ * Minimum interval between restarts of a rebuild of the audit log's file that keeps failing,
+ * because the file may not be the cause.
  */
 const REBUILD_MS = 600_000;
-/** Delay before a store that had nothing to delete is checked again. */
+/** Delay before an audit log's file that had no old data to delete is checked for some again. */
 const SHRINK_CHECK_MS = 10_000;
 
 /**
- * Keeps one unit's audit log caught up with its books. After an error it resumes from what is
- * stored, and it rebuilds a corrupt store.
+ * Keeps one unit's audit log caught up with the unit's database. After an error it resumes from
+ * what is stored, and it rebuilds the log's file if that is corrupt.
  */
 export class UnitTailer {
   readonly checker: StoreChecker;
@@ -80,7 +83,7 @@ export class UnitTailer {
   #transfers = 0;
   #behind = 0;
   #lagMs = 0;
-  /** The books' number of transfers, and when it last changed. */
+  /** The number of transfers in the unit's database, and when it last changed. */
   #booked = { transfers: 0, sinceMs: 0 };
   #sealBeganMs = 0;
   /** Whether the log has been verified against its newest checkpoint since it was opened. */
@@ -91,18 +94,19 @@ export class UnitTailer {
   /** Time of the last failure, or null once a retry has begun. */
   #failedMs: number | null = null;
   /**
-   * The largest log size at which a failure occurred. A retry starts at the last seal, so the error
-   * is cleared only beyond this size, or once the log is caught up.
+   * The largest log size at which a failure occurred. A retry starts again at the last balance
+   * snapshot, so the error is cleared only beyond this size, or once the log is caught up.
    */
   #failedSize = 0;
   #error = '';
   /**
-   * When the store was removed for a rebuild. Reset to -Infinity once the new store has caught up.
+   * When the audit log's file was removed for a rebuild. Reset to -Infinity once the new file has
+   * caught up.
    */
   #rebuiltMs = Number.NEGATIVE_INFINITY;
   /**
-   * Message of the last `archived` error. The same one twice means that restarting at the archive
-   * horizon did not help.
+   * Message of the last error about reading archived records. The same one twice means that
+   * restarting the log after the archived records did not help.
    */
   #archived = '';
   #shrunkMs = Number.NEGATIVE_INFINITY;
@@ -133,14 +137,15 @@ export class UnitTailer {
     };
   }
 
-  /** Whether the books may have records that the audit log has not taken in yet. */
+  /** Whether the unit's database may have records that the audit log has not appended yet. */
   get hasWork(): boolean {
     return this.#hasWork;
   }
 
   /**
-   * Reports that the books were replaced, or (with `areUsable` false) await replacement. What was
-   * read since the last seal is discarded.
+   * Reports that the unit's database (books) was replaced, or (with `areUsable` false) is corrupt
+   * and awaits replacement. What the audit log has read since its last balance snapshot is
+   * discarded.
    */
   booksChanged(areUsable: boolean): void {
     this.close();
@@ -154,7 +159,7 @@ export class UnitTailer {
   /** Runs one step of the store's background check for corruption. Returns false if none is due. */
   check(): boolean {
     if (this.#open === null || !this.#hasCaughtUp) return false;
-    // After a power cut, signed records are missing from the books until the unit has a leader
+    // After a power cut, signed records are missing from the database until the unit has a leader
     // again.
     if (this.#open.log.size < this.#open.store.checkpointSize) return false;
     try {
@@ -169,14 +174,15 @@ export class UnitTailer {
     }
   }
 
-  /** Reports that the books have new commits. */
+  /** Reports that the unit's database has new commits. */
   notify(): void {
     this.#hasWork = true;
   }
 
   /**
-   * Reports a new commit, with its rows. A log that has not caught up yet or is stalled releases
-   * them at once, because it would tie up the buffer that all units share.
+   * Reports a new SQLite commit, with its rows, which are cached until they are hashed. A log that
+   * has not caught up yet or is stalled releases them at once, because it would tie up the buffer
+   * that all units share.
    */
   committed(commit: FeedCommit): void {
     if (this.#hasCaughtUp && this.#error === '') this.#recent.add(commit);
@@ -185,9 +191,9 @@ export class UnitTailer {
   }
 
   /**
-   * Does one step: hashes more records, or continues an epoch seal. Returns true if more can be
-   * done immediately. A paced seal continues only when this is called again, even without new
-   * commits.
+   * Does one step: hashes more records, or more accounts of a balance snapshot. Returns true if
+   * more can be done immediately. A snapshot's hashing may be spread over time, so it must be
+   * called again later even without new commits.
    */
   work(): boolean {
     const corruption = this.#open?.store.corruption ?? null;
@@ -262,18 +268,19 @@ export class UnitTailer {
     this.#countBehind();
     this.#lagMs = isMore || (recent !== null && this.#behind > 0) ? this.#ageMsOf(log) : 0;
     if (log.openSeal !== null) this.#sealBeganMs = nowMs();
-    // Only the books know whether anything follows a commit.
+    // Only the database knows whether anything follows a commit.
     if (isMore || recent !== null) return true;
-    // Empty books may be about to be replaced by a snapshot, which the log would take long to catch
-    // up with.
+    // An empty database may be about to be replaced by a Raft snapshot, which the log would take
+    // long to catch up with.
     this.#hasCaughtUp = log.size > 0;
     this.#rebuiltMs = Number.NEGATIVE_INFINITY;
     return false;
   }
 
   /**
-   * Hashes the accounts of the unfinished epoch seal that are due. Returns false if the seal is
-   * ahead of its pace.
+   * Hashes as many accounts of the unfinished balance snapshot (seal) as are due. The work may be
+   * spread over time to leave CPU for transfers, and it returns false if it is ahead of that
+   * schedule.
    */
   #continueSeal(log: UnitLog): boolean {
     const { nowMs, lagMax, isCrowded } = this.#options;
@@ -327,7 +334,8 @@ export class UnitTailer {
     this.close();
     this.notify();
     if ((error as { code?: unknown }).code === 'archived' && message !== this.#archived) {
-      // The books have got a base beyond the log, which starts there when it is opened again.
+      // The unit has archived records beyond the log's end. The log starts after them when it is
+      // opened again.
       this.#archived = message;
       this.#hasCaughtUp = false;
       return;

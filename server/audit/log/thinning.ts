@@ -3,9 +3,10 @@ import { DAY_NS } from '../../../proto/time.ts';
 import { REGION_ACCOUNTS, type StateStore } from './state-store.ts';
 
 /**
- * Progress of thinning, which deletes the account states of old seals. A row is one UTC day, whose
- * first seal is `after` and whose last is `epoch`. The seals in between count as having no states
- * as soon as the row exists. Regions (ranges of accounts) before `region` are done.
+ * Progress of thinning, which deletes the account states of old balance snapshots to save space. A
+ * row is one UTC day, whose first snapshot has the number `after`, and whose last `epoch`. Those in
+ * between count as having no states as soon as the row exists. The ranges of accounts before number
+ * `region` are done.
  */
 export const THINNED_TABLE = `CREATE TABLE thinned (
     epoch INTEGER PRIMARY KEY,
@@ -14,15 +15,18 @@ export const THINNED_TABLE = `CREATE TABLE thinned (
     region INTEGER NOT NULL
   ) STRICT`;
 
-/** Number of UTC days, counting the newest seal's, in which all seals keep their account states. */
+/**
+ * Number of UTC days, counting that of the newest balance snapshot, in which all snapshots keep
+ * their account states. Older days keep only those of their first and last.
+ */
 const WHOLE_DAYS = 2n;
 
 type Day = Readonly<Record<'epoch' | 'after' | 'accounts' | 'region', number>>;
 
 /**
- * Does one step of thinning: each old day keeps the account states of only its first and last seal,
- * which is what exports of whole days need. Returns false if there is nothing to do. The caller
- * runs each step in a transaction.
+ * Does one step of thinning: each old day keeps the account states of only its first and last
+ * balance snapshot, which is what exports of whole days need. Returns false if there is nothing to
+ * do. The caller runs each step in a transaction.
  */
 export function thin(database: Database, states: StateStore, baseEpoch: number): boolean {
   const newest = database.prepare('SELECT * FROM thinned ORDER BY epoch DESC LIMIT 1');
@@ -36,8 +40,8 @@ export function thin(database: Database, states: StateStore, baseEpoch: number):
 }
 
 /**
- * Returns the newest epoch at or before the seal `epoch` whose account states have not been deleted
- * by thinning.
+ * Returns the number of the newest balance snapshot, at or before `epoch`, whose account states
+ * have not been deleted to save space.
  */
 export function keptUpTo(database: Database, epoch: number): number {
   const sql = 'SELECT after FROM thinned WHERE epoch > ? ORDER BY epoch LIMIT 1';
@@ -45,8 +49,9 @@ export function keptUpTo(database: Database, epoch: number): number {
 }
 
 /**
- * Starts thinning the first day after the epoch `done`, or returns false if it is too recent. Age
- * is measured from the newest seal, so the server's clock does not matter.
+ * Starts deleting the account states of the next day's intermediate balance snapshots, after the
+ * snapshot number `done`. Returns false if that day is too recent. Age is measured from the newest
+ * snapshot, so the server's clock does not matter.
  */
 function beginDay(database: Database, done: number): boolean {
   const sealAt = (order: string): [epoch: bigint, timestamp: bigint] | undefined =>

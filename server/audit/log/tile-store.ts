@@ -29,21 +29,20 @@ interface OpenTile {
 /**
  * Stores a Merkle tree's hashes in the table `tile`, with a write-back cache of one tile (256
  * hashes) per level.
- *
- * Leaves are nearly all of the hashes, and can be recomputed from the books. Without
- * `storesAllLeaves`, only the tiles of leaves named by `storeLeaf` are written. The others are
- * cached until a checkpoint covers them, and rehashed if a proof needs them later.
+ * Leaves are nearly all of the hashes, and can be recomputed from the unit's database. So unless
+ * `storesAllLeaves` is set, a tile of leaves is written only on request. The others are cached
+ * until a checkpoint covers them, and rehashed if a proof needs them later.
  */
 export class TileStore implements HashStore {
   storesAllLeaves = true;
   /**
-   * Recomputes the hashes of the leaves [from, to) from the books. If it is null, a missing leaf
-   * means corruption.
+   * Recomputes the hashes of the leaves [from, to) from the records in the unit's database. If it
+   * is null, a missing leaf means corruption.
    */
   hashLeaves: ((from: number, to: number) => Uint8Array) | null = null;
   /**
-   * Returns a tile's hashes as the books keep them for archived records, or null. They may be more
-   * complete than the file's.
+   * Returns a tile of Merkle hashes that the unit's database keeps in place of archived records, or
+   * null. It may be more complete than this file's.
    */
   baseTile: (level: number, number: number) => Uint8Array | null = () => null;
   /** Cache of recent tiles of leaves that are not written to the file, by tile number. */
@@ -85,8 +84,8 @@ export class TileStore implements HashStore {
   }
 
   /**
-   * Marks the tile with this leaf to be written at the next flush, and kept up to date from then
-   * on.
+   * Marks the tile (256 leaf hashes) with this leaf to be written at the next flush, and kept up to
+   * date from then on. Other tiles of leaves may be only cached.
    */
   storeLeaf(index: number): void {
     const tile = this.#open(0, Math.floor(index / TILE_HASHES));
@@ -150,8 +149,8 @@ export class TileStore implements HashStore {
   }
 
   /**
-   * Ensures that the tile has `length` bytes, taking missing hashes from the archived base or by
-   * rehashing leaves. Throws `audit_damaged` if it can't.
+   * Ensures that the tile has `length` bytes of hashes, taking missing ones from those kept for
+   * archived records, or by rehashing records. Throws `audit_damaged` if it can't.
    */
   #extend(level: number, tile: OpenTile, length: number): void {
     if (length <= tile.length) return;

@@ -4,16 +4,16 @@ import type { StoredSeal } from './records.ts';
 import { REGION_ACCOUNTS, type StateStore } from './state-store.ts';
 
 /**
- * A table with one row: the epoch of the newest archive horizon before which data may have been
- * deleted from the audit store.
+ * A table with one row: the number of the snapshot (epoch) up to which data may have been deleted
+ * from the audit log's file, because its records are archived.
  */
 export const TRIMMED_TABLE =
   'CREATE TABLE trimmed (epoch INTEGER NOT NULL) STRICT; INSERT INTO trimmed VALUES (0)';
 
 /**
- * Deletes an audit store's data before the archive horizon's `seal`, a few MiB per step. The caller
- * runs each step in a transaction. Nothing reads these rows any more, so it is safe to stop after
- * any step.
+ * Deletes the data about archived records from an audit log's file, a few MiB per step. `seal` is
+ * the balance snapshot up to which they are archived. The caller runs each step in a transaction.
+ * Nothing reads these rows any more, so it is safe to stop after any step.
  */
 export function* trim(database: Database, states: StateStore, seal: StoredSeal): Generator<void> {
   const { epoch, leaf, accounts } = seal;

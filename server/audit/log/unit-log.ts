@@ -5,14 +5,14 @@ import { AUDIT_RECORD_WORDS, AuditRecordWord, RECORD_KIND } from '../../../ledge
 import type { AuditStore } from './store.ts';
 
 /**
- * Approximate number of leaves between stored read positions (marks), which bounds the records read
- * to find a leaf.
+ * Approximate number of leaves between entries (marks) of the sparse index from audit log leaves to
+ * database positions. It bounds the records read to find a leaf.
  */
 const MARK_LEAVES = 4_096;
 
 /**
- * One unit's audit log on a server: hashes records from the books, and persists hashes and seals in
- * the audit store.
+ * One unit's audit log on a server: hashes records from the unit's database into a Merkle tree, and
+ * stores the hashes and balance snapshots in the log's own file.
  */
 export class UnitLog {
   readonly #log: AuditLog;
@@ -23,7 +23,7 @@ export class UnitLog {
   #markedSize = 0;
   #newestRow: bigint;
 
-  /** Continues from the newest seal in the store. */
+  /** Continues from the newest balance snapshot in the log's file. */
   constructor(saltKey: Uint8Array, hasher: Hasher, store: AuditStore) {
     const seal = store.newestSeal();
     this.#store = store;
@@ -37,7 +37,7 @@ export class UnitLog {
     return this.#log.size;
   }
 
-  /** Number of leaves up to and including the newest epoch seal. */
+  /** Number of the audit log's leaves up to and including its newest balance snapshot (seal). */
   get sealedSize(): number {
     return this.#sealedSize;
   }
@@ -46,20 +46,21 @@ export class UnitLog {
     return this.#generation;
   }
 
-  /** The position in the books after which the next records are read. */
+  /** The position in the unit's database after which the next records are read. */
   get cursor(): AuditCursor {
     return this.#log.cursor;
   }
 
-  /** Timestamp of the newest transfer row in the log. */
+  /** Time at which the unit booked the newest transfer in the log, in nanoseconds. */
   get newestRow(): bigint {
     return this.#newestRow;
   }
 
   /**
-   * Appends at most `limit` more records from the books. Returns the number of transfers among
-   * them, and whether there may be more. It stops at an epoch seal, which `continueSeal` must
-   * finish first. After an error, the log must be reopened from its store.
+   * Appends at most `limit` more records from the unit's database. Returns the number of transfers
+   * among them, and whether there may be more. It stops at a balance snapshot (seal), whose
+   * accounts `continueSeal` must hash first. After an error, the log must be reopened from its
+   * file.
    */
   follow(
     source: AuditSource,
@@ -94,8 +95,8 @@ export class UnitLog {
   }
 
   /**
-   * Hashes up to `count` more accounts of the unfinished epoch seal, and stores the seal once all
-   * are hashed.
+   * Hashes up to `count` more accounts of the unfinished balance snapshot (seal), and stores it
+   * once all are hashed.
    */
   continueSeal(count: number): void {
     this.#log.hashAccounts(count);

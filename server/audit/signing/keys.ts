@@ -15,7 +15,7 @@ export function originOf(clusterId: string, log: number): string {
   return `evenkeel/${clusterId}/${log === EPOCHS_LOG ? 'epochs' : `unit-${log}`}`;
 }
 
-/** Returns the name of the key that signs the manifests of audit bundles. */
+/** Returns the name of the key that signs the manifests of audit exports (bundles). */
 export function bundleName(clusterId: string): string {
   return `evenkeel/${clusterId}/bundle`;
 }
@@ -27,10 +27,11 @@ export function cosignerName(clusterId: string, zone: string, server: number): s
 const SALT_LINE = /^salt (unit-\d+) ([0-9a-f]{64})\s*$/i;
 
 /**
- * Returns the secret file of a restored or promoted cluster. It has new signing keys, because lost
- * disks hold the old ones, in as many generations as the books have recorded. It keeps the
- * predecessor's salts, so that its audit logs begin with exactly the old ones. Both arrays have one
- * item per unit: its salt key, and its books' key generation.
+ * Returns the secret file for a cluster that succeeds another, after a restore or a disaster
+ * failover. It has new signing keys, because lost disks hold the old ones, with as many generations
+ * as the units have rotated through. It keeps the predecessor's salts, so that its audit logs begin
+ * with exactly the old ones. Both arrays have one item per unit: its salt key, and its current key
+ * generation.
  */
 export function successorSecret(saltKeys: Uint8Array[], generations: number[]): string {
   const salts = saltKeys.map(
@@ -115,8 +116,8 @@ export class AuditKeys {
   }
 
   /**
-   * Returns the public keys of all generations as C2SP vkeys: first for each log from log 0 on,
-   * then for audit bundles.
+   * Returns the public keys of all generations as C2SP vkeys: first for each audit log from log 0
+   * on, then for the manifests of exports.
    */
   verifierKeys(clusterId: string, units: number): string[] {
     const origins = Array.from({ length: units + 1 }, (_, log) => originOf(clusterId, log));
@@ -126,8 +127,8 @@ export class AuditKeys {
   }
 
   /**
-   * Returns the HMAC that authenticates the notice by which this cluster's servers learn that a
-   * promoted cluster has superseded them.
+   * Returns the HMAC that authenticates the notice by which this cluster's servers learn that a new
+   * cluster has replaced theirs after a disaster failover.
    */
   noticeSignature(notice: string, generation: number): Uint8Array {
     return this.#derive(generation, `evenkeel notice\n${notice}`);
@@ -145,8 +146,8 @@ export class AuditKeys {
 }
 
 /**
- * Returns the unit number in a log's name (origin), or 0 (the log of epochs) if it has none. The
- * rest of the name is not checked.
+ * Returns the unit number in an audit log's name (origin), or 0, the number of the cluster-wide
+ * log, if it has none. The rest of the name is not checked.
  */
 export function logOfOrigin(origin: string): number {
   return Number(/\/unit-(\d+)$/.exec(origin)?.[1] ?? 0);

@@ -23,7 +23,7 @@ export interface OpenLog {
 
 export interface NotaryOptions {
   readonly clusterId: string;
-  /** The number of audit logs: one per unit, plus the log of epochs. */
+  /** The number of audit logs: one per unit, plus the cluster-wide log. */
   readonly logs: number;
   readonly signatures: Signatures;
   readonly signedSizes: SignedSizes;
@@ -96,11 +96,11 @@ export class Notary {
   }
 
   /**
-   * Cosigns the head. If this server has already signed a larger tree, signs that again instead,
-   * because it never signs a smaller one.
-   *
-   * Older releases don't know `signedSize`. They see that the line is not for their head, and
-   * request their newest one. Without a line they would retry the same head forever.
+   * Cosigns an audit log's head (size and root). If this server has already signed a larger tree,
+   * signs that again instead, because it never signs a smaller one.
+   * That signature is for callers of older releases, which ignore the `signedSize` in the response.
+   * They see that it is not for their head, and request their newest one. With no signature they
+   * would retry the same head forever.
    */
   #cosign(head: LogHead): Cosignature {
     const { signatures } = this.#options;
@@ -171,8 +171,8 @@ export class Notary {
   }
 
   /**
-   * Verifies and stores the held checkpoints that the local logs have now reached. One that fails
-   * is dropped, because newer ones will come.
+   * Verifies and stores the checkpoints that arrived before the local audit logs had reached them,
+   * as far as the logs now have. One that fails is dropped, because newer ones will come.
    */
   keepEarly(): void {
     // Verifying costs more than holding, so skip checkpoints that are still ahead.

@@ -21,8 +21,8 @@ export interface Signer {
 }
 
 /**
- * A server's public audit keys as C2SP vkeys, from which an auditor's policy is written. Mirrors
- * `GetAuditKeysResponse`.
+ * A server's public audit keys as C2SP vkeys, from which an auditor's list of trusted keys (policy)
+ * is written. Mirrors `GetAuditKeysResponse`.
  */
 export interface ServerKeys {
   readonly clusterId: string;
@@ -119,7 +119,8 @@ export class Signatures {
   }
 
   /**
-   * Rereads the secret file, and returns the public keys from which an auditor's policy is written.
+   * Rereads the secret file, and returns the public keys from which an auditor's list of trusted
+   * keys (policy) is written.
    */
   view(): ServerKeys {
     this.#keys = AuditKeys.read(this.#signer.secretFile);

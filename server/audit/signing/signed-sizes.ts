@@ -18,8 +18,8 @@ const SLOT_BYTES = 16;
 
 /**
  * Durably records the largest size of each audit log that this server has signed, because a
- * cosignature promises that its tree was the largest seen. The file is separate from the audit
- * stores, which may be deleted and rebuilt.
+ * cosignature promises that its tree was the largest seen. The file is separate from the logs' own
+ * files, which may be deleted and rebuilt.
  */
 export class SignedSizes {
   readonly #fd: number;

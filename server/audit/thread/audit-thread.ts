@@ -25,7 +25,7 @@ const NOTHING_YET: LogProgress = {
 
 /**
  * The main thread's handle on the worker thread that maintains the audit logs. The server keeps
- * running if the worker dies, because the logs can be derived from the books.
+ * running if the worker dies, because the logs can be derived again from the units' databases.
  */
 export class AuditThread {
   readonly #worker: Worker;
@@ -64,7 +64,7 @@ export class AuditThread {
     return this.#progress;
   }
 
-  /** Reports that the books of these units have new commits. */
+  /** Reports that the databases of these units have new commits. */
   notify(units: readonly number[]): void {
     this.#post({ kind: 'commits', units });
   }

@@ -20,8 +20,9 @@ import type { AuditTask, BooksState, KnownHeads, NextKeys } from './messages.ts'
 export interface AuditorDeps {
   readonly openBooks: (file: string) => TailedBooks;
   /**
-   * Reports corruption: of an audit file, which is being repaired, or of the unit's books of this
-   * `generation`.
+   * Reports corruption: of an audit file, which is being repaired, or of a unit's database.
+   * `generation` identifies the database's file, so that a report about one that has since been
+   * replaced can be ignored.
    */
   readonly found: (finding: CorruptionReport, generation: number) => void;
   readonly nowMs: () => number;
@@ -30,8 +31,8 @@ export interface AuditorDeps {
 }
 
 /**
- * Pause after each step of deleting old data from the stores, which leaves the thread time for
- * other work.
+ * Pause after each step of deleting old data from the audit logs' files, which leaves the thread
+ * time for other work.
  */
 const SHRINK_PAUSE_MS = 40;
 /**
@@ -43,8 +44,9 @@ const CHECK_PAUSES = 19;
 const CHECK_PAUSE_MS_MAX = 5_000;
 
 /**
- * Maintains all audit logs of one server, in the audit thread: each unit's log follows its books,
- * and the log of epochs follows all units' seals. There are no logs until `hold` names them.
+ * Maintains all audit logs of one server, in the audit thread. Each unit's log follows the unit's
+ * database, and the cluster-wide log gets an entry for each snapshot of all units. There are no
+ * logs until `hold` names them.
  */
 export class Auditor {
   readonly notary: Notary;
@@ -59,14 +61,14 @@ export class Auditor {
   #tailers: readonly UnitTailer[] = [];
   #epochs: EpochsTailer | null = null;
   /**
-   * The number of key generations of each unit, from unit 1 on, as reported by other servers. 0
-   * means unknown.
+   * For each unit from 1 on: how many generations of signing keys its audit log has used, as
+   * reported by other servers. 0 means unknown.
    */
   #heardGenerations: readonly number[] = [];
   readonly #books = new Map<number, BooksState>();
   /**
    * Logs that were rebuilt because other servers had a different root. Rebuilding again from the
-   * same books would not help.
+   * same database would not help.
    */
   readonly #outvoted = new Set<number>();
   #checked = { atMs: 0, tookMs: 0 };
@@ -140,7 +142,7 @@ export class Auditor {
     this.#sealsAreDue = true;
   }
 
-  /** Reports that the books of these units have new commits. */
+  /** Reports that the databases of these units have new commits. */
   notify(units: readonly number[]): void {
     for (const unit of units) this.#byUnit.get(unit)?.notify();
   }
@@ -154,7 +156,10 @@ export class Auditor {
     this.#byUnit.get(unit)?.booksChanged(isUsable);
   }
 
-  /** Marks a corrupt store for a rebuild, or starts a check if it is only suspect. */
+  /**
+   * Marks an audit log's file for a rebuild if it is corrupt, or starts a check of it if corruption
+   * is only suspected.
+   */
   found({ log, what, message }: CorruptionReport): void {
     const tailer = this.#tailerOf(log);
     if (what === 'suspect') tailer?.checker.suspect();
@@ -170,19 +175,22 @@ export class Auditor {
     const store = this.#tailerOf(log)?.open?.store;
     if (store === undefined || (this.#outvoted.has(log) && store.checkpointSize === 0)) return;
     this.#outvoted.add(log);
-    // The log of epochs is derived from the units' stores, so check those too.
+    // The cluster-wide log is derived from the units' logs, so check those too.
     if (log === EPOCHS_LOG) for (const { checker } of this.#tailers) checker.suspect();
     this.found({ log, what: 'store', message: 'other servers have another root' });
   }
 
-  /** Whether a store is marked as corrupt, and waits for `work` to rebuild it. */
+  /**
+   * Whether some audit log's file is marked as corrupt, and waits for the next step of background
+   * work to rebuild it.
+   */
   get hasCorruption(): boolean {
     return this.#all.some(({ open }) => open !== null && open.store.corruption !== null);
   }
 
   /**
-   * Accepts a commit's rows from the storage thread. Releases them if the unit is no longer hosted
-   * here.
+   * Accepts the rows of a SQLite commit from the storage thread, so that the audit log need not
+   * read them back. Releases them if the unit is no longer hosted here.
    */
   committed(commit: FeedCommit): void {
     const tailer = this.#byUnit.get(commit.unit);
@@ -224,8 +232,8 @@ export class Auditor {
   }
 
   /**
-   * The size of each unit's audit store in SQLite pages, omitting stores that are still being built
-   * from the books.
+   * The size of each unit's audit log file in SQLite pages, omitting logs that are still being
+   * built.
    */
   get pages(): Map<number, PageUsage> {
     const pages = new Map<number, PageUsage>();
@@ -244,8 +252,9 @@ export class Auditor {
   }
 
   /**
-   * Whether checkpoints cover `epoch` in the log of epochs and in these units' logs. A checkpoint
-   * of the epochs commits to all its epochs, so the units' checkpoints must cover the last of them.
+   * Whether signed checkpoints cover the snapshot number `epoch`, in the cluster-wide audit log and
+   * in these units' logs. The cluster-wide checkpoint may include later snapshots too, and the
+   * units' checkpoints must then cover the last of them.
    */
   covers(epoch: number, units: readonly number[]): boolean {
     const epochs = this.#epochs?.open?.store;
@@ -276,9 +285,9 @@ export class Auditor {
   }
 
   /**
-   * Returns the next key generation, and the rotation record for each unit that has not reached it.
-   * Throws `unavailable` while some unit's generation is unknown, and `no_secret` if the secret
-   * file has no further line.
+   * Returns the next generation of signing keys, and the key rotation record for each unit that has
+   * not reached it. Throws `unavailable` while some unit's generation is unknown, and `no_secret`
+   * if the secret file has no secret for the next one.
    */
   nextKeys(): NextKeys {
     const logs = this.#generations.map((count, i) => {
@@ -318,8 +327,8 @@ export class Auditor {
   }
 
   /**
-   * Runs one time slice of the background check for corruption, starting with the store unchecked
-   * for longest. Returns true if the check is late, and must not pause.
+   * Runs one time slice of the background check for corruption, starting with the audit log
+   * unchecked for longest. Returns true if the check is late, and must not pause.
    */
   #check(): boolean {
     const { nowMs } = this.#deps;
@@ -368,14 +377,17 @@ export class Auditor {
   }
 
   /**
-   * Whether this server hosts all units, but some stores are not open yet. It must then not be
-   * treated as a server with only some units.
+   * Whether this server hosts all units, but some of their audit logs are not open yet. It must
+   * then wait for them, and not fetch those units' roots from other servers.
    */
   get #isOpening(): boolean {
     return this.#tailers.length === this.#task.units && this.#stores.includes(null);
   }
 
-  /** The number of key generations of each unit, from unit 1 on. 0 means unknown. */
+  /**
+   * For each unit from 1 on: how many generations of signing keys its audit log has used. 0 means
+   * unknown.
+   */
   get #generations(): number[] {
     return Array.from({ length: this.#task.units }, (_, i) => {
       const own = this.#byUnit.get(i + 1)?.open?.log.generation ?? -1;
@@ -407,8 +419,8 @@ export class Auditor {
       const open = this.#byUnit.get(number)?.open ?? null;
       return open && openLog(open.store, open.log.size, open.log.generation);
     }
-    // The log of epochs has no key rotation records. It switches to the next key when the last unit
-    // does.
+    // The cluster-wide log has no key rotation records. It switches to the next key when the last
+    // unit does.
     const known = this.#generations.filter((count) => count > 0);
     const open = known.length === 0 ? null : (this.#epochs?.open ?? null);
     return open && openLog(open.store, open.log.size, Math.min(...known) - 1);

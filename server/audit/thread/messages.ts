@@ -15,15 +15,21 @@ export interface AuditTask extends Signer {
    * than this number of them.
    */
   readonly lagMax: number;
-  /** Period within which each audit store is checked for corruption. 0 disables periodic checks. */
+  /**
+   * Period within which each audit log's file is checked for corruption. 0 disables periodic
+   * checks.
+   */
   readonly checkMs: number;
 }
 
 export interface BooksState {
   readonly unit: number;
-  /** `SqliteBooks.generation`, which changes when the books' file is replaced. */
+  /** A number that changes whenever the file of the unit's database is replaced. */
   readonly generation: number;
-  /** False while corrupt books wait to be replaced by a snapshot from another replica. */
+  /**
+   * False while the unit's database is corrupt, and waits to be replaced by a snapshot from another
+   * replica.
+   */
   readonly isUsable: boolean;
 }
 
@@ -34,8 +40,9 @@ export interface NextKeys {
 }
 
 /**
- * What a server knows for another server's log of epochs: the entries of the requested epochs, and
- * each unit's number of key generations (0 if unknown).
+ * What a server reports so that another can extend its cluster-wide audit log: the entries (each
+ * unit's log size and root) for the requested snapshots, and how many generations of signing keys
+ * each unit has used (0 if unknown).
  */
 export interface KnownHeads {
   readonly entries: readonly Uint8Array[];
@@ -53,7 +60,7 @@ export interface AuditRpc {
    */
   hold(logs: readonly number[]): void;
   booksChanged(books: BooksState): void;
-  /** Reports corruption that an export has found in an audit store. */
+  /** Reports corruption that an export has found in an audit log's file. */
   found(finding: CorruptionReport): void;
   /** Reports that 2 other servers have a different root for this log, which is then rebuilt. */
   outvoted(log: number): void;
@@ -67,9 +74,15 @@ export interface AuditRpc {
   keep(notes: readonly string[]): void;
   /** Returns a log's newest signed checkpoint, or null if there is none. */
   checkpoint(log: number): string | null;
-  /** Whether signed checkpoints cover the epoch, in the log of epochs and in these units' logs. */
+  /**
+   * Whether signed checkpoints cover the snapshot number `epoch`, in the cluster-wide audit log and
+   * in these units' logs.
+   */
   covers(request: { readonly epoch: number; readonly units: readonly number[] }): boolean;
-  /** Returns the epochs whose unit log heads must be requested from other servers. */
+  /**
+   * Returns the numbers of the cluster-wide snapshots (epochs) for which the size and root of
+   * units' audit logs must be requested from other servers.
+   */
   missingEpochs(isBehind: boolean): readonly number[];
   knownHeads(epochs: readonly number[]): KnownHeads;
   takeHeads(heard: HeardEntries & KnownHeads): void;
@@ -89,15 +102,15 @@ export interface AuditRequest {
 }
 
 export type ToAudit =
-  /** Reports that the books of these units have new commits. */
+  /** Reports that the databases of these units have new commits. */
   | { readonly kind: 'commits'; readonly units: readonly number[] }
   | ({ readonly kind: 'request' } & AuditRequest)
   | { readonly kind: 'close' };
 
 export type FromAudit =
   /**
-   * Reports corruption. `generation` is the last generation of the unit's books that the thread was
-   * told of.
+   * Reports corruption. `generation` identifies the file of the unit's database as the thread last
+   * knew it, so that a report about a file that has since been replaced can be ignored.
    */
   | { readonly kind: 'found'; readonly finding: CorruptionReport; readonly generation: number }
   | { readonly kind: 'progress'; readonly logs: readonly LogProgress[] }

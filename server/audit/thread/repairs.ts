@@ -4,8 +4,9 @@ import type { CorruptionReport } from '../log/corruption.ts';
 import type { AuditThread } from './audit-thread.ts';
 
 /**
- * Routes reports of corruption to the books or the audit thread for repair, and stops the audit
- * thread from reading corrupt books.
+ * Routes reports of corruption for repair: those about a unit's database to that unit, and those
+ * about an audit log's file to the audit thread. Also stops the audit thread from reading a corrupt
+ * database.
  */
 export class Repairs {
   /** Number of corrupt audit files found since the server started. */
@@ -26,8 +27,8 @@ export class Repairs {
   }
 
   /**
-   * Whether the unit's books may be read for auditing. Corrupt books may only if there is no other
-   * replica, and then as far as their checksums hold.
+   * Whether the unit's database may be read for auditing. A corrupt one may only if there is no
+   * other replica, and then as far as its checksums hold.
    */
   isUsable(unit: number): boolean {
     const books = this.#booksOf(unit);
@@ -38,7 +39,9 @@ export class Repairs {
     return this.#booksOf(unit)?.generation ?? 0;
   }
 
-  /** Notifies the audit thread of books that were found corrupt or were replaced. */
+  /**
+   * Notifies the audit thread of units whose databases (books) were found corrupt or were replaced.
+   */
   notifyBooks(): void {
     for (const { unit, books } of this.#core.units) {
       const [generation, isUsable] = [this.generationOf(unit), this.isUsable(unit)];
@@ -52,7 +55,8 @@ export class Repairs {
 
   /**
    * Handles corruption that the audit thread has found. Its own files are only counted, because it
-   * repairs them. Books are marked as corrupt unless they were replaced since `generation`.
+   * repairs them. A unit's database is marked as corrupt, unless `generation` shows that its file
+   * has since been replaced.
    */
   foundByThread({ log, what, message }: CorruptionReport, generation: number): void {
     if (what !== 'books') this.corruptions += 1;

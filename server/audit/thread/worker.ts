@@ -89,7 +89,10 @@ function workOn(): void {
   setImmediate(slice);
 }
 
-/** Sets the polling interval. Polling retries failed steps, and continues a paced seal. */
+/**
+ * Sets the polling interval. Polling retries failed steps, and continues the hashing of a balance
+ * snapshot that is spread over time.
+ */
 function pollEvery(ms: number): void {
   clearInterval(timer);
   timer = setInterval(() => {

@@ -17,8 +17,8 @@ import { u64At } from '../../../server/core/words.ts';
 import { fromBase64 } from '../cut.ts';
 
 /**
- * One unit's metadata in a base backup. `end` has the signed size and Merkle root of its audit log,
- * and `horizon` its encoded archive horizon.
+ * One unit's metadata in a base (full) backup. `end` has the signed size and Merkle root of its
+ * audit log, and `horizon` encodes the time up to which transfers are archived.
  */
 export interface UnitBase {
   readonly folder: string;
@@ -28,9 +28,9 @@ export interface UnitBase {
 }
 
 /**
- * Verifies books that were loaded from a base backup. Throws unless their state produces both
- * Merkle roots of the base's seal (balance snapshot), and that seal is the last leaf of the signed
- * audit log.
+ * Verifies a unit's database that was loaded from a base (full) backup. Throws unless its accounts
+ * produce both Merkle roots (of states and of totals) in the backup's balance snapshot (seal), and
+ * that snapshot is the last leaf of the signed audit log.
  */
 export function checkSeal(file: CheckedFile, hasher: Hasher, { end, horizon }: UnitBase): void {
   const reader = new BaseReader(file.database);
@@ -55,7 +55,7 @@ export function checkSeal(file: CheckedFile, hasher: Hasher, { end, horizon }: U
     throw new Error('its books have another horizon than its manifest');
 }
 
-/** Yields the row of each transfer that is still pending in these books. */
+/** Yields the stored row of each transfer that is still pending in this unit's database. */
 export function* pendingRowsOf(file: CheckedFile): Generator<Uint32Array> {
   const reader = new RowReader(file);
   for (const rows of reader.pendings.all(4_096)) {

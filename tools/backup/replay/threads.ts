@@ -13,10 +13,13 @@ import type { BuiltUnit, UnitPart, UnitTask } from './unit.ts';
 import type { BuildRequest, BuildResponse } from './worker.ts';
 
 export interface BuildOptions {
-  /** The folder in which the units' SQLite books are created. */
+  /** The folder in which the units' SQLite databases are created. */
   readonly folder: string;
   readonly clusterId?: string;
-  /** For each unit, the erasures of transfer notes to apply, from `BackupChain.erasures`. */
+  /**
+   * For each unit, the erasures of transfers' remittance information that the backup records. They
+   * are applied during the replay, so that erased text is not restored.
+   */
   readonly erasures?: readonly Uint32Array[][];
   /** Progress callback, in records. It may throw to cancel the work. */
   readonly onProgress: (done: number, total: number) => void;
@@ -29,9 +32,10 @@ const TICK_MS = 200;
 const WORK_PREFIX = 'evenkeel-base-';
 
 /**
- * Builds every unit's SQLite books by replaying a backup chain, with up to one worker thread per
- * core. The calling thread reads the backup, one file ahead of each worker. Throws `base_differs`,
- * `restore_failed`, and the errors of reading a backup.
+ * Builds every unit's SQLite database by replaying a chain of backups, with up to one worker thread
+ * per core. The calling thread reads the backup, one file ahead of each worker. Throws
+ * `base_differs` if the base (full) backup is corrupt, `restore_failed`, and the errors of reading
+ * a backup.
  */
 export async function buildUnits(
   chain: BackupChain,
@@ -115,14 +119,14 @@ class BuildThread {
 }
 
 /**
- * Runs `work` with a temporary folder for SQLite books, and deletes it afterwards. First deletes
- * any such folders that killed runs have left.
+ * Runs `work` with a temporary folder for SQLite databases, and deletes it afterwards. First
+ * deletes any such folders that killed runs have left.
  */
 export async function inWorkFolder<T>(work: (folder: string) => Promise<T>): Promise<T> {
   for (const name of readdirSync(tmpdir()).filter((name) => name.startsWith(WORK_PREFIX))) {
     const left = join(tmpdir(), name);
     try {
-      // A run locks its folder before it creates any books, so one without books may be just
+      // A run locks its folder before it creates any database, so a folder without one may be just
       // starting.
       if (!readdirSync(left).some((file) => file.endsWith('.sqlite'))) continue;
       lockToWrite(join(left, 'run')).close();

@@ -3,8 +3,8 @@ import { EvenkeelError } from '../../../server/core/error.ts';
 import { type BuiltUnit, UnitBuilder, type UnitPart, type UnitTask } from './unit.ts';
 
 /**
- * A message to the thread that builds books from a backup: a task, then its data, then null to
- * finish. Each is sent only after the response to the previous one.
+ * A message to the thread that builds a unit's database from a backup: a task, then its data, then
+ * null to finish. Each is sent only after the response to the previous one.
  */
 export type BuildRequest = UnitTask | UnitPart | null;
 export type BuildResponse =
