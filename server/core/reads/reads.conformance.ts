@@ -13,7 +13,7 @@ import {
   TransferWord,
 } from '../../../ledger/layout.ts';
 import { resolves } from '../../../ledger/row-kind.ts';
-import type { BooksUnderTest } from '../books/under-test.fixture.ts';
+import type { BooksUnderTest } from '../books/under-test.conformance.ts';
 import { Feed } from '../feed/feed.ts';
 import { putU64 } from '../words.ts';
 import { accountBalance } from './account-balance.ts';
