@@ -31,8 +31,8 @@ export interface LogWithBooks {
 export interface LoggedUnit extends LogWithBooks {
   readonly unit: number;
   /**
-   * Returns the time at which this unit booked the transfer, or null if it has not. An archived
-   * transfer returns 0 or null.
+   * Returns the time at which this unit booked the transfer, or null if it has not. For an archived
+   * transfer it may also return 0 or null.
    */
   rowOf(transfer: bigint): bigint | null;
   /**
