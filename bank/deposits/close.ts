@@ -78,8 +78,9 @@ export async function closeDeposit(
       return null;
     }
     const once = posting && postingKey(deposit, posting.first);
-    // The derived id lets a salvage recognize a repeated closing. Another program may have taken
-    // the first attempt's id.
+    // The id is deterministic, so that a salvage (rebooking transfers lost in a disaster)
+    // recognizes a closing that was repeated. It varies by attempt, because another program may
+    // have taken the first one.
     const closingId = derivedId(today, `the closing of account ${reading.account.id}`, attempts++);
     const transfers = chainOf(reading, posting, quote, closingId);
     if (!(await sendChain(deposit, WHAT, { transfers, once }))) return null;

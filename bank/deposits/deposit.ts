@@ -20,8 +20,8 @@ import { RATE_MAX } from '../interest/terms.ts';
 export const DEPOSIT_NUMBER_MAX = 999;
 
 /**
- * Bit layout of the contract in the `userData128` of a deposit's account. Absent values are 0. The
- * product is in `userData32`.
+ * Bit widths with which a deposit's contract is packed into the `userData128` of its principal
+ * account. Absent values are 0. The product is in `userData32`.
  */
 const FIELDS = {
   firstDay: 22,
@@ -38,17 +38,17 @@ export interface StoredDeposit extends DepositContract {
   /** The deposit's number, unique per customer, from 1 up. */
   readonly number: number;
   /**
-   * Whether the customer's current account has its fallback (spare) id, because the usual id was
-   * taken.
+   * Whether the customer's current account has its fallback (spare) id, because an account in
+   * another ledger had already taken the usual one.
    */
   readonly hasSpareCurrent: boolean;
 }
 
 /**
  * A customer's savings account or term deposit. It has 2 accounts in the customer's unit:
- * `principal` holds the money, and `interestDue` is a transit account for interest postings. Thanks
- * to that, a posting needs no other unit, and a block on the deposit's debits does not stop
- * withholding tax.
+ * `principal` holds the money, and `interestDue` is a transit account through which interest is
+ * paid. Thanks to the transit account, paying interest needs no other unit, and tax can be withheld
+ * even while the deposit is frozen for debits.
  */
 export class Deposit {
   readonly institution: Institution;
@@ -191,8 +191,8 @@ export function assertDepositNumber(number: number): void {
 }
 
 /**
- * Returns the id of a deposit's principal account. It depends on the institution's secret, so
- * writers of other ledgers can't guess and take it.
+ * Returns the id of a deposit's principal account. It is salted with a secret of the bank, so that
+ * writers of other ledgers, which share the id space, can't predict and take it.
  */
 export function depositIdOf(institution: Institution, party: bigint, number: number): bigint {
   return numberedId(siblingId(principalIdsOf(institution, party)[1], IdEnd.deposit), number);
@@ -207,7 +207,7 @@ async function lookUp(
   const accounts = await institution.client.lookupAccounts(
     numbers.map((number) => numberedId(first, number)),
   );
-  // Another program may have added the product since the control records were last read.
+  // Another program may have added the product since the bank's settings were last read.
   if (accounts.some(({ userData32 }) => institution.depositRules(userData32) === undefined))
     await institution.present();
   return accounts.flatMap((account) => Deposit.of(institution, account) ?? []);

@@ -1,6 +1,6 @@
 // Imports running deposits from another system. An imported deposit earns interest here from its
-// as-of day, and keeps the dates of its term. Its opening books the balance, and the accrued
-// interest as if the daily totals had accrued it.
+// as-of day, and keeps the dates of its term. Its opening books the balance, and books the interest
+// earned so far as if it had been accrued here.
 import { hash } from 'node:crypto';
 import type { Account, NewTransfer } from '../../client/index.ts';
 import { TransferCode } from '../basics/chart.ts';
@@ -44,7 +44,10 @@ export interface RunningDeposit extends NewDeposit {
   readonly start: Day;
   /** Interest earned before `asOf` and not yet posted, before tax, in minor units. @default 0 */
   readonly accrued?: bigint | undefined;
-  /** The part of `amount` with which the current term began. @default amount */
+  /**
+   * The amount with which the current term began, in minor units: `amount` without the interest
+   * credited since. @default amount
+   */
   readonly principal?: bigint | undefined;
   /**
    * The day at whose start the amounts apply. Defaults to the as-of day of an earlier import with
@@ -69,7 +72,9 @@ export interface DepositImportOptions {
 }
 
 export interface ImportedDeposit {
-  /** The imported deposit. Its `contract.firstDay` is the import's as-of day. */
+  /**
+   * The imported deposit. Its `contract.firstDay` is the day as of which its amounts were imported.
+   */
   readonly deposit: Deposit;
   /** False if an earlier call had already imported the deposit. */
   readonly isNew: boolean;
@@ -225,9 +230,9 @@ async function create(
 }
 
 /**
- * Books an imported deposit's balance and accrued interest, and returns false if another call
- * already has. Everything passes through the deposit's transit account, so that it is booked in one
- * unit and on one side of a day's cut-off.
+ * Books an imported deposit's balance and accrued interest against the `migration` account. Returns
+ * false if another call already has. All transfers pass through the deposit's transit account, so
+ * that they are booked in one unit and on the same business day.
  */
 function book(deposit: Deposit, request: RunningDeposit, migration: bigint): Promise<boolean> {
   const { amount, accrued = 0n, principal = amount } = request;

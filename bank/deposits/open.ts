@@ -24,8 +24,8 @@ import { sendChain } from './work.ts';
 
 export interface NewDeposit {
   /**
-   * The customer's party number (the high 64 bits of its account ids). The customer must have a
-   * current account.
+   * The customer's number, which is the high 64 bits of the customer's account ids. The customer
+   * must have a current account.
    */
   readonly party: bigint;
   /** The deposit's number, from 1 to 999, unique per customer. */
@@ -113,8 +113,9 @@ export async function openDeposit(
 }
 
 /**
- * Idempotently creates a deposit's accounts, and returns the deposit as it is stored. `start` is
- * given only for an import.
+ * Idempotently creates the accounts of the deposit `made`, and returns the deposit as it is stored.
+ * Throws if an existing one differs from `request`. `start`, given only for an import, is the day
+ * on which its term began in the old system.
  */
 export async function createDeposit(
   made: Deposit,
@@ -202,8 +203,9 @@ export function assertSame(
 }
 
 /**
- * Throws if the deposit's stored rate is not the one that this request would get. An earlier,
- * failed call with another amount may have fixed a different tier's rate.
+ * Throws if the deposit's stored fixed rate is not the one that this request would get. Rates can
+ * be tiered by amount, so an earlier, failed opening with another amount may have stored a
+ * different one.
  */
 async function assertTier(deposit: Deposit, request: NewDeposit): Promise<void> {
   const { product, firstDay, fixedRate } = deposit.contract;
@@ -213,9 +215,10 @@ async function assertTier(deposit: Deposit, request: NewDeposit): Promise<void> 
 }
 
 /**
- * Books a deposit's opening, and returns false if another call already has. The chain begins with a
- * transfer of 0 that carries `userData`, so that insufficient funds can't make its derived id fail
- * for good. `paid` builds the money transfers anew for each attempt.
+ * Books a deposit's opening payment once, and returns false if another call already has. `paid`
+ * builds the money transfers anew for each attempt. They are linked behind a zero-amount transfer
+ * that carries `userData` and the idempotent id, because an id whose own transfer lacks funds can
+ * never be used again.
  */
 export function payIn(
   deposit: Deposit,

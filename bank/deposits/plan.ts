@@ -40,8 +40,8 @@ const DEFAULTS = {
 } as const;
 
 /**
- * Projects the interest postings, tax and yield of a term deposit whose interest stays on it. Books
- * nothing. Defaults to simple interest by ACT/365, posted at maturity.
+ * Projects the interest payments, tax and yield of a term deposit whose interest is added to its
+ * balance. Books nothing. Defaults to simple interest by ACT/365, paid at maturity.
  */
 export function planDeposit(request: DepositPlanRequest): DepositPlan {
   const {

@@ -29,8 +29,9 @@ import { amountOfTerm, balanceOn, type DepositState } from './state.ts';
 const { pending, balancingDebit, closingDebit } = TransferFlag;
 
 /**
- * A computed interest posting of a deposit. It covers the days from `first` to `next.through`: one
- * interest period, or the start of one.
+ * A computed payment of interest to a deposit (a posting), for the days from `first` to
+ * `next.through`. That is a whole interest period, or only its first part, as when the deposit is
+ * closed early.
  */
 export interface DepositPosting {
   readonly first: Day;
@@ -39,8 +40,9 @@ export interface DepositPosting {
   readonly taxes: readonly bigint[];
   readonly net: bigint;
   /**
-   * What the daily interest totals accrued for these days, in minor units. It can differ from
-   * `gross`, because the totals ignore compounding and the product's rounding.
+   * The interest that was accrued for these days as part of the product's daily accruals, in minor
+   * units. It can differ from `gross`, because accruals ignore compounding and the product's
+   * rounding.
    */
   readonly accrued: bigint;
   /** Whether the term deposit renews right after this posting's last day. */
@@ -77,8 +79,8 @@ export function postingAfter(
   const term = contractOn(terms, contract, amountOfTerm(state, first), first);
   const earned = posted.carried + earnedOver(terms, term, principal, first, through, brought);
   const { amount: gross, carried } = rounded(earned, rounding);
-  // The daily totals also accrue on an overdraft limit, so the posting's adjustment takes that
-  // interest out again.
+  // The daily accrual also covers an overdraft limit, which is booked as a credit, so the posting's
+  // adjustment takes that interest out again.
   const booked = {
     opening: principal.opening + state.limit.opening,
     movements: [...principal.movements, ...state.limit.movements],
@@ -104,8 +106,9 @@ export function postingAfter(
 }
 
 /**
- * Returns the amount above the principal that is paid out when a deposit renews with its principal
- * only. Blocked money is renewed instead. `added` is what the last posting credits.
+ * Returns the interest that is paid out when a term deposit that rolls over only its principal
+ * renews after day `through`. Frozen or held money is rolled over instead. `added` is the interest
+ * that the term's last posting credits.
  */
 function takenOf(state: DepositState, through: Day, added: bigint): bigint {
   const { deposit, principal, account, lock, opened } = state;
@@ -150,9 +153,9 @@ export function postingKey(deposit: Deposit, first: Day): OnceKey {
 }
 
 /**
- * Builds the transfers of an interest posting that credits the account `to`. The first has the
- * posting's derived id. If money moves on a locked term deposit, the caller must insert the unlock
- * after that first transfer.
+ * Builds the linked transfers that pay a deposit's interest to the account `to` and withhold tax.
+ * The first has the id that makes this idempotent. If money moves on a term deposit that a hold
+ * keeps locked, the caller must insert the void of that hold after the first transfer.
  */
 export function transfersOfPosting(
   deposit: Deposit,
@@ -204,8 +207,9 @@ export function lockOf(deposit: Deposit, isBlocked = false): NewTransfer {
 }
 
 /**
- * Builds the transfers that lock a deposit whose opening is not booked, after returning any money
- * on it to the current account.
+ * Builds the transfers that neutralize a deposit whose accounts exist but whose opening payment was
+ * never booked: they return any money on it to the current account, and close it to payments with a
+ * hold.
  */
 export function unopenedLock({ deposit, account }: DepositState): NewTransfer[] {
   const hasMoney = account.creditsPosted > account.debitsPosted;

@@ -95,8 +95,9 @@ export function endOfGrace(deposit: Deposit, terms: readonly Terms[], day: Day):
 }
 
 /**
- * Returns the product terms that were in force when the deposit's term containing `day` began, or
- * when it was imported. They fix that term's grace days and penalty.
+ * Returns the product's conditions that fix the early-withdrawal penalty and grace days of the
+ * deposit term containing `day`: those in force when that term began, or when the deposit was
+ * imported, if later.
  */
 export function termsOfTerm({ contract }: Deposit, terms: readonly Terms[], day: Day): Terms {
   const from = Math.max(termOn(contract, day).start, contract.firstDay);
@@ -104,8 +105,8 @@ export function termsOfTerm({ contract }: Deposit, terms: readonly Terms[], day:
 }
 
 /**
- * Returns the penalty for closing a term deposit today, or 0 if none applies. `state` must have all
- * closed days posted, and `postings` must list all of the deposit's.
+ * Returns the penalty for closing a term deposit today, or 0 if none applies. `state` must include
+ * the interest of all closed days, and `postings` must list all of the deposit's interest payments.
  */
 function penaltyOf(
   state: DepositState,

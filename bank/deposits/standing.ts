@@ -53,7 +53,7 @@ export interface DepositStanding {
    */
   readonly graceUntil: Day | null;
   /**
-   * What closing the deposit today would book. Null if it is closed, or while a block or hold
+   * What closing the deposit today would book. Null if it is closed, or while a freeze or hold
    * prevents closing.
    */
   readonly closing: ClosingPreview | null;

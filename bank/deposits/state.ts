@@ -24,25 +24,26 @@ export const BLOCKED: number =
 export interface DepositState {
   readonly deposit: Deposit;
   /**
-   * How far interest is posted. Its `dropped` is the interest that the daily totals accrued, or an
-   * import brought, and that no posting has taken yet, in fractions of a minor unit.
+   * The last day for which interest has been paid (`through`), with rounding remainders. Its
+   * `dropped` is the interest that has been accrued or imported and not yet paid, in fractions of a
+   * minor unit.
    */
   readonly posted: ChargeState;
   /**
-   * The balance history from the first unposted day, or from the renewal before that day. Credits
-   * are positive.
+   * The deposit's balance history, with credits positive. It starts on the first day whose interest
+   * is unpaid or, if the deposit has renewed, at the start of that day's term.
    */
   readonly principal: PrincipalHistory;
   readonly account: Account;
   /**
-   * The account that funds an overdraft limit, if a program gave the deposit one
-   * (docs/recipes/overdraft.ts). That limit is not part of `principal`.
+   * The account that funds the deposit's overdraft limit, if another program gave it one. The limit
+   * is booked as a credit to the deposit, but `principal` excludes it.
    */
   readonly lender: Account | undefined;
   readonly limit: PrincipalHistory;
   /**
-   * The pending transfer that keeps the account closed to payments, during a term or after a failed
-   * opening, or null. If it was made under an account block, it only holds the money.
+   * The hold that keeps the account closed to payments, during a term or after a failed opening, or
+   * null. If it was made while the account was frozen, it only reserves the money.
    */
   readonly lock: AccountTransfer | null;
   /**
@@ -51,7 +52,8 @@ export interface DepositState {
    */
   readonly opened: bigint | null | undefined;
   /**
-   * Whether the deposit's account is closed other than by its term lock, as after the final payout.
+   * Whether the deposit is closed for good, as after the final payout. False if its account is only
+   * closed temporarily, by the hold that locks it during its term.
    */
   readonly hasEnded: boolean;
 }
@@ -119,8 +121,8 @@ export function balanceOn({ opening, movements }: PrincipalHistory, day: Day): b
 }
 
 /**
- * Returns the amount with which the deposit's term containing `day` began. All earlier terms must
- * be posted.
+ * Returns the balance at the start of the deposit's term that contains `day`. `state` must include
+ * the interest of all earlier terms.
  */
 export function amountOfTerm({ deposit, principal, opened }: DepositState, day: Day): bigint {
   const { start, isRenewed } = termOn(deposit.contract, day);
@@ -128,8 +130,8 @@ export function amountOfTerm({ deposit, principal, opened }: DepositState, day: 
 }
 
 /**
- * Returns each deposit's balance history from its day in `firsts`. Like `principalsSince`, but
- * credits are positive.
+ * Returns each deposit's balance history, with credits positive, from the day at the same index in
+ * `firsts`.
  */
 export async function balancesSince(
   deposits: readonly Deposit[],
@@ -146,8 +148,9 @@ export async function balancesSince(
 }
 
 /**
- * Returns the deposits whose newest debit is not the bank's closing transfer, so that another
- * program may have closed them. They must be in one unit, and few enough for one call.
+ * Returns the deposits that the bank has not closed, because their newest debit is not its closing
+ * transfer. Used to find those that another program may have closed with interest still owed. They
+ * must be in one unit, and few enough for one call.
  */
 export async function closedByOthers(deposits: readonly Deposit[]): Promise<Deposit[]> {
   const ids = deposits.map((deposit) => deposit.account('principal'));
@@ -158,7 +161,10 @@ export async function closedByOthers(deposits: readonly Deposit[]): Promise<Depo
   );
 }
 
-/** Whether the row is the still pending transfer with which the bank closed this deposit. */
+/**
+ * Whether `row` is the transfer with which the bank closed this deposit. The account stays closed
+ * for as long as that transfer is pending.
+ */
 export function isClosing(deposit: Deposit, row: AccountTransfer): boolean {
   const isOwn = row.creditAccountId === deposit.account('interestDue');
   const isStanding =
@@ -189,8 +195,9 @@ function locksOf(deposits: readonly Deposit[]): Promise<Map<Deposit, AccountTran
 }
 
 /**
- * Returns, for each deposit, the first row of one of its accounts that matches `query` and passes
- * `isOwn`. The deposits must be in one unit, and few enough for one call.
+ * Returns, for each deposit, the first transfer on its account `name` that matches `query` and that
+ * `isOwn` confirms as the bank's. Deposits without one are left out. They must be in one unit, and
+ * few enough for one call.
  */
 async function rowsOf(
   deposits: readonly Deposit[],

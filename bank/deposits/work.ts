@@ -28,8 +28,8 @@ import {
 import { BLOCKED, type DepositState, readDeposits } from './state.ts';
 
 /**
- * The linked transfers that a deposit needs next. `once` is their idempotency key if they post
- * interest, and otherwise null.
+ * The next atomic booking that is due on a deposit, such as an interest payment, a payout or a
+ * lock. `once` is its idempotency key if it pays interest, and otherwise null.
  */
 export interface DepositChain {
   readonly transfers: NewTransfer[];
@@ -40,8 +40,8 @@ export interface DepositChain {
 
 const { closed, debitsBlocked, creditsBlocked, amountBlocked } = AccountFlag;
 /**
- * Transfer statuses that mean another runner or the customer changed the deposit between the read
- * and the booking.
+ * Transfer statuses that mean that another process or the customer changed the deposit between the
+ * read and the booking, so it must be read again.
  */
 const RACES = /^(exists|pending_transfer_already|debit_account_already_closed|exceeds_credits)/;
 
@@ -56,7 +56,7 @@ export function isDue({ contract, rules }: Deposit, account: Account, day: Day):
   if (contract.maturity === null)
     return isClosed ? hasMoney : isPostingDay(contract, rules, day + 1);
   if (!isClosed || isPostingDay(contract, rules, day + 1)) return true;
-  // Retry a posting that an account block delayed, instead of waiting a whole term.
+  // Retry an interest payment that an account freeze delayed, instead of waiting a whole term.
   return hasMoney && (contract.renew ? partsOf(day + 1).date === 1 : day >= contract.maturity);
 }
 
@@ -69,19 +69,19 @@ export function lacksLock({ contract }: Deposit, { flags }: Account, day: Day): 
 }
 
 /**
- * Whether a savings account has a posting date after `day`. Checked for those that `isDue` skips,
- * because another program may have emptied and closed one with interest still owed.
+ * Whether the deposit is a savings account whose interest period ends on `day`. It may then be owed
+ * interest even if another program has emptied and closed it.
  */
 export function mayBeOwed({ contract, rules }: Deposit, day: Day): boolean {
   return contract.maturity === null && isPostingDay(contract, rules, day + 1);
 }
 
 /**
- * End-of-day processing of deposits: posts the interest periods that end by the closed day `last`,
- * pays out or renews the term deposits that mature by the next day, and restores missing term
- * locks. Returns, for each deposit, the number of chains that this call booked, or its error.
- * Idempotent and safe for concurrent runners. The deposits must be in one unit, and few enough for
- * one call.
+ * End-of-day processing of deposits: pays the interest of periods that end by the closed day
+ * `last`, pays out or renews the term deposits that mature by the next day, and restores missing
+ * holds that lock term deposits. Returns, for each deposit, the number of atomic bookings that this
+ * call made, or its error. Idempotent, and safe to run concurrently. The deposits must be in one
+ * unit, and few enough for one call.
  */
 export async function workDeposits(
   deposits: readonly Deposit[],
@@ -111,8 +111,8 @@ export async function workDeposits(
 }
 
 /**
- * Books all that is due on one deposit up to `last`, one period at a time, retrying on conflicts.
- * Returns the number of chains booked.
+ * Books all interest, payouts and renewals that are due on one deposit up to day `last`, one period
+ * at a time, retrying on conflicts. Returns the number of atomic bookings made.
  */
 export async function workAlone(deposit: Deposit, last: Day, present: BankState): Promise<number> {
   for (let count = 0; ; count += 1) {
@@ -192,8 +192,9 @@ async function nextChains(
 }
 
 /**
- * Returns the interest postings that are due up to `last`. An open deposit gets only whole periods.
- * A closed one gets the rest, if it still had money at the end of an unposted day.
+ * Returns the interest payments that are due for days up to `last`. An open deposit gets only whole
+ * interest periods. A closed one also gets the incomplete last period, but nothing unless it had
+ * money on a day whose interest is unpaid.
  */
 function duePostingsOf(state: DepositState, last: Day, terms: readonly Terms[]): DepositPosting[] {
   const { deposit, hasEnded } = state;
@@ -204,9 +205,10 @@ function duePostingsOf(state: DepositState, last: Day, terms: readonly Terms[]):
 }
 
 /**
- * Decides what a running term deposit's next booking does with its lock: leave it (`none`),
- * postpone the booking (`wait`), lock anew (`lock`), or hold the money without closing the account
- * (`hold`). `added` is the interest that the booking credits.
+ * A running term deposit is locked by a hold on its balance that also closes the account. Decides
+ * what its next booking does about that: leave it (`none`), be postponed (`wait`), set a new lock
+ * (`lock`), or hold the money without closing the frozen account (`hold`). `added` is the interest
+ * that the booking credits.
  */
 function lockingOf(
   { deposit, account }: DepositState,
@@ -240,8 +242,9 @@ function hasEarnings({ posted, principal: { opening, movements } }: DepositState
 }
 
 /**
- * Builds the transfers that pay out and close a matured deposit. Money under a block or hold stays
- * on it, and the account stays open for the creditor. End-of-day processing retries daily.
+ * Builds the transfers that pay out and close a matured deposit. `added` is the interest credited
+ * just before them. If the account is frozen or has holds, only the free money is paid out and it
+ * stays open, so that end-of-day processing retries daily.
  */
 function payOutOf(
   { deposit, account, lock }: DepositState,

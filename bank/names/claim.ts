@@ -104,8 +104,9 @@ function taken(holder: bigint, ledger: number): BankError {
 }
 
 /**
- * Throws `name_taken` if an all-digit name is another account's id or a borrower's number in this
- * ledger. Commands accept those as digits too, so the name would shadow them.
+ * Throws `name_taken` if an all-digit account number that is being registered equals another
+ * account's id or a borrower's number in this ledger. Commands accept all 3 as digits, so it would
+ * shadow them.
  */
 async function assertNoId(
   client: EvenkeelClient,
@@ -127,9 +128,10 @@ async function assertNoId(
 }
 
 /**
- * Returns the account that a ledger's name registrations debit, and creates it on first use. If
- * another account has its usual id, a random fallback id is used. A race may create several, which
- * is harmless because they all map to one unit.
+ * Returns the account that is debited by the zero-amount transfers that register a ledger's IBANs
+ * and account numbers, and creates it on first use. If another account has its usual id, a random
+ * one is used. A race may create several, which is harmless because their transfers are all booked
+ * in one unit.
  */
 async function namesAccount(client: EvenkeelClient, ledger: number): Promise<bigint> {
   const usual = ownAccountId(ledger, NameCode.names);

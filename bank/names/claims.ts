@@ -31,11 +31,14 @@ export interface NamedAccount {
 
 export interface ClaimedName extends Omit<NamedAccount, 'name'> {
   /**
-   * The IBAN or account number, or null if the transfer note that stored it was erased. The name
-   * still resolves to the account then.
+   * The IBAN or account number, or null if its text was erased from the transfer that registered
+   * it. Lookups use its hash, so they still find the account.
    */
   readonly name: string | null;
-  /** The transfer that registered the name. Erasing its note erases the name's text. */
+  /**
+   * The zero-amount transfer that registered the IBAN or account number. The text is stored in that
+   * transfer's erasable remittance information (note).
+   */
   readonly transferId: bigint;
   readonly timestamp: bigint;
 }
@@ -43,12 +46,15 @@ export interface ClaimedName extends Omit<NamedAccount, 'name'> {
 export type NameKey = Pick<Transfer, 'userData64' | 'userData32'>;
 
 const NAMES_AT_ONCE = 16;
-/** Number of name registrations whose accounts are verified in one lookup. */
+/**
+ * Batch size when listing registered IBANs and account numbers: the accounts of this many are
+ * verified in one lookup.
+ */
 const CLAIMS_AT_ONCE = 2_000;
 
 /**
- * Returns the user data under which an account name is registered: 96 bits of its hash. Stored data
- * depends on this format, so it must never change.
+ * Returns the transfer user data under which an IBAN or account number is registered and looked up:
+ * 96 bits of its hash. Stored data depends on this format, so it must never change.
  */
 export function keyOf(name: string): NameKey {
   const hashed = hash('sha256', `name/${name}`, 'buffer');
@@ -56,8 +62,8 @@ export function keyOf(name: string): NameKey {
 }
 
 /**
- * Returns the deterministic transfer id for registering a name, so that the ledger books only one
- * of several concurrent registrations.
+ * Returns the deterministic transfer id for registering an IBAN or account number, so that the
+ * ledger books only one of several concurrent registrations.
  */
 export function claimId(ledger: number, { userData64, userData32 }: NameKey): bigint {
   return derivedId(0, `the name ${userData64}/${userData32} of ledger ${ledger}`, 0);
@@ -103,8 +109,8 @@ export function allNames(client: NameReader, ledger?: number): AsyncGenerator<Cl
 }
 
 /**
- * Returns the winning registration of a name, which is the oldest, in `ledger` or else in each
- * ledger that has one.
+ * Returns the transfer that registered an IBAN or account number, given its hash, in `ledger` or
+ * else in each ledger that has one. If a ledger has several, the oldest wins.
  */
 export async function claimsInForce(
   client: NameReader,
@@ -123,8 +129,8 @@ export async function claimsInForce(
 }
 
 /**
- * Whether a transfer with the code `TransferCode.name` also has the other fields of a name
- * registration.
+ * Whether a transfer that has the code for registering an IBAN or account number also has the right
+ * amount (0), flags and debit account. Other programs may use the same code.
  */
 export function isClaim(
   row: Pick<Transfer, 'amount' | 'flags' | 'debitAccountId' | 'ledger'>,
@@ -134,8 +140,8 @@ export function isClaim(
 }
 
 /**
- * Returns the account name in a registration's transfer note, or null if the note is erased or
- * doesn't match the name's hash.
+ * Returns the IBAN or account number in the remittance text (note) of the transfer that registered
+ * it. Null if the text is erased, or doesn't match the hash in `userData64`.
  */
 export function nameIn({ note, userData64 }: Pick<Transfer, 'note' | 'userData64'>): string | null {
   const text = note?.text ?? '';
@@ -162,8 +168,9 @@ async function* listed(
 }
 
 /**
- * Yields the matching name registrations whose accounts check out. The check is needed because any
- * program may use the same transfer code and user data, or create an account with a similar id.
+ * Yields the transfers matching `query` that really register an IBAN or account number: they debit
+ * the bank's account for that purpose, and name an account in the same ledger. Any program may use
+ * the same transfer code and user data, or a similar account id.
  */
 async function* genuine(
   client: NameReader,

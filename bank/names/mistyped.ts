@@ -9,9 +9,9 @@ const PRINTED = /^\s*\w{3,5}(?:\s\w{4}){2,}(?:\s\w{1,3})?\s*$/;
 
 /**
  * Throws `bad_input` if an account number that is about to be registered is probably a mistyped
- * IBAN. 1 in 97 numbers passes the IBAN check by chance, so the first 4 characters must include a
- * letter, and a wrong, extra or missing character counts as a typo only if the text is written in
- * groups of 4.
+ * IBAN: it becomes a valid IBAN when a typo in its first 4 characters is corrected. 1 in 97 would
+ * by chance, so those characters must include a letter, and arbitrary edits are tried only if
+ * `text` is written in groups of 4. `name` is `text` normalized.
  */
 export function assertNoMistypedIban(field: string, text: string, name: string): void {
   if (isIban(name)) return;

@@ -1,6 +1,6 @@
-// Overdraft interest is charged to a separate interest account, which a block on the current
-// account doesn't affect. It is collected from the current account at once, or as soon as debits
-// are unblocked.
+// Overdraft interest is charged to a separate interest account, which a freeze of the current
+// account doesn't affect. It is collected from the current account at once, or as soon as the
+// freeze is lifted.
 import { type NewTransfer, TransferFlag } from '../../client/index.ts';
 import { debitBalance, TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
@@ -14,8 +14,9 @@ import { Overdraft } from './overdraft.ts';
 import { type OverdraftUse, principalOf, usedOn, usesThrough } from './use.ts';
 
 /**
- * Computes an overdraft's outstanding interest charges up to day `last`. Each starts on an
- * overdrawn day, so an unused limit has none.
+ * Computes the interest charges that are not yet booked for an overdraft, up to day `last`, from
+ * its daily overdrawn amounts (`uses`). Each charge starts on an overdrawn day, so an unused limit
+ * has none.
  */
 export function chargesOf(
   loan: Overdraft,
@@ -35,8 +36,9 @@ export function chargesOf(
 }
 
 /**
- * Builds an overdraft interest charge and its idempotency key. The id derives from the charge's
- * first day, so no day is charged twice. Stored ids derive from this name, so it must never change.
+ * Builds the transfer that charges overdraft interest, and its idempotency key. The id is a hash of
+ * `name` and the charge's first day, so no day is charged twice. The text of `name` must therefore
+ * never change.
  */
 export function chargeOf(overdraft: Overdraft, charge: InterestCharge): [OnceKey, NewTransfer] {
   const { first: day, amount, next } = charge;
@@ -73,9 +75,9 @@ export interface OverdraftEnding {
 }
 
 /**
- * Builds the transfers that collect an account's final overdraft interest and remove its limit,
- * even one that another program set. They leave `funds.balance` minus the interest, and fail if
- * that is negative. If end-of-day processing charges first, a charge returns `exists` and the
+ * Builds the linked transfers that collect an account's final overdraft interest and remove its
+ * limit, even one that another program set. They fail if the customer's own money doesn't cover the
+ * interest. If end-of-day processing charges that interest first, they fail with `exists`, and the
  * caller must read again.
  */
 export async function endingOfOverdraft(

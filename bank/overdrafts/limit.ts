@@ -39,8 +39,8 @@ export interface AccountFunds {
 }
 
 /**
- * Reads accounts together with their overdraft limits. The accounts must exist. Each shares a unit
- * with its limit account, so the two are consistent.
+ * Reads accounts together with their overdraft limits. The accounts must exist. A limit is the
+ * balance of a companion account in the same unit, so both are read at the same instant.
  */
 export async function readFunds(
   { client, ledger }: Institution,
@@ -57,9 +57,10 @@ export async function readFunds(
 }
 
 /**
- * Returns how much of an overdraft limit is used, including by holds. A blocked (frozen) amount
- * ties up the customer's own money that was there at the block or arrived later, after older blocks
- * and holds. So whatever the customer has spent of that money counts as taken from the limit.
+ * Returns how much of an overdraft limit is in use, counting holds. If an amount on the account is
+ * frozen (blocked), it claims the customer's own money that was there at the freeze or arrived
+ * later, after older freezes and holds. So whatever the customer has spent of that money counts as
+ * drawn from the limit.
  */
 export async function usedOf(institution: Institution, funds: AccountFunds): Promise<bigint> {
   const { account, lender, balance } = funds;
@@ -77,9 +78,10 @@ export async function usedOf(institution: Institution, funds: AccountFunds): Pro
 }
 
 /**
- * Returns the money spent from an account since timestamp `from`. A hold counts as spent when it is
- * made, and one that replaces an older hold within a chain keeps that hold's age. Money that only
- * passes through within a chain, as in a correction, is not spent. Archived transfers count as 0.
+ * Returns the money spent from an account since timestamp `from`, at which an amount on it was
+ * frozen. A hold counts when it is made, unless it replaces a hold from before `from` in one linked
+ * chain. Each linked chain is netted, so money that only passes through is not spent. Archived
+ * transfers count as 0.
  */
 async function spentSince(
   { client }: Institution,
@@ -152,8 +154,8 @@ export function fromOwnMoney(
 }
 
 /**
- * Splits an account's balance history into the history of the customer's own money and that of the
- * overdraft limit.
+ * Splits an account's balance history into that of the customer's own money and that of the
+ * overdraft limit, which is booked as a credit from the account `lender`.
  */
 export function apartFromLimit(
   { opening, movements }: PrincipalHistory,

@@ -100,8 +100,8 @@ export class Overdraft {
 }
 
 /**
- * Returns the id of a customer's overdraft interest account, which writers of other ledgers can't
- * guess.
+ * Returns the id of a customer's overdraft interest account. It is salted with a secret of the
+ * bank, so that writers of other ledgers, which share the id space, can't predict and take it.
  */
 function idOf(institution: Institution, party: bigint): bigint {
   return siblingId(principalIdsOf(institution, party)[1], OverdraftCode.overdraftInterest);

@@ -30,8 +30,8 @@ import { Overdraft } from './overdraft.ts';
 
 export interface NewOverdraft {
   /**
-   * The customer's party number (the high 64 bits of its account ids). The customer must have a
-   * current account.
+   * The customer's number, which is the high 64 bits of the customer's account ids. The customer
+   * must have a current account.
    */
   readonly party: bigint;
   /** The new overdraft limit, in minor units. 0 removes it. */
@@ -160,7 +160,8 @@ async function fundsOf(institution: Institution, party: bigint): Promise<Account
 }
 
 /**
- * Returns the loan product for the overdraft that this request creates, or null if it creates none.
+ * Returns the loan product that sets the rate of the overdraft that this request creates. Returns
+ * null if it creates none, because the account already has one or the limit is 0.
  */
 function productOf(
   institution: Institution,

@@ -48,8 +48,9 @@ export function useRecordOf(
 }
 
 /**
- * Reads each overdraft's usage records, back to the one in force on its day in `firsts`. The
- * overdrafts must all be in one unit.
+ * Reads the recorded history of each overdraft's overdrawn amount, back to at least the day at the
+ * same index in `firsts`. `limit` is the size of the first page. The overdrafts must all be in one
+ * unit.
  */
 export async function recordedUses(
   overdrafts: readonly Overdraft[],
@@ -106,8 +107,9 @@ export async function usedAtCut(
 }
 
 /**
- * Returns each overdraft's usage history from its day in `firsts` through the closed day `last`.
- * Days that end-of-day processing has not recorded yet are computed from the balances.
+ * Returns the history of each overdraft's overdrawn amount, from the day at the same index in
+ * `firsts` through the closed day `last`. Days that end-of-day processing has not recorded yet are
+ * computed from the balances.
  */
 export async function usesThrough(
   overdrafts: readonly Overdraft[],

@@ -8,9 +8,9 @@ import type { Institution } from '../institution/institution.ts';
 export type CodeBalances = ReadonlyMap<number, bigint>;
 
 /**
- * Returns the balances by account code at the end of a closed day, or none before the first day. A
- * day's interest is booked after its cut-off, so the interest totals up to that day that the
- * closing balances are missing are added.
+ * Returns the balances by account code at the end of a closed day, or none before the bank's first
+ * day. A day's interest accrual is booked after its cut-off, so this adds the accruals for days up
+ * to `day` that the stored closing balances are missing.
  */
 export async function balancesAfter(institution: Institution, day: Day): Promise<CodeBalances> {
   const { client, controlRecords, firstDay } = institution;

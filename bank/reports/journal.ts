@@ -21,7 +21,10 @@ export interface JournalLine {
    * which precedes the code's `day` line.
    */
   readonly kind: 'day' | 'year_end';
-  /** The account code. Code 0 holds the amounts that were in transit between units. */
+  /**
+   * The account code. Code 0 holds the amounts of cross-unit transfers that were booked on only one
+   * side at the cut-off.
+   */
   readonly code: number;
   readonly name: string;
   readonly class: CodeClass | null;
@@ -35,8 +38,8 @@ export interface Journal {
   readonly from: Day;
   readonly to: Day;
   /**
-   * The lines in order of day. A code whose 3 amounts are all 0 has no line. Each day's changes add
-   * up to 0.
+   * The lines in order of day. An account code has no line if its opening balance, change and
+   * closing balance are all 0. Each day's changes add up to 0.
    */
   readonly lines: readonly JournalLine[];
 }

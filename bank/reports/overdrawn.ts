@@ -14,10 +14,10 @@ import type { CodeBalances } from './balances.ts';
 const { overdraftLimit, overdraftInterest, overdrawn } = OverdraftCode;
 
 /**
- * Reclassifies a closed day's balances for reports: removes overdraft limits, and moves overdrawn
- * accounts from liabilities to their own asset code. It scans the accounts to do so, which spares
- * end-of-day processing from reading them. With `ifLent`, a day without an overdraft limit is
- * returned unchanged.
+ * Reclassifies a closed day's balances for reports. It removes overdraft limits, which are booked
+ * as credits to the accounts, and moves overdrawn accounts from liabilities to an asset code. That
+ * needs a scan of the accounts. With `ifLent`, the balances are returned unchanged if the bank had
+ * no overdraft limits that day.
  */
 export async function withOverdrawn(
   institution: Institution,
@@ -75,8 +75,9 @@ async function scan(
 }
 
 /**
- * Reclassifies overdrawn current accounts in `sums` from the recorded daily overdraft usage. Used
- * for archived days, whose account balances can't be read.
+ * Moves the overdrawn amounts of current accounts to their asset code in `sums`, and removes the
+ * limits, using the amounts that end-of-day processing recorded. For days whose account balances
+ * can't be read, because their transfers are archived and deleted.
  */
 async function moveRecorded(
   institution: Institution,

@@ -10,9 +10,11 @@ import { yearEndsOf } from './year-end.ts';
 
 export interface ReportLine {
   /**
-   * What the line shows. Only `code` and `unclassified` lines have an account code.
-   * `memo_difference` is the net amount booked between memo (off-balance-sheet) accounts and other
-   * accounts.
+   * What the line shows:
+   * - `code`, `unclassified`: one account code, with or without a class in the chart of accounts;
+   * - `between_units`: cross-unit transfers that were booked on only one side at the cut-off;
+   * - `memo_difference`: the net amount booked between off-balance-sheet and other accounts;
+   * - `earlier_results`, `result`: the profit or loss of earlier years, and of this year.
    */
   readonly kind:
     | 'code'

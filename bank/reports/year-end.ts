@@ -1,4 +1,4 @@
-// Year-end closing. It is one chain: a control record with the year in `userData32` and the
+// Year-end closing. It is one chain: a zero-amount transfer with the year in `userData32` and the
 // retained earnings code in `userData128`, then a transfer for each income or expense code, with
 // that code in `userData32`. These transfers use dedicated accounts, so no other account's balance
 // changes, yet each code's sum starts the year at 0. Reports leave the chain out of profit and
@@ -36,15 +36,16 @@ export interface ClosedYear {
 interface YearEnd extends ClosedYear {
   readonly changes: CodeBalances;
   /**
-   * The 1-based position of this record among all year-end records, used in the next one's
-   * idempotency key. Foreign records count too, as in earlier releases.
+   * The number of year-end records stored up to and including this one, counting those that other
+   * programs booked. The next closing's idempotency key contains it, so that of 2 concurrent
+   * closings only one is booked.
    */
   readonly position: number;
 }
 
 /**
- * The page number under which year-end records are stored among the control records. It collides
- * with no day's page.
+ * The lookup key (page) of the transfers that record year-end closings. A closed day's records use
+ * the day's number as their key, so this one is far above any date.
  */
 const YEARS_PAGE = 0xffff_fffe;
 

@@ -93,8 +93,9 @@ const LABELS: Readonly<Record<number, Readonly<Record<number, string>>>> = {
 };
 
 /**
- * Statement descriptions of deposit transfers, by transfer code. Each has the id suffix of the
- * account that identifies it, and whether that account is debited.
+ * Statement descriptions of deposit transfers, by transfer code. Other programs may use the same
+ * codes, so a description applies only if the id of the debit account (or credit account, without
+ * `isDebit`) has the suffix `end`.
  */
 const DEPOSIT_LABELS: Readonly<
   Record<number, readonly [words: string, end: number, isDebit: boolean]>
@@ -110,8 +111,9 @@ const DEPOSIT_LABELS: Readonly<
 };
 
 /**
- * Transfer codes that carry a value day in `userData32`, each with the code of the institution's
- * account that the transfer must touch for that.
+ * Codes of backdated transfers, which carry their value date in `userData32`. Each maps to the code
+ * of the bank's internal account that the transfer must touch, because other programs may use the
+ * same transfer codes.
  */
 const BACKDATED: Readonly<Record<number, number>> = {
   [TransferCode.backdatedDraw]: cash,
@@ -131,8 +133,8 @@ const OF_STEPS: readonly number[] = [
 ];
 
 /**
- * 9999-12-31, the cap on value days. Another program may have put any number where a correction has
- * its day.
+ * 9999-12-31, the latest value date that a statement shows. A value date is read from a transfer's
+ * user data, where another program may have put any number.
  */
 const DAY_MAX = 2_932_896;
 
@@ -175,8 +177,9 @@ export function loanNumberOf(booking: Booking): number | null {
 }
 
 /**
- * Returns the transfer code without the `NUMBERED_CODES` offset that some transfers of numbered
- * credit lines have.
+ * Returns the transfer code under which a statement description is looked up. Some transfers of a
+ * borrower's additional credit lines (loan number above 0) have a code that is offset by
+ * `NUMBERED_CODES`, which this removes.
  */
 function baseCodeOf({ code, userData64 }: Booking): number {
   return code > NUMBERED_CODES && userData64 > 0n ? code - NUMBERED_CODES : code;
@@ -191,8 +194,8 @@ function baseLabelOf(booking: Booking): string | null {
 }
 
 /**
- * Returns the code of the account that identifies what kind of booking one of the bank's transfers
- * is (see `LABELS`), or else null.
+ * Returns the code of the transfer's account that shows what the booking is for, such as principal,
+ * interest or fees. Null if the bank did not book it for a loan or overdraft.
  */
 export function bankAccountOf(booking: Booking): number | null {
   const { ledger, debitAccountId, creditAccountId } = booking;
@@ -206,9 +209,10 @@ export function bankAccountOf(booking: Booking): number | null {
 }
 
 /**
- * Returns a transfer's value date: the one in its note, else the one stored in a correction, an
- * instalment loan's payment or a deposit's interest, else its business day `booked`. If the
- * business day is unknown, pass null, and 0 for `firstDay`.
+ * Returns a transfer's value date: the one in its remittance information (note), else the one that
+ * the bank stored in its user data (for backdated bookings, instalment loans and deposits), else
+ * its business day `booked`. If the business day is unknown, pass null, and 0 for the bank's
+ * `firstDay`.
  */
 export function valueDayOf(booking: Booking, booked: Day | null, firstDay: Day): string | null {
   const { code, ledger, debitAccountId, creditAccountId, userData32, note } = booking;
@@ -220,7 +224,7 @@ export function valueDayOf(booking: Booking, booked: Day | null, firstDay: Day):
     (OF_STEPS.includes(code) ? Boolean(loanNumberOf(booking)) : depositLabelOf(booking) !== null);
   if (!isOfStep && !passes(debitAccountId) && !passes(creditAccountId))
     return booked === null ? null : formatDay(booked);
-  // A correction may name a first day that has been corrected since.
+  // A backdated booking may name the bank's first day, which may have been moved since.
   return formatDay(Math.min(Math.max(userData32, firstDay), booked ?? DAY_MAX));
 }
 

@@ -4,8 +4,8 @@ import type { StatementPeriod } from './periods.ts';
 import { balanceOf } from './rows.ts';
 
 /**
- * Removes the overdraft limit from a statement's balances, which include it as a credit from the
- * limit account `lender`. `lent` is the same period on that account.
+ * Removes the overdraft limit from a statement's balances. They include it because a limit is
+ * booked as a credit from the account `lender`. `lent` is the statement's period on that account.
  */
 export function withoutLimit<
   Statement extends {

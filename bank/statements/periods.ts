@@ -102,7 +102,7 @@ export async function businessDays(
     }
   }
   async function* rows(query: Query): AsyncGenerator<AccountTransfer, void, undefined> {
-    // A missed date shares its cut-off with the day before, and so has no transfers.
+    // An overdue date that shares its cut-off with the day before has no transfers.
     if (from > to) return;
     if (!isSpread(account)) yield* times.rows(query);
     else if (!query.reversed) yield* spreadRows(query);
@@ -135,8 +135,8 @@ async function institutionWith(client: EvenkeelClient, account: Account): Promis
 }
 
 /**
- * Returns an account's balances at the end of a closed day. A spread (sharded) account is summed
- * over all units, each at its own cut-off.
+ * Returns an account's balances at the end of a closed day. An account that is sharded over all
+ * units is summed over them, each at its own cut-off.
  */
 async function closingBalances(
   institution: Institution,
@@ -175,8 +175,8 @@ function sum(parts: readonly Balances[]): Balances {
 }
 
 /**
- * Applies a transfer to running balances. Only posted amounts are tracked, because an expired hold
- * leaves no row.
+ * Applies a transfer to running balances. Only posted amounts are tracked, because a hold's expiry
+ * doesn't appear in the statement.
  */
 function posted(before: Balances, { flags, amount }: AccountTransfer, isDebit: boolean): Balances {
   const isPosted = (flags & (TransferFlag.pending | TransferFlag.voidPendingTransfer)) === 0;

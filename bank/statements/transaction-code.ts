@@ -8,8 +8,8 @@ import {
 import { type Booking, bankAccountOf, depositLabelOf } from './line.ts';
 
 /**
- * ISO 20022 subfamily codes of loan bookings, by the code of the account that identifies the kind
- * of booking.
+ * ISO 20022 bank transaction subfamily codes of loan bookings, by the code of the account that the
+ * booking touches (principal, interest or fees).
  */
 const OF_LOANS: Readonly<Record<number, string>> = {
   [BorrowerCode.principal]: 'PPAY',
@@ -31,21 +31,25 @@ const OF_DEPOSITS: Readonly<Record<number, string>> = {
 };
 
 /**
- * The bit in which the id of a reversal made as in docs/recipes/reversal.ts differs from the
- * original transfer's id.
+ * By convention, a reversal's id is the id of the reversed transfer with this bit flipped, which is
+ * how statements recognize it. See docs/recipes/reversal.ts.
  */
 const REVERSED_BIT = 1n << 79n;
 const REFUSALS_BITS = 0x7fffn << 64n;
 
-/** Codes of the transfer of 0 that begins the reversal of a credit line's repayment. */
+/**
+ * Codes of the zero-amount transfer that marks the start of a reversed repayment on a credit line.
+ * The second is for a borrower's additional credit lines.
+ */
 export const REVERSAL_CODES: readonly number[] = [
   TransferCode.reversal,
   TransferCode.reversal + NUMBERED_CODES,
 ];
 
 /**
- * Whether a booking reverses an earlier one. `orders` has the ids of the transfers that begin
- * credit-line reversals (`REVERSAL_CODES`), by which their corrections are recognized.
+ * Whether a booking reverses an earlier one, for a statement's reversal indicator. `orders` has the
+ * ids of known reversals of credit-line repayments: a correction with one of them in `userData128`
+ * is part of that reversal.
  */
 export function isReversal(booking: Booking, orders?: ReadonlySet<bigint>): boolean {
   const { id, code, userData128 } = booking;
