@@ -33,13 +33,13 @@ export interface SetUp {
    */
   readonly version: number;
   /**
-   * The transfer that recorded the upgrade of the bank's stored data to version 2, if any. Its time
-   * marks where that version's loan rules begin.
+   * The transfer that recorded the upgrade of the bank's stored data to version 2, if any. It
+   * determines the day from which that version's loan rules apply.
    */
   readonly revision: Transfer | undefined;
   /**
-   * The transfer that recorded the upgrade of the bank's stored data to version 3, if any. Its time
-   * marks where that version's loan rules begin.
+   * The transfer that recorded the upgrade of the bank's stored data to version 3, if any. It
+   * determines the day from which that version's loan rules apply.
    */
   readonly amendment: Transfer | undefined;
   /** All product terms ever entered, in booking order. */

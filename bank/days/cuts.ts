@@ -149,8 +149,8 @@ function periodsOf(
   { institution, first, last }: DatesToClose,
   sealed: readonly CutOff[],
 ): Period[] {
-  // A day that ended before the institution was created (as in a rehearsal) is cut off at the trial
-  // balance, so no later date can end before that.
+  // A simulated past day of a demo or test bank is cut off at the trial balance instead of its
+  // midnight, so no later date can end before that.
   const endsWithSeal = isRehearsed(institution, first);
   return Array.from({ length: last - first + 1 }, (_, i) => {
     const end = endsWithSeal ? null : lastMomentOf(institution, first + i);
