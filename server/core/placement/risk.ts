@@ -39,8 +39,8 @@ export function countOf(what: keyof Site, servers: readonly ServerId[], siteOf: 
 }
 
 /**
- * Whether the responding voters alone could commit: they are a majority and span two zones, and two
- * cities if `survives` is `city`, as far as the voters do.
+ * Whether the responding voters alone could commit: they are a majority, span two zones (unless all
+ * voters are in one), and span two cities if `survives` is `city`.
  */
 export function canCommit(
   voters: readonly ServerId[],

@@ -2,8 +2,9 @@ import type { ServerId } from '../../../consensus/types.ts';
 import type { Group } from './group.ts';
 
 /**
- * Extends each group's Raft timeouts for peers that are known to pause. A follower adds its
- * leader's extra ticks; a leader adds as many as it needs to hear a majority.
+ * Extends each group's Raft timeouts for peers that are known to pause, to avoid needless
+ * elections. `adaptiveTicksOf` returns a peer's extra ticks. A follower adds its leader's; a leader
+ * adds as many as it needs to hear a majority.
  */
 export function setAdaptiveTimeout(
   self: ServerId,

@@ -5,18 +5,19 @@ import type { Topology } from '../topology.ts';
 export type CommitRule = Pick<Membership, 'inTwoCities' | 'isWaived' | 'waiver'>;
 
 /**
- * Whether `wanted` has a waiver (the arbiter's permission to commit in one city) that the group has
- * not used yet.
+ * Whether `wanted` has a permission from the arbiter (tie-breaker) to commit in one city, with a
+ * higher fencing token (`waiver`) than the group has used.
  */
 export function isWaiverDue({ waiver = 0 }: CommitRule, wanted: CommitRule): boolean {
   return wanted.isWaived === true && (wanted.waiver ?? 0) > waiver;
 }
 
 /**
- * Returns the next change to a group's commit rule (one city or two), or null. Using a waiver is
- * handled elsewhere. Without an arbiter the layout decides. With one, `wanted` does, which for a
- * ledger unit is the membership of the registry's group. Two cities are required only once
- * `isCaughtUp` says that both have caught up, or commits would stall.
+ * Returns the next change to whether a Raft group's commits need two cities, or null. Without an
+ * arbiter (tie-breaker) the topology decides. With one, `wanted` does, and carries the arbiter's
+ * fencing token (`waiver`). Two cities are required only once `isCaughtUp` says that both have
+ * caught up, or commits would stall. Dropping to one city by the arbiter's permission is handled
+ * elsewhere.
  */
 export function nextRule(
   { layout }: Topology,

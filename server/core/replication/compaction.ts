@@ -30,7 +30,7 @@ export interface CompactionOptions {
 }
 
 /**
- * Raft log compaction for one unit. It drops only entries that the books hold durably
+ * Raft log compaction for one unit. It drops only entries that the unit's database holds durably
  * (openraft#437), and keeps those that a reachable peer or a snapshot's receiver still needs
  * (braft, typesense#2859). That retention is bounded: a peer that lags further gets a snapshot.
  */
@@ -42,8 +42,9 @@ export class LogCompactor {
   #syncing = false;
   #through = 0;
   /**
-   * Cached measurement, taken when the log ended at `last`: the last indexes outside `keepBytes`
-   * (`kept`) and outside `neededBytesMax` (`neededAtMost`).
+   * Cached compaction points, measured when the log ended at `last`: the last index to drop to meet
+   * the normal size limit (`kept`), and to meet the higher limit for lagging peers
+   * (`neededAtMost`).
    */
   #beyond = { last: 0, kept: 0, neededAtMost: 0 };
 
@@ -58,7 +59,7 @@ export class LogCompactor {
   }
 
   /**
-   * Requests compaction up to `index`, however short the log is. It still waits for the books,
+   * Requests compaction up to `index`, however short the log is. It still waits for the database,
    * snapshot transfers and reachable peers. An unreachable peer will get a snapshot.
    */
   dropThrough(index: number): void {
@@ -66,8 +67,8 @@ export class LogCompactor {
   }
 
   /**
-   * Syncs the books and compacts the log, if that is due and worthwhile. Call it in every
-   * maintenance step.
+   * Syncs the unit's database and compacts the log, if that is due and worthwhile. Call it
+   * periodically.
    */
   tick(nowMs: number): void {
     if (nowMs < this.#dueMs || this.#syncing) return;
@@ -85,8 +86,8 @@ export class LogCompactor {
   }
 
   /**
-   * Updates `#beyond`. That reads all entries' sizes, so it waits until the log has grown by a
-   * sixteenth.
+   * Recomputes up to which indexes the log exceeds its size limits. That reads all entries' sizes,
+   * so it waits until the log has grown by a sixteenth.
    */
   #measure(): void {
     const { unit, sizes } = this.#options;
@@ -109,7 +110,7 @@ export class LogCompactor {
 
   /**
    * Whether to compact up to `index`. A compaction costs a log record, so it must drop at least an
-   * eighth of the entries, or fulfil `dropThrough`.
+   * eighth of the entries, or reach an explicitly requested index.
    */
   #isWorthIt(index: number): boolean {
     const stored = this.#log.unit(this.#options.unit);
@@ -118,7 +119,10 @@ export class LogCompactor {
     return index >= first && (index - first + 1) * 8 > stored.lastIndex() - first;
   }
 
-  /** Returns the last index that may be dropped, if the books are durable up to `durableIndex`. */
+  /**
+   * Returns the last log index that may be dropped, if the unit's database is durable up to
+   * `durableIndex`.
+   */
   #wanted(durableIndex: number): number {
     const { unit, sizes } = this.#options;
     const stored = this.#log.unit(unit);

@@ -25,19 +25,19 @@ export interface StateMachine {
    */
   readonly membership: Membership | null;
   /**
-   * Whether the machine can take more entries. It is false as backpressure, while its books lag too
-   * far.
+   * Whether the machine can take more entries. It is false as backpressure, while too many applied
+   * changes are not yet written to its database.
    */
   readonly ready: boolean;
   /**
-   * Whether the machine has stopped because its books are corrupt, and waits for a repair. The
+   * Whether the machine has stopped because its database is corrupt, and waits for a repair. The
    * entry that halts it is not applied.
    */
   readonly isHalted?: boolean;
   apply(entry: Entry): void;
   /**
-   * Replaces the state with the snapshot at `mark`, which was prepared beforehand. `done` is called
-   * asynchronously, once the snapshot is durable and in use.
+   * Replaces the state with the Raft snapshot that the first argument describes, which was received
+   * beforehand. `done` is called asynchronously, once the snapshot is durable and in use.
    */
   install(mark: SnapshotMeta, done: () => void): void;
 }
@@ -82,7 +82,9 @@ export interface GroupEvents {
    * requests.
    */
   onLeading(): void;
-  /** Called when a snapshot has been installed, so that `collect` has more to do. */
+  /**
+   * Called when a snapshot has been installed, so that the group has more Raft output to process.
+   */
   onInstalled(): void;
   /** Called when this server stops serving as the unit's leader. */
   onDeposed(): void;
@@ -105,8 +107,8 @@ export interface AfterFlush {
   readonly durable: { readonly term: number; readonly index: number } | null;
   readonly messages: readonly Message[];
   /**
-   * The Raft output with a snapshot that the flush announces in the log, and that may be installed
-   * afterwards. Usually null.
+   * The Raft output with a snapshot to install after the flush, which makes the intent to install
+   * it durable. Usually null.
    */
   readonly install: RaftOutput | null;
 }
@@ -124,18 +126,19 @@ export class Group {
   readonly #machine: StateMachine;
   readonly #events: GroupEvents;
   readonly #configured: Membership;
-  /** The Raft membership at the applied index, which the books store with their content. */
+  /** The Raft membership at the applied index, which is stored with the state machine's data. */
   #membership: Membership;
   /** Committed entries that are not yet applied. */
   #committed: Entry[] = [];
   #reads: { context: number; index: number }[] = [];
   #lastContext = 0;
-  /** The callbacks of `askCommit`, by ReadIndex context. */
+  /** The callbacks that wait for the leader's commit index, by ReadIndex context. */
   readonly #commitWaiters = new Map<number, (index: number | null) => void>();
   #serving = false;
   /**
-   * 'yes' while a snapshot is being announced in the log or installed. An Output here has a
-   * snapshot that is installed, but to which the log is not yet reset.
+   * The state of a snapshot's installation: 'no' if there is none, and 'yes' while its intent is
+   * logged or it is installed. A RaftOutput has a snapshot that is installed, but to which the log
+   * is not yet reset.
    */
   #installing: 'no' | 'yes' | RaftOutput = 'no';
   /**
@@ -143,7 +146,10 @@ export class Group {
    * to keep their order.
    */
   #unflushed = 0;
-  /** A pending `replaceState`: the entries up to its index are skipped instead of applied. */
+  /**
+   * A pending replacement of a corrupt database by a snapshot: the entries up to its index are
+   * skipped instead of applied. Null if there is none.
+   */
   #repair: PendingRepair | null = null;
 
   constructor(options: GroupOptions, log: Log, machine: StateMachine, events: GroupEvents) {
@@ -195,8 +201,8 @@ export class Group {
   }
 
   /**
-   * Whether the replica is halted by corrupt books. It then keeps its log and votes, but applies
-   * and answers nothing.
+   * Whether the replica has halted because its database is corrupt. It then keeps its log and
+   * votes, but applies and answers nothing.
    */
   get isHalted(): boolean {
     return this.#machine.isHalted === true;
@@ -257,19 +263,26 @@ export class Group {
     return this.isInstalling ? 0 : this.raft.durableCommit;
   }
 
-  /** Whether nothing waits for a flush, a snapshot's installation or `collect`. */
+  /**
+   * Whether the group is idle: no flush or snapshot installation is pending, and Raft has no output
+   * to process.
+   */
   get isAtRest(): boolean {
     return this.#unflushed === 0 && this.#installing === 'no' && !this.raft.hasOutput();
   }
 
-  /** Whether `collect` has something to do. */
+  /**
+   * Whether Raft has output that can be processed now. None can while a snapshot is being
+   * installed.
+   */
   get hasOutput(): boolean {
     return this.#installing === 'no' ? this.raft.hasOutput() : this.#installing !== 'yes';
   }
 
   /**
    * Processes Raft's output: appends to the log, sends messages, and queues committed entries.
-   * Actions that must wait for a flush are passed to `defer`. Returns a FlushNeed.
+   * Actions that must wait for a flush are passed to `defer`. Returns how soon the log must be
+   * flushed (a FlushNeed).
    */
   collect(defer: (deferred: AfterFlush) => void): number {
     let need: number = FlushNeed.none;
@@ -318,10 +331,10 @@ export class Group {
   }
 
   /**
-   * Returns Raft's next output to write, or null if it has a snapshot to install. The snapshot is
-   * first announced durably in the log. After a crash, books that are ahead of their log could
-   * otherwise not be told from a log restored from an older copy (start-log.ts). The log may be
-   * reset only once the new books are durable, so all later outputs wait.
+   * Returns Raft's next output to write, or null if it has a snapshot to install. The intent to
+   * install is first made durable in the log. After a crash, a database that is ahead of its log
+   * could otherwise not be told from a log restored from an older copy. The log may be reset only
+   * once the new database is durable, so all later outputs wait.
    */
   #nextOutput(defer: (deferred: AfterFlush) => void): RaftOutput | null {
     if (this.#installing !== 'no' && this.#installing !== 'yes') {
@@ -344,8 +357,8 @@ export class Group {
   }
 
   /**
-   * Completes the `askCommit` with this context. Returns false if the context belongs to an
-   * ordinary read.
+   * Passes a ReadIndex result to the callback that asked only for the leader's commit index.
+   * Returns false if the context belongs to an ordinary read.
    */
   #reportCommit(context: number, index: number | null): boolean {
     this.#commitWaiters.get(context)?.(index);
@@ -360,9 +373,9 @@ export class Group {
   }
 
   /**
-   * Makes the state machine install a prepared snapshot at a committed index, instead of applying
-   * the entries up to there. It repairs corrupt books. The log must hold those entries durably, and
-   * is not changed.
+   * Repairs a corrupt database: makes the state machine install a received snapshot at a committed
+   * index, instead of applying the entries up to there. The log must hold those entries durably,
+   * and is not changed.
    */
   replaceState(index: number, done: () => void): void {
     this.#repair = { index, done };
@@ -370,8 +383,9 @@ export class Group {
   }
 
   /**
-   * Skips the entries that a repair's snapshot covers, and then installs it. Raft must count them
-   * as applied before the new books allow the log to drop them.
+   * Skips the entries that are covered by a snapshot which replaces a corrupt database, and then
+   * installs it. Raft must count them as applied before the new database allows the log to drop
+   * them.
    */
   #skipForRepair({ index, done }: PendingRepair): void {
     const skipped = this.#committed.filter((entry) => entry.index <= index);

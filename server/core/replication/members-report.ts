@@ -15,8 +15,9 @@ export interface MembersReport extends LogPosition {
 }
 
 /**
- * Returns the group's MembersReport as JSON words, or no words while its membership is changing.
- * The group must be serving.
+ * Encodes the group's committed Raft membership with the current term and commit index, as JSON in
+ * 32-bit words. Returns no words while the membership is changing. This server must be the serving
+ * leader.
  */
 export function reportMembers({ raft }: Group): Uint32Array {
   const { term, commit: index, membership } = raft;

@@ -3,7 +3,7 @@ import type { Membership, ServerId } from '../../../consensus/types.ts';
 import { isSameSet, without } from '../placement/lists.ts';
 
 /**
- * The servers that the cluster registry assigns to a unit, and their state as its leader sees it.
+ * The servers that are assigned to hold a unit's replicas, and their state as its leader sees it.
  */
 export interface PlacedView {
   readonly voters: readonly ServerId[];

@@ -140,8 +140,8 @@ export interface ServerComponents {
   readonly hold: WriteBackHold;
   readonly isInside: IsInScope;
   /**
-   * The buffer for unpacking entries. All units share it, because entries are applied one at a
-   * time.
+   * The buffer for decompressing log entries. All units share it, because entries are applied one
+   * at a time.
    */
   readonly unpacker: EntryUnpacker;
 }

@@ -5,25 +5,29 @@ import type { PeerMessage } from '../peers/messages.ts';
 import type { UnitEnvironment } from '../unit/environment.ts';
 
 /**
- * Everything that the host injects into a server: disk, books, clock, network and randomness. The
- * simulator provides deterministic versions.
+ * Everything that the host injects into a server: disk, databases, clock, network and randomness.
+ * The simulator provides deterministic versions.
  */
 export interface Environment extends UnitEnvironment {
   readonly disk: Disk;
   /**
-   * Access to the arbiter (tie-breaker bucket), used only while the layout has one. Without it, the
-   * server never reads an arbiter.
+   * Access to the bucket that acts as tie-breaker between two cities, used only if the cluster has
+   * one configured. Without it, the server never reads such a bucket.
    */
   readonly arbiter?: ArbiterHost;
   hasBooks(unit: number): boolean;
   /**
-   * Deletes all the unit's files on this server except the log, including partly built books.
-   * `done` is called asynchronously once that is durable. The books must not be open.
+   * Deletes all the unit's files on this server except the log, including a partly received
+   * snapshot. `done` is called asynchronously once that is durable. The unit's database must not be
+   * open.
    */
   removeBooks(unit: number, done: (error: Error | null) => void): void;
   /** Returns a random u32 from this server's own stream. */
   readonly random: () => number;
-  /** Returns cryptographically secure random words, for the nonces of transfer notes. */
+  /**
+   * Returns `count` cryptographically secure random 32-bit words, for the nonces in transfers'
+   * remittance information.
+   */
   readonly randomWords: (count: number) => Uint32Array;
   /** Identifies this process of the server, and differs after each restart. */
   readonly epoch: number;

@@ -7,8 +7,8 @@ import { type AfterFlush, FlushNeed } from '../replication/group.ts';
  */
 const SLOW_TICKS = 2;
 /**
- * Ticks after the start of a flush for which its closing durability marker is put off, because the
- * next flush's marker would make it redundant.
+ * A flush's completion is recorded on disk by the next flush or, if none follows, by an extra
+ * write. That write is put off for this many ticks after the flush starts.
  */
 const CLOSING_TICKS = 4;
 
@@ -71,7 +71,10 @@ export class LogFlusher {
     return this.#log.flushing && this.#ticksSinceStart >= CLOSING_TICKS;
   }
 
-  /** Number of ticks until `tick` has work, or infinity. The server may sleep until then. */
+  /**
+   * Number of ticks until the last flush's completion must be recorded on disk, or infinity. The
+   * server may sleep until then.
+   */
   get ticksToSleep(): number {
     const left = CLOSING_TICKS - this.#ticksSinceStart;
     const isFollowed = this.#need !== FlushNeed.none && !this.#log.flushing;

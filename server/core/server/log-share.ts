@@ -15,8 +15,8 @@ interface Replica {
 
 /**
  * Returns a unit's share of the bytes that a server's log retains. The split is even, unless the
- * cluster has spare (nearly empty) units. It is then weighted by the number of accounts, which
- * shows whether a spare unit is in use.
+ * cluster keeps nearly empty (spare) units for growth. It is then weighted by the number of
+ * accounts, which shows whether a spare unit is in use.
  */
 export function logShareOf(
   logKeepBytes: number,

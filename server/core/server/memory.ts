@@ -3,8 +3,8 @@ import type { Machine } from '../../../ledger/machine/machine.ts';
 /** Memory per account, in its unit and the audit log together. */
 const ACCOUNT_BYTES = 550;
 /**
- * Extra memory per account while a replica computes the summary for an archive horizon, for which
- * it holds a second audit log.
+ * Extra memory per account while a replica summarizes the transfers that are to be archived, for
+ * which it holds a second copy of its audit log's state.
  */
 const SECOND_LOG_BYTES = 209;
 /**
@@ -13,13 +13,13 @@ const SECOND_LOG_BYTES = 209;
  */
 const BASE_BYTES = 1.5 * 2 ** 30;
 /**
- * Fraction of memory that counts towards the account limit. The rest is for the loan reserve,
- * accounts that are never refused, and accounts in flight.
+ * Fraction of memory that counts towards the account limit. The rest is for new accounts of
+ * existing loans, accounts that are never refused, and accounts whose creation is in flight.
  */
 const USABLE_SHARE = 0.9;
 /**
- * Extra accounts, as a fraction of the limit, that a full server still accepts for running loans,
- * so that end-of-day processing can continue.
+ * Extra accounts, as a fraction of the limit, that a server with full memory still accepts if
+ * existing loans need them, so that end-of-day processing can continue.
  */
 export const RESERVE_SHARE = 0.05;
 
@@ -33,9 +33,9 @@ export function accountsMaxOf(memoryBytes: number): number {
 }
 
 /**
- * Returns the number of accounts in a server's replicas (including clearing accounts and parts of
- * sharded accounts), and the limit at which new ones are refused. The limit is `fitting`, less the
- * memory needed to archive the largest replica.
+ * Returns the number of accounts in a server's replicas (including internal clearing accounts and
+ * shards of accounts), and the limit at which new ones are refused. The limit is `fitting`, the
+ * number that fit in memory, reduced by the memory needed to archive the largest replica.
  */
 export function accountsIn(
   units: readonly { readonly machine: Pick<Machine, 'accountCount'> }[],

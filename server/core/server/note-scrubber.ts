@@ -7,8 +7,8 @@ import type { Environment } from './environment.ts';
 export type ErasingUnit = Pick<LedgerUnit, 'unit' | 'books' | 'hasDirtyErasure' | 'compactThrough'>;
 
 /**
- * Timing of the removal of erased transfer notes: the minimum interval between rounds, the delay
- * before a round, and the polling interval.
+ * Timing of the physical removal of erased remittance information: the minimum interval between
+ * rounds, the delay before a round, and the polling interval.
  */
 export interface ErasureTimes {
   readonly roundMs: number;
@@ -21,36 +21,44 @@ const TIMES = { roundMs: ERASURE_ROUND_MS, waitMs: ERASURE_WAIT_MS, stepMs: ERAS
 type Indexes = Pick<Books, 'erasedIndex' | 'archivedIndex'>;
 
 /**
- * The removal in progress of one unit's notes that were erased or archived up to these log indexes.
+ * The physical removal, in progress, of one unit's remittance information that was erased or
+ * archived up to these log indexes.
  */
 interface Task extends Indexes {
-  /** The greater of `erasedIndex` and `archivedIndex`. */
+  /**
+   * The log index of the last erasure or archiving to cover. The unit's log must be compacted up to
+   * it.
+   */
   readonly index: number;
   books: 'waiting' | 'scrubbing' | 'scrubbed';
 }
 
 /**
- * Physically removes erased and archived transfer notes from this server's files.
- *
- * A write-back has already overwritten or deleted them in the books, but they remain in the books'
- * old pages, in partly received snapshots, and in the log entries that created them. So the books
- * are scrubbed, the unit's log is compacted past the erasure, and the segments with those entries
- * are purged. A deleted replica learns of no later erasure, so its entries are purged without
- * waiting for one.
- *
+ * Physically removes transfers' erased and archived remittance information (notes) from this
+ * server's files.
+ * The notes are already overwritten or deleted in SQLite, but remain in its old pages, in partly
+ * received snapshots, and in the log entries that created them. So the database is scrubbed, the
+ * unit's log is compacted past the erasure, and the segments with those entries are purged. A
+ * deleted replica learns of no later erasure, so its entries are purged without waiting for one.
  * A purge rewrites all units' entries, so erasures are batched into rounds. No progress is stored:
- * after a restart, the books and the log show what is left to do.
+ * after a restart, the database and the log show what is left to do.
  */
 export class NoteScrubber {
   readonly #units: readonly ErasingUnit[];
   readonly #log: Log;
   readonly #env: Pick<Environment, 'log' | 'fatal'>;
   readonly #times: ErasureTimes;
-  /** For each replica, the log indexes up to which removal is complete. */
+  /**
+   * For each replica, the log indexes up to which erased and archived remittance information is
+   * gone from the files.
+   */
   readonly #done = new WeakMap<ErasingUnit, Indexes>();
   readonly #tasks = new WeakMap<ErasingUnit, Task>();
   #stepDueMs = 0;
-  /** Start time of the next round, or null if nothing waits for one. */
+  /**
+   * Start time of the next round of removing erased data from the files, or null if nothing waits
+   * for one.
+   */
   #roundDueMs: number | null = null;
   #roundMs = Number.NEGATIVE_INFINITY;
   #purgeDueMs = 0;
@@ -71,8 +79,8 @@ export class NoteScrubber {
   }
 
   /**
-   * Number of units that may still have an erased or archived note in a file on this server. All
-   * deleted replicas together count as 1.
+   * Number of units that may still have erased or archived remittance information in a file on this
+   * server. All deleted replicas together count as 1.
    */
   get pending(): number {
     const units = this.#units.filter((unit) => unit.hasDirtyErasure || this.#isBehind(unit));
@@ -80,8 +88,8 @@ export class NoteScrubber {
   }
 
   /**
-   * Starts a round if one is due, and advances the scrubbing and purging. Call it in every
-   * maintenance step.
+   * Starts a round of removing erased data from the databases and the log if one is due, and
+   * advances it. Call it periodically.
    */
   step(nowMs: number): void {
     if (nowMs < this.#stepDueMs) return;

@@ -10,8 +10,8 @@ export interface ServerOptions {
   /** 32 hex digits. Servers and files of another cluster are refused. */
   readonly clusterId: string;
   /**
-   * The topology from the configuration. The cluster registry's first leader stores it in the
-   * registry.
+   * The topology from the configuration. In a new cluster, the first leader stores it in the
+   * replicated metadata.
    */
   readonly topology: Topology;
   /**
@@ -35,7 +35,7 @@ export interface ServerOptions {
   readonly segmentBytes: number;
   readonly logCacheBytes: number;
   /**
-   * Total bytes of log entries, already durable in the books, that are retained for peers that come
+   * Total bytes of log entries, already durable in SQLite, that are retained for peers that come
    * back.
    */
   readonly logKeepBytes: number;
@@ -46,18 +46,27 @@ export interface ServerOptions {
   readonly residentTransfersMax: number;
   /** Silence after which a voter's vote goes to another server. The default is 60 s. */
   readonly shrinkAfterMs: number;
-  /** Overrides the arbiter's timeouts in limits.ts. The simulator uses shorter ones. */
+  /**
+   * Overrides the default timeouts of the tie-breaker protocol between two cities. The simulator
+   * uses shorter ones.
+   */
   readonly arbiterTimes?: ArbiterTimes;
   readonly erasureTimes?: ErasureTimes;
-  /** Overrides ID_FILTER_WINDOW_IDS. The simulator uses a smaller value. */
+  /**
+   * Number of transfer ids per window in which a unit counts its duplicate checks in SQLite, to
+   * decide whether to build an in-memory filter. The default is ID_FILTER_WINDOW_IDS; the simulator
+   * uses fewer.
+   */
   readonly idFilterWindow?: number;
   /** Rate limit of snapshot transfers. The default is SNAPSHOT_BYTES_PER_SECOND. */
   readonly copyBytesPerSecond?: number;
   /** Rows per part of a snapshot. The default is SNAPSHOT_PART_ROWS; the simulator uses fewer. */
   readonly copyPartRows?: number;
   /**
-   * The dirty bytes and stall time from which a remote-city server stops holding back its
-   * write-backs. The defaults are DIRTY_BYTES_SLOW and HOLD_STALL_MS; the simulator uses less.
+   * A remote-city server delays its writes to SQLite to keep all units consistent for disaster
+   * recovery. It stops delaying once `bytes` are unwritten and its polls of the leaders have
+   * stalled for `stallMs`. The simulator uses less than the defaults, DIRTY_BYTES_SLOW and
+   * HOLD_STALL_MS.
    */
   readonly holdLimits?: { readonly bytes: number; readonly stallMs: number };
   readonly release: Release;

@@ -7,9 +7,8 @@ import { holdersOf, placementOf, type Topology } from '../topology.ts';
 import { openUnit, type ServerComponents } from './components.ts';
 
 /**
- * Opens a replica of each unit that the cluster registry assigns to this server, and deletes the
+ * Opens a replica of each unit that the cluster's metadata assigns to this server, and deletes the
  * others.
- *
  * A replica is deleted only after its unit has committed a membership without this server. The log
  * first records durably how far the replica went. If the unit ever comes back, the new replica
  * votes only for logs that reach that far, like one that has lost entries (consensus/recover.ts).
@@ -67,8 +66,8 @@ export class ReplicaReconciler {
   }
 
   /**
-   * Opens the next missing replica. Only one is opened per step, because creating books takes a few
-   * syncs.
+   * Opens the next missing replica. Only one is opened per step, because creating its database
+   * takes a few syncs.
    */
   #openNext(topology: Topology): void {
     const { replicas, log, flushes } = this.#shared;
@@ -112,8 +111,8 @@ export class ReplicaReconciler {
   }
 
   /**
-   * Records the deletion in the log, drops the unit's entries, then removes its books. Each step
-   * waits until the previous one is durable.
+   * Deletes a replica: records that in the log, drops the unit's entries, then removes its
+   * database. Each step waits until the previous one is durable.
    */
   #delete(unit: number): void {
     const { log, flushes, env } = this.#shared;

@@ -8,9 +8,9 @@ import type { LedgerUnit } from '../unit/unit.ts';
  */
 export class Replicas {
   readonly units: readonly LedgerUnit[];
-  /** All replicas, starting with the cluster registry's. */
+  /** All replicas, starting with that of the cluster's metadata group. */
   readonly all: readonly LedUnit[];
-  /** The Raft groups of all replicas, starting with the cluster registry's. */
+  /** The Raft groups of all replicas, starting with the cluster's metadata group. */
   readonly groups: readonly Group[];
   readonly #units: LedgerUnit[] = [];
   readonly #all: LedUnit[] = [];
@@ -33,7 +33,9 @@ export class Replicas {
     return this.#groupOf[unit];
   }
 
-  /** Adds the cluster registry's replica. Call it before any unit is added. */
+  /**
+   * Adds the replica of the cluster's metadata group (registry). Call it before any unit is added.
+   */
   addRegistry(registry: LedUnit): void {
     this.#all.push(registry);
     this.#groups.push(registry.group);

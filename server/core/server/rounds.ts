@@ -9,13 +9,16 @@ export interface RoundsOptions {
   readonly registry: RegistryUnit;
   readonly replicas: Replicas;
   readonly flushes: LogFlusher;
-  /** Sends the messages that the rounds have produced, and starts the log flush. */
+  /** Sends the messages that this event-loop iteration has produced, and starts the log flush. */
   readonly release: () => void;
   readonly gateway: { runDue(): void };
   readonly router: { sendWaiting(): void; readonly hasNew: boolean };
 }
 
-/** Maximum number of rounds in one event-loop iteration, so that other inputs are not starved. */
+/**
+ * Maximum number of passes (rounds) over the units with work in one event-loop iteration, so that
+ * other inputs are not starved.
+ */
 const ROUNDS_MAX = 8;
 
 /**
@@ -27,7 +30,7 @@ export class WorkRounds {
   readonly #work: WorkList;
   readonly #touched: WorkList;
 
-  /** `units` is the highest unit number. Unit 0 is the cluster registry. */
+  /** `units` is the highest unit number. Unit 0 is the cluster's metadata group. */
   constructor(units: number) {
     this.#work = new WorkList(units);
     this.#touched = new WorkList(units);

@@ -4,8 +4,8 @@ const EARLY_MS = 1;
 /**
  * Schedules a server's ticks without waking for idle ones. Raft's timers count ticks, and most
  * ticks only count. So the server sleeps until the next tick with work, and catches up on the
- * skipped ones whenever it wakes. A tick has work if a group's timer expires in it, or if it runs
- * the server's maintenance step.
+ * skipped ones whenever it wakes. A tick has work if a Raft group's timer expires in it, or if it
+ * runs the server's periodic checks (the maintenance step).
  */
 export class TickScheduler {
   readonly #tickMs: number;
@@ -16,7 +16,10 @@ export class TickScheduler {
   #due = 1;
   /** Number of the first tick in which some group has work. */
   #groupsDue = 1;
-  /** Number of the tick up to which every tick runs the maintenance step. */
+  /**
+   * Number of the tick up to which the server's periodic checks run in every tick, instead of once
+   * per heartbeat.
+   */
   #stepsThrough = 1;
 
   constructor(tickMs: number, heartbeatTicks: number, nowMs: number) {
@@ -65,8 +68,8 @@ export class TickScheduler {
   }
 
   /**
-   * Runs the maintenance step in each of the next `ticks` ticks; by default, for one heartbeat
-   * interval.
+   * Runs the server's periodic checks (the maintenance step) in each of the next `ticks` ticks,
+   * instead of once per heartbeat. The default is one heartbeat interval.
    */
   stepFor(ticks: number = this.#heartbeatTicks): void {
     this.#stepsThrough = Math.max(this.#stepsThrough, this.#count + ticks);

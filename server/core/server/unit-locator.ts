@@ -64,9 +64,9 @@ export class UnitLocator {
   }
 
   /**
-   * Returns the server to name in a refusal, or 0: the leader or, if this server should have no
-   * replica, a reachable server that has one. The requester's registry may be stale, and list no
-   * server that has the unit.
+   * Returns the server to which a misdirected request is redirected, or 0: the leader or, if this
+   * server should have no replica, a reachable server that has one. The requester's metadata may be
+   * stale, and list no server that has the unit.
    */
   hint(unit: number): ServerId {
     const leader = this.leaderOf(unit);

@@ -8,7 +8,7 @@ export class WorkList {
   readonly #isMarked: Uint8Array;
   #marked: number[] = [];
 
-  /** `units` is the highest unit number. Unit 0 is the cluster registry. */
+  /** `units` is the highest unit number. Unit 0 is the cluster's metadata group. */
   constructor(units: number) {
     this.#isMarked = new Uint8Array(units + 1);
   }
