@@ -192,8 +192,9 @@ export class Log {
   }
 
   /**
-   * Drops the unit's entries up to `meta.index`, which its SQLite database must hold durably.
-   * Readers see the change at once, but a crash before the next flush may bring the entries back.
+   * Drops the unit's entries up to the given snapshot's index, which its SQLite database must hold
+   * durably. Readers see the change at once, but a crash before the next flush may bring the
+   * entries back.
    */
   compact(unitId: number, mark: SnapshotMeta): void {
     this.#checkUsable();
