@@ -44,8 +44,8 @@ interface OpenUnit {
   /** The error after which the file can't be written any more, or null. */
   failure: Error | null;
   /**
-   * Non-null while another program has locked the file. `timer` logs a lock that lasts, and then
-   * sets `isLogged`.
+   * Non-null while another program has locked the unit's SQLite file. If the lock lasts a second,
+   * `timer` logs a warning and sets `isLogged`.
    */
   lock: { readonly timer: NodeJS.Timeout; isLogged: boolean } | null;
 }
@@ -53,13 +53,13 @@ interface OpenUnit {
 export interface StorageThreadOptions {
   readonly log?: LogLine;
   /**
-   * Files whose WAL `waitForLocks` has already recovered. Opening them skips that step, so it
-   * doesn't matter if another program has locked them since.
+   * SQLite files whose leftover WAL was already recovered at startup. Opening them skips that step,
+   * so it doesn't matter if another program has locked them since.
    */
   readonly recovered?: ReadonlySet<string>;
   /**
-   * Files of an older format that `convertAtStart` left unconverted because they are corrupt, each
-   * with its problem.
+   * SQLite files of an older format that could not be converted at startup because they are
+   * corrupt, each with a description of its problem.
    */
   readonly unconverted?: ReadonlyMap<string, string>;
   /** The channel through which committed rows are passed to the audit thread, or null for none. */
@@ -227,8 +227,8 @@ export class StorageThread {
   }
 
   /**
-   * Deletes all of a unit's SQLite files. If the unit was open, `close` must have been called on
-   * its books.
+   * Deletes all of a unit's SQLite files. If the unit was open, the caller must have begun to close
+   * it.
    */
   async remove(unit: number, folder: string): Promise<void> {
     await this.#units.get(unit)?.books.closed;

@@ -9,7 +9,7 @@ import type { FromStorage, StorageTask, ToStorage } from './messages.ts';
 import { freeRows } from './shared-rows.ts';
 import { waitAsSlow } from './throttle.ts';
 
-// The storage thread, the only writer of a server's SQLite books. A commit blocks the thread until
+// The storage thread, the only writer of a server's SQLite files. A commit blocks the thread until
 // it is done, while further messages wait in the port.
 const port = parentPort!;
 const { throttle, feed } = workerData as StorageTask;

@@ -43,8 +43,9 @@ export function* applyAccountChanges(file: CheckedFile): UpgradeSteps {
 }
 
 /**
- * Verifies a buffered change and the account row that it replaces. Returns the new row in stored
- * form, with its CRC-32 in the handle's word.
+ * Verifies an update of an account that an old file format had buffered, and the account row that
+ * it replaces. Returns the new row in stored form, with its CRC-32 in the field for the account's
+ * index.
  */
 function newRow(file: CheckedFile, [place, account, change, stored]: Change): Uint32Array {
   const handle = Number(account) - 1;

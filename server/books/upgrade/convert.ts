@@ -65,9 +65,10 @@ export function* convert(database: Database, target: TargetSchema): UpgradeSteps
 }
 
 /**
- * Drops the legacy tables, and leaves only the failed ids in transfer_id. These few are set aside
- * and put back, because emptying a whole table writes hardly any pages. A temporary conversion only
- * shadows transfer_id.
+ * Ends a format conversion by dropping the legacy tables, and reducing transfer_id to the
+ * tombstones of failed transfers. These few are set aside and put back, because emptying a whole
+ * table writes hardly any pages. With the target 'temp', it only shadows transfer_id with a
+ * temporary table.
  */
 function emptyOldTables(database: Database, target: TargetSchema): void {
   const failed = 'SELECT * FROM main.transfer_id WHERE burnt <> 0';
@@ -125,8 +126,8 @@ export function converting(open: (file: string) => Database): (file: string) => 
 }
 
 /**
- * Checks that account_block has exactly the range of entries that the legacy table account_span
- * records.
+ * Checks that the log of account balances (account_block) has exactly the range of entries that the
+ * legacy table account_span records.
  */
 function checkSpan(file: CheckedFile): void {
   const { first, next } = readSpan(file.database);

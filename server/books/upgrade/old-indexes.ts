@@ -48,8 +48,8 @@ export function* moveIndexes(file: CheckedFile, meta: Meta, target: TargetSchema
 }
 
 /**
- * Copies the ids of booked transfers from the table transfer_id, where older formats store them
- * with `burnt` = 0, into an LSM run.
+ * Copies the ids of booked transfers into an LSM run. Older formats store them in the table
+ * transfer_id, where `burnt` = 0 distinguishes them from the ids of failed transfers.
  */
 function moveIds(file: CheckedFile, runs: RunWriter): UpgradeSteps {
   const table = 'transfer_id';
@@ -92,8 +92,8 @@ function moveIdRuns(file: CheckedFile, runs: RunWriter): UpgradeSteps {
 }
 
 /**
- * Copies the legacy table `history` into an LSM run. Its column `balances` has the last words of a
- * HISTORY row, then the CRC-32 of the whole row.
+ * Copies the legacy table of accounts' past balances into an LSM run. Its column `balances` has the
+ * balances, then a CRC-32 that also covers the account and the timestamp.
  */
 function moveHistory(file: CheckedFile, runs: RunWriter): UpgradeSteps {
   const table = 'history';
@@ -124,8 +124,9 @@ function moveHistory(file: CheckedFile, runs: RunWriter): UpgradeSteps {
 }
 
 /**
- * Copies the legacy table user_data into LSM runs. It leaves out the entries for the credit sides
- * of cross-unit transfers, which the runs must not have.
+ * Copies the legacy index of transfers by user data into LSM runs. It drops the entries for the
+ * credit sides of cross-unit transfers, because the current format indexes those only in the debit
+ * account's unit.
  */
 function* moveUserData(
   file: CheckedFile,
@@ -166,8 +167,8 @@ function* moveUserData(
 }
 
 /**
- * Fills the scratch table far_side with the user data keys of the credit-side rows of cross-unit
- * transfers, up to the row timestamp `last`.
+ * Lists, in the scratch table far_side, the user data index entries that a conversion must drop:
+ * those for the credit sides of cross-unit transfers booked up to the time `last`.
  */
 function* listFarSides(file: CheckedFile, { transferCount }: Meta, last: bigint): UpgradeSteps {
   const stored = new StoredRows(file);

@@ -7,7 +7,7 @@ import { OLD_TABLES } from './old-tables.ts';
 import type { TargetSchema } from './steps.ts';
 
 /**
- * The CRC-32 of the schema (`objectsOf`) of each earlier file format, by version. These formats
+ * The expected CRC-32 of the SQL schema of each earlier file format, by version. These formats
  * differ only by added tables and changed views.
  */
 const SCHEMA_CRCS: ReadonlyMap<number, number> = new Map([
@@ -54,8 +54,8 @@ function withOldTables<T>(use: (model: Database) => T): T {
 
 /**
  * Creates the tables and indexes that an older file is missing, and replaces its views with the
- * current ones. A temporary conversion skips the views, and makes temporary copies of the tables in
- * `changed`.
+ * current ones. With the target 'temp' the file must stay unchanged, so it skips the views, and
+ * makes temporary copies of the tables in `changed`, which the conversion will write.
  */
 export function completeSchema(
   database: Database,

@@ -15,8 +15,8 @@ const GROWTH_MAX = 1.25;
 /** Estimated speed at which a conversion builds the Merkle trees of a file and verifies it. */
 const CHECKED_BYTES_A_SECOND = 10e6;
 /**
- * Size of the Merkle trees as a fraction of the file, for a file full of transfer notes. Most
- * others need less.
+ * Estimated disk space that a format conversion adds for Merkle trees, as a fraction of the file's
+ * size. It fits a file full of remittance notes, and most others need less.
  */
 const TREES_RATIO = 0.1;
 const MIB = 1 << 20;

@@ -17,7 +17,8 @@ export interface StepProgress {
 export type UpgradeSteps = Generator<StepProgress, void>;
 
 /**
- * Default number of rows per read of a legacy table, chosen to fill whole segments of an LSM run.
+ * Default number of rows per read of a legacy table, chosen so that the LSM blocks and groups of
+ * fence pointers written from them are full.
  */
 const PAGE_ROWS = 20_480;
 

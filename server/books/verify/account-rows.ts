@@ -68,8 +68,8 @@ export function compareAccounts(
 }
 
 /**
- * Adds the stored row count of each account that existed at the archive base to its computed count.
- * The caller then subtracts the later rows, to get the count at the base.
+ * First step in deriving how many archived transfers each account had: adds its stored total number
+ * of transfers to `accounts`. The caller then subtracts the unarchived ones.
  */
 export function countRows(file: CheckedFile, accounts: VerifiedAccounts): void {
   const balances = new NewestBalances(file, accounts.count);
@@ -115,8 +115,8 @@ function* accountChunks(file: CheckedFile): Generator<Uint32Array> {
 }
 
 /**
- * Checks a stored account row's CRC-32, which is in its handle's word, and its `id` column.
- * Restores the handle in that word.
+ * Checks a stored account row's CRC-32 and its `id` column. On disk the CRC-32 occupies the field
+ * for the account's index (handle), so this also restores that index.
  */
 function checkRow(rows: Uint32Array, at: number, handle: number, id: Uint8Array): void {
   const crc = rows[at + AccountRowWord.handle]!;

@@ -20,7 +20,10 @@ import { firstUnequal, idText } from './words.ts';
 const STATE_WORDS = 25;
 const Word = {
   id: 0,
-  /** Offset of the 4 balances (BALANCES_WORDS words), ordered as in an account's record. */
+  /**
+   * Offset of the account's 4 balances (pending and posted debits, then credits), each 4 words
+   * long.
+   */
   balances: 4,
   latest: 20,
   count: 22,
@@ -53,8 +56,8 @@ export class VerifiedAccounts {
   readonly #cells: Uint32Array;
   #count = 0;
   /**
-   * Extent of the archive base: the first `accounts` accounts may have had rows, up to the
-   * timestamp `row`, that are deleted.
+   * What archiving has removed: the first `accounts` accounts may have had transfers, booked up to
+   * the time `row`, that are deleted.
    */
   #base = { accounts: 0, row: 0n };
 
@@ -82,8 +85,9 @@ export class VerifiedAccounts {
   }
 
   /**
-   * Sets an account's starting balances from its state in the archive base, whose last row has the
-   * timestamp `row`. Call it in order of handles.
+   * Sets an account's starting balances to those after its archived transfers, from the record at
+   * `states[at]`. `row` is the booking time of the unit's last archived transfer. Call it in order
+   * of account index (handle).
    */
   startFrom(handle: AccountHandle, states: Uint32Array, at: number, row: bigint): void {
     const from = at + SealedAccountWord.balances;
@@ -92,8 +96,9 @@ export class VerifiedAccounts {
   }
 
   /**
-   * Adjusts the row count of an account that existed at the archive base, and ignores others. The
-   * base doesn't store the count, so it is derived as the final count minus the later rows.
+   * Adjusts the starting transfer count of an account that may have archived transfers, and ignores
+   * newer accounts. That count is not stored, so it is derived as the final count minus the
+   * unarchived transfers.
    */
   addToCount(handle: AccountHandle, count: number): void {
     if (handle < this.#base.accounts) this.#states[handle * STATE_WORDS + Word.count]! += count;
@@ -152,8 +157,8 @@ export class VerifiedAccounts {
   }
 
   /**
-   * Records the account's next row, by its timestamp. Returns true if the balance history must have
-   * an entry for that row.
+   * Records the account's next transfer, by its booking time. Returns true if the sparse index of
+   * past balances must have an entry for that transfer.
    */
   advance(handle: AccountHandle, timestampLo: number, timestampHi: number): boolean {
     const state = handle * STATE_WORDS;
@@ -171,8 +176,8 @@ export class VerifiedAccounts {
   }
 
   /**
-   * Throws unless the stored account row at `at` matches the computed balances, latest row, row
-   * count and `closed` flag.
+   * Throws unless the stored account at `rows[at]` matches what the replay of its transfers
+   * computed: balances, time of the latest transfer, number of transfers and `closed` flag.
    */
   compare(handle: AccountHandle, rows: Uint32Array, at: number): void {
     const { debitsPending } = AccountWord;

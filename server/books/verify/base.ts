@@ -26,8 +26,8 @@ import { rowName } from './chunk.ts';
 import { differ, mustEqual } from './difference.ts';
 
 /**
- * Verifies the archive base (the unit's state at the archive horizon) and the older rows that
- * archiving keeps, and starts `accounts` at the base's balances. Rows waiting to be deleted are
+ * Verifies the summary that replaces archived rows (base) and the old rows that are exempt from
+ * deletion, and starts `accounts` at the summary's balances. Rows waiting to be deleted are
  * ignored.
  */
 export function checkBase(
@@ -72,8 +72,8 @@ export function checkBase(
 }
 
 /**
- * Checks that each transfer row kept by archiving has its pending state and index entries. Returns
- * the number of their entries in kept_row.
+ * Checks that each old transfer that archiving exempts from deletion has its pending state and
+ * index entries. Returns how many entries they have in kept_row, their index by account.
  */
 function checkRows(
   file: CheckedFile,

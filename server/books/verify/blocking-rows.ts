@@ -6,8 +6,8 @@ import { mustEqual } from './difference.ts';
 const TABLE = 'blocking_row';
 
 /**
- * Verifies that the index blocking_row lists exactly the transfers that block (freeze) an account.
- * A lost entry would lift a block.
+ * Verifies that the index of account freezes (blocking_row) lists exactly the transfers that freeze
+ * an account. A lost entry would lift a freeze.
  */
 export class BlockingCheck {
   readonly #stored: readonly bigint[];

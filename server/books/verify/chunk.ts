@@ -23,9 +23,9 @@ import { differ } from './difference.ts';
 const CHUNK_ROWS = 4_096;
 
 /**
- * Returns the row timestamp after which transfers are verified: the end of the archive base.
- * Without a base it is the lowest 64-bit integer, so that a row with an impossible timestamp is
- * found too.
+ * Returns the booking time after which transfers are verified: that of the last archived one. If
+ * nothing is archived, it is the lowest 64-bit integer, so that a row with an impossible timestamp
+ * is found too.
  */
 export function checkedAfter(file: CheckedFile): bigint {
   return new BaseReader(file.database).base?.horizon.row ?? -(2n ** 63n);
@@ -35,18 +35,21 @@ export function checkedAfter(file: CheckedFile): bigint {
 export interface RowChunk {
   /** The packed transfer rows, valid until the next chunk is read. */
   readonly rows: Uint32Array;
-  /** Sum of the rows' CRC-32s, as `transfersSum` computes it. */
+  /**
+   * Sum of the transfers' CRC-32s, which is their share of the unit's stored checksum over all
+   * rows.
+   */
   readonly sum: number;
   /**
-   * Maps the offset in `rows` of each post or void to the row of the pending transfer that it
-   * resolves. `PendingCheck` fills it.
+   * Maps the offset in `rows` of each post or void to the pending transfer that it resolves. The
+   * check of pending states fills it, and the replay of balances reads it.
    */
   readonly resolves: Map<number, Uint32Array>;
 }
 
 /**
- * Yields the transfer rows after the archive base in chunks, oldest first, after checking each row
- * on its own.
+ * Yields the unarchived transfers in chunks, oldest first, after the checks that need only the row
+ * itself.
  */
 export function* rowChunks(file: CheckedFile): Generator<RowChunk> {
   const stored = new StoredRows(file);
@@ -73,8 +76,9 @@ export function* rowChunks(file: CheckedFile): Generator<RowChunk> {
 }
 
 /**
- * Checks that an unchained local transfer or reservation has its own timestamp as its row
- * timestamp. The row's name is built only on failure, because that costs more than the check.
+ * Checks that a stored transfer's `timestamp` equals its time of booking in this unit. That must
+ * hold for transfers within the unit and for reservations of outgoing amounts, except those of
+ * linked chains that span units; other rows are skipped.
  */
 function checkRow(rows: Uint32Array, at: number): void {
   const kind = rowKindOf(rows, at);

@@ -23,8 +23,8 @@ import { differ, mustEqual } from './difference.ts';
 import { firstUnequal } from './words.ts';
 
 /**
- * The status `created`. In the decision on a cross-unit transfer, it means that this unit has
- * booked its side.
+ * The result code `created`. In this unit's stored decision on a transfer from another unit, it
+ * means that the transfer succeeded and is booked here.
  */
 const CREATED = 0xffff_ffff;
 
@@ -34,27 +34,31 @@ interface Reservation {
 }
 
 /**
- * Verifies the tables of cross-unit transfers (crossings) against the transfer rows:
- * - The open crossings that have rows are the unsettled reservations, and the posts, voids and
- *   expiries that the other unit may not know yet.
- * - Each of these took one sequence number on its channel to the other unit. A channel also counts
- *   the sequence numbers that left no row.
+ * Verifies the stored two-phase commit state of cross-unit transfers against the booked rows:
+ * - Each row that reserves an outgoing amount, and that no later row settles, must be stored as in
+ *   flight. A post, void or expiry that is in flight to another unit must be booked here.
+ * - The transfers to each other unit are numbered. The last number must equal the count of such
+ *   reservations, posts, voids and expiries, plus a stored count of all other transfers.
  */
 export class CrossingCheck {
   readonly #file: CheckedFile;
   readonly #rows: RowReader;
   /**
-   * Row timestamp up to which archiving may have deleted rows, so that nothing can be compared with
-   * them.
+   * Booking time up to which archiving may have deleted transfers, so that nothing can be compared
+   * with them.
    */
   readonly #after: bigint;
-  /** The reservations of cross-unit transfers that no later row has settled, by row timestamp. */
+  /**
+   * The rows that reserve the amount of an outgoing cross-unit transfer, and that no later row has
+   * committed or released yet, by booking time.
+   */
   readonly #open = new Map<bigint, Reservation>();
   /** Number of outgoing cross-unit transfers that the rows show, by destination unit. */
   readonly #opened = new Map<number, number>();
   /**
-   * The other units of all unchained cross-unit transfers seen. Each must have a row in the table
-   * `channel`.
+   * The peer units for which the table of per-peer sequence numbers (channel) must have a row. It
+   * omits rows with the flag `chained`, because a chain of linked transfers may join 2 units that
+   * never exchange messages.
    */
   readonly #otherUnits = new Set<number>();
 
@@ -64,7 +68,10 @@ export class CrossingCheck {
     this.#rows = new RowReader(file);
   }
 
-  /** Accounts for one transfer row of any kind. Call it for every row, in order. */
+  /**
+   * Tracks the cross-unit transfer that one stored row starts or settles, if any. Call it for every
+   * row, in booking order.
+   */
   check(rows: Uint32Array, at: number): void {
     const rowKind = rowKindOf(rows, at);
     const otherUnit = otherUnitOf(rows, at);
@@ -134,7 +141,8 @@ export class CrossingCheck {
       const last = u64At(channel, ChannelRowWord.lastSequence);
       if (sequence > last) differ('opened', name, `a sequence up to ${last}`, sequence);
       const kind = crossingKindOf(row);
-      // Chain members and earmarked transfers have no row until they are booked.
+      // Linked transfers, and those whose amount is only reserved internally (earmarked), have no
+      // row until they are booked.
       if (isChainMember(kind) || kind === CrossingKind.earmarked) continue;
       const timestamp = u64At(row, OpenRowWord.record + TransferWord.timestamp);
       if (timestamp <= this.#after) continue;
@@ -156,8 +164,8 @@ export class CrossingCheck {
   }
 
   /**
-   * Checks that this unit has booked the post, void or expiry that the open cross-unit transfer
-   * `opened` reports to the other unit.
+   * `opened` is the in-flight message that tells another unit about the post, void or expiry of a
+   * pending cross-unit transfer. Checks that this unit has booked that post, void or expiry.
    */
   #checkEnd(opened: Uint32Array, name: string): void {
     const record = opened.subarray(OpenRowWord.record, OpenRowWord.record + RECORD_WORDS);
@@ -223,8 +231,8 @@ export class CrossingCheck {
 }
 
 /**
- * Checks that a successful decision on a cross-unit transfer has a transfer row at its timestamp,
- * which names the originating (home) unit.
+ * Checks that a transfer from another unit, which this unit's stored `decision` says it accepted,
+ * is booked: a row at the decision's timestamp must name the unit that started it.
  */
 function checkCredit(rows: RowReader, decision: Uint32Array, name: string): void {
   const { timestamp } = DecisionRowWord;

@@ -19,9 +19,9 @@ const TABLE = 'event';
 const FAILED_ID_WORDS = FailedIdRowWord.timestamp + 4;
 
 /**
- * Verifies the audit events after the archive base: they must be complete, without gaps and in the
- * order of the transfer rows. Every account, failed id, seal, key and note that they record must be
- * stored. Returns the sum of their checksums.
+ * Verifies the unarchived audit events: they must be complete, without gaps and in booking order.
+ * What they record must match the stored accounts, failed transfer ids, balance snapshots, key
+ * rotations and remittance notes. Returns the sum of their checksums.
  */
 export function checkEvents(
   file: CheckedFile,
@@ -76,8 +76,8 @@ export function checkEvents(
 }
 
 /**
- * Yields each audit EVENT row after the sequence number `after`, checking that it correctly follows
- * the previous row.
+ * Yields each stored row of audit events after the sequence number `after`. It checks that
+ * timestamps don't decrease, and that an event that spans several rows has them all.
  */
 function* eventRows(file: CheckedFile, after: number): Generator<Uint32Array> {
   let before: Uint32Array = new Uint32Array(EVENT_ROW_WORDS);

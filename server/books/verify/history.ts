@@ -10,14 +10,18 @@ import type { RunCheck } from './runs.ts';
 const TABLE = 'history';
 
 /**
- * Verifies that the balance history has an entry for exactly the rows that need one, with the
- * account's balances after that row.
+ * Verifies the sparse index of past balances. It must have an entry for every 64th transfer of an
+ * account (each one with the `history` flag) and no others, with the account's balances after that
+ * transfer.
  */
 export class HistoryCheck {
   readonly #accounts: VerifiedAccounts;
   readonly #runs: RunCheck;
   #expected = 0;
-  /** Sum of the checksums of the history entries checked so far, which is part of meta.row_sum. */
+  /**
+   * Sum of the checksums of the past balances checked so far. It is part of the unit's stored
+   * checksum over all rows.
+   */
   sum = 0;
 
   constructor(accounts: VerifiedAccounts, runs: RunCheck) {
@@ -26,8 +30,8 @@ export class HistoryCheck {
   }
 
   /**
-   * Checks that the history has an entry for the account at the row timestamp (`lo`, `hi`), with
-   * the balances replayed so far.
+   * Checks that the index of past balances has an entry for the account at the booking time (`lo`,
+   * `hi`), with the balances replayed so far.
    */
   check(handle: AccountHandle, lo: number, hi: number): void {
     const name = `account ${handle} at ${u64Of(lo, hi)}`;

@@ -21,8 +21,8 @@ import { idText } from './words.ts';
 const TABLE = 'transfer_id';
 
 /**
- * Query for the next page of failed ids (tombstones, which have no transfer), with each timestamp
- * in two halves. There are normally few.
+ * Query for the next page of tombstones: ids of failed transfers, which may not be used again. Each
+ * timestamp comes as two 32-bit halves. There are normally few.
  */
 const FAILED_IDS = `SELECT id, burnt, timestamp & 0xffffffff, timestamp >> 32 FROM transfer_id
   WHERE id > ? ORDER BY id LIMIT ${NUMBERS}`;
@@ -54,8 +54,8 @@ export class IdCheck {
 }
 
 /**
- * Verifies the CRC-32 of each failed id (tombstone) and their number. Returns the sum of their
- * checksums.
+ * Verifies the tombstones of failed transfer ids: the CRC-32 of each, and that their number is the
+ * expected one. Returns the sum of their checksums.
  */
 export function checkFailedIds(file: CheckedFile, burntCount: number): number {
   let sum = 0;

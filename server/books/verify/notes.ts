@@ -19,8 +19,9 @@ const ERASED_INDEX = 'SELECT log_index FROM note_erasure WHERE id = 1';
 const TIMESTAMP = 'SELECT timestamp FROM note_row WHERE sequence = ?';
 
 /**
- * Verifies that exactly the transfer notes recorded in the audit events are stored, that each
- * matches its hash or has a later erasure, and that the index by reference matches the notes.
+ * Verifies that exactly the notes (transfers' remittance information) recorded in the audit events
+ * are stored, that each matches its hash or has a later erasure, and that the index by payment
+ * reference matches them.
  */
 export class NoteCheck {
   readonly #file: CheckedFile;
@@ -31,8 +32,8 @@ export class NoteCheck {
   #hasErased = false;
 
   /**
-   * Notes up to the event sequence number `after` are before the archive base, so only their index
-   * is checked.
+   * Notes up to the audit event number `after` have archived events, so only their index entries
+   * are checked.
    */
   constructor(file: CheckedFile, after: number) {
     this.#after = after;
@@ -118,8 +119,8 @@ export class NoteCheck {
 }
 
 /**
- * Yields each note after the sequence number `after`, checking the `timestamp` column by which its
- * block is indexed.
+ * Yields each remittance note after the audit event number `after`, checking the `timestamp` column
+ * by which its stored block is indexed.
  */
 function* allNotes(file: CheckedFile, after: number): Generator<Uint32Array> {
   const column = file.database.prepare(TIMESTAMP).pluck().safeIntegers();
@@ -136,8 +137,8 @@ function* allNotes(file: CheckedFile, after: number): Generator<Uint32Array> {
 }
 
 /**
- * Throws unless the stored index bytes equal `expected`. The error omits the values, because they
- * would leak hashes of the notes' references.
+ * Throws unless the stored bytes of the index of remittance notes equal `expected`. The error omits
+ * the values, because they would leak hashes of payment references.
  */
 function mustMatch(table: string, row: string, expected: Uint32Array, found: Uint8Array): void {
   if (Buffer.compare(joinWords([expected]), found) === 0) return;

@@ -127,8 +127,8 @@ export class PendingCheck {
   }
 
   /**
-   * Checks that the stored state of `pending` is `state`, and names the row at `at` as the one that
-   * resolved it.
+   * Checks that the pending transfer `pending` is stored with the state `state`, and with the
+   * booking time of the post, void or expiry at `rows[at]` as its time of resolution.
    */
   #mustBe(pending: Uint32Array, state: PendingState, rows: Uint32Array, at: number): void {
     const timestamp = u64At(pending, TransferRowWord.rowTimestamp);

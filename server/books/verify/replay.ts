@@ -47,7 +47,8 @@ export class BalanceReplay {
   }
 
   /**
-   * Subtracts these rows from their accounts' row counts, to derive the counts at the archive base.
+   * Subtracts these unarchived transfers from their accounts' total transfer counts. What remains
+   * is the number of archived ones, from which the replay starts counting.
    */
   uncount({ rows }: RowChunk): void {
     for (let at = 0; at < rows.length; at += TRANSFER_ROW_WORDS) {

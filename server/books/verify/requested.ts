@@ -34,7 +34,8 @@ export class RequestedCheck {
   readonly #rows: RowReader;
   #found = 0;
   /**
-   * Sum of the checksums of the requested amounts checked so far, which is part of meta.row_sum.
+   * Sum of the checksums of the requested amounts checked so far. It is part of the unit's stored
+   * checksum over all rows.
    */
   sum = 0;
 
@@ -84,9 +85,10 @@ export class RequestedCheck {
 }
 
 /**
- * Whether a transfer row may have a requested amount stored, as a balancing transfer, post or void
- * may. For a cross-unit transfer that amount belongs to its reservation if it had one, and
- * otherwise to its row in the originating unit. For a chain member it belongs to both rows.
+ * Whether a stored row may have a separate record of its requested amount, because it is a
+ * balancing transfer, post or void, which can book another amount. A cross-unit transfer has
+ * several rows. The record belongs to its first in the unit that started it, and for a balancing
+ * transfer also to any row with the flag `chained`.
  */
 function mayDiffer(rows: Uint32Array, at: number): boolean {
   const kind = rowKindOf(rows, at);

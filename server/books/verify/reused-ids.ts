@@ -19,9 +19,9 @@ export interface ReusedIds {
 }
 
 /**
- * Finds ids that different transfers use in different units, among the unarchived rows of these
- * verified files. That can happen because a unit can't refuse an id that only another unit knows.
- * `onRows` receives the number of rows read so far.
+ * Finds transfer ids that are used for different transfers in different units, among the unarchived
+ * rows of these verified files. That can happen because each unit checks only its own ids for
+ * duplicates. `onRows` receives the number of rows read so far.
  */
 export async function reusedIds(
   books: readonly VerifyResult[],

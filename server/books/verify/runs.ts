@@ -36,14 +36,14 @@ export class RunCheck {
   }
 
   /**
-   * Whether the indexes match the rows added to `sums`, and searches reach every entry. If so, the
-   * slow lookup of each row can be skipped.
+   * Whether the LSM indexes have exactly the entries for the transfers added to the multiset hash
+   * `sums`, and searches reach every entry. If so, the slow lookup of each transfer can be skipped.
    */
   get fitRows(): boolean {
     return this.#areFound && INDEXES.every((index) => this.sums.agrees(index));
   }
 
-  /** Returns the number of entries in the index that are newer than the archive base. */
+  /** Returns the number of entries in the index that belong to unarchived transfers. */
   count(index: LsmIndex): number {
     return this.#counts.get(index) ?? 0;
   }

@@ -9,9 +9,9 @@ import { differ, mustEqual } from './difference.ts';
 const SQL = 'SELECT epoch, part, row FROM seal ORDER BY epoch, part';
 
 /**
- * Verifies the stored epoch seals (balance snapshots): each must be complete, follow its
- * predecessor, and have equal debits and credits in each ledger. The last must have the epoch
- * `newest`.
+ * Verifies the unit's recorded balances at cluster-wide snapshots (seals): each must be complete,
+ * follow its predecessor, and have equal debits and credits in each ledger. The last must have the
+ * snapshot number `newest`.
  */
 export function checkSeals(file: CheckedFile, newest: number): void {
   const all = file.database.prepare(SQL).raw().safeIntegers();
@@ -37,7 +37,8 @@ export function checkSeals(file: CheckedFile, newest: number): void {
 }
 
 /**
- * Returns a stored row of an epoch seal without its CRC-32, after checking the CRC-32 and the key.
+ * Returns one stored chunk of a balance snapshot (seal) without its CRC-32, after checking the
+ * CRC-32 and the key: snapshot number (epoch) and chunk number.
  */
 function checkedRow([epoch, part, blob]: [bigint, bigint, Uint8Array]): Uint32Array {
   const name = `(epoch, part) ${epoch}, ${part}`;

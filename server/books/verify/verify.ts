@@ -45,8 +45,8 @@ export interface VerifyResult {
   readonly index: number;
   readonly accounts: number;
   /**
-   * Number of transfer rows of all kinds that were verified. Rows before the archive base don't
-   * count.
+   * Number of stored transfer rows that were verified, including internal ones such as expiries.
+   * Archived ones don't count.
    */
   readonly rows: number;
   /** The first inconsistency found, or null if the file is intact. */
@@ -58,10 +58,10 @@ const FILE = 'file';
 const CACHE_KIB = 64 * 1_024;
 
 /**
- * Verifies a unit's SQLite file: recomputes everything from the archive base and the transfer rows,
- * and compares it with the other tables up to the first difference. It reads one consistent state,
- * even while a server writes the file. Throws `books_foreign` for an unknown format, and
- * `books_unread` if the file can't be read. Neither means corruption.
+ * Verifies a unit's SQLite file: replays its transfers, starting from the balances after the
+ * archived ones, and compares the result with the other tables up to the first difference. It reads
+ * one consistent state, even while a server writes the file. Throws `books_foreign` for an unknown
+ * format, and `books_unread` if the file can't be read. Neither means corruption.
  */
 export function verifyBooks(path: string, onProgress: OnProgress): VerifyResult {
   const opened = open(path);
@@ -78,8 +78,8 @@ function open(path: string): CheckedFile | Difference {
 }
 
 /**
- * Verifies a unit's SQLite file as `verifyBooks` does, over the caller's connection, which stays
- * open.
+ * Verifies a unit's SQLite file by replaying its transfers and comparing all tables, up to the
+ * first difference. It uses the caller's connection, which stays open.
  */
 export function verifyFile(file: CheckedFile, onProgress: OnProgress): VerifyResult {
   const seen = { ...NOTHING_SEEN };
@@ -193,7 +193,7 @@ function lookUpRows(file: CheckedFile, runs: RunCheck): void {
 
 /**
  * Checks what the CRC-32 of the `meta` row doesn't cover: that it is the only row, and the length
- * of `slots`.
+ * of `slots`, the map from hash slots to units.
  */
 function checkMeta(file: CheckedFile, { slots }: Meta): void {
   const ids = file.database.prepare('SELECT id FROM meta').pluck().all();

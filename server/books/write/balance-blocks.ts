@@ -20,9 +20,10 @@ import type { CheckedTable } from '../file/checksums/table.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 
 /**
- * Entries per account in the log of balances above which its oldest blocks are dropped. If all
- * accounts are equally busy, a fifth of the dropped entries are still current, and are appended
- * again. A higher limit would save a few writes, but slow down startup and the view `account`.
+ * Size limit of the append-only log of account balances, in entries per account. Above it, the
+ * oldest blocks are dropped. If all accounts are equally busy, a fifth of the dropped entries are
+ * still current, and are appended again. A higher limit would save a few writes, but slow down
+ * startup and SQL queries of accounts.
  */
 const ENTRIES_PER_ACCOUNT = 2;
 /**
@@ -32,8 +33,8 @@ const ENTRIES_PER_ACCOUNT = 2;
  */
 const DROPS_PER_ENTRY = 3;
 /**
- * Minimum number of stored balance entries that each commit scans after startup, until the
- * per-account counts are rebuilt. Large commits scan more.
+ * Garbage collection of the log of balances needs each account's number of entries, which is
+ * recounted after startup. Each commit scans at least this number of entries until that is done.
  */
 const SCAN_PER_COMMIT = 500_000;
 
@@ -41,7 +42,10 @@ const SCAN_PER_COMMIT = 500_000;
  * Packer that all units of a thread share, which is safe because a commit is written synchronously.
  */
 const packer = new AccountPacker();
-/** Scratch buffer for the BALANCE rows that are rescued from dropped blocks, and appended again. */
+/**
+ * Scratch buffer for the still current balances that garbage collection takes from dropped blocks
+ * of the log, to append them again.
+ */
 const kept = new WordBuffer();
 
 /**
@@ -53,8 +57,9 @@ export class BalanceBlocks {
   readonly #database: Database;
   readonly #blocks: CheckedTable;
   /**
-   * For each account handle, its number of entries in the log before the position `#counted`. The
-   * log's oldest entry is outdated unless it is its account's only one.
+   * For each account by index, its number of entries in the log of balances, as far as the log has
+   * been counted. Garbage collection may drop the log's oldest entry unless it is its account's
+   * only one.
    */
   #counts = new Uint32Array(0);
   #counted: number;
@@ -68,8 +73,8 @@ export class BalanceBlocks {
   }
 
   /**
-   * Appends `balances` (BALANCE rows) to the log, and drops old blocks if it is too long.
-   * `accounts` is the number of stored accounts.
+   * Appends changed account balances to the log of balances, and drops its oldest blocks if it is
+   * too long. `accounts` is the number of stored accounts.
    */
   put(balances: Uint32Array, accounts: number): void {
     const added = balances.length / BALANCE_ROW_WORDS;
@@ -90,8 +95,8 @@ export class BalanceBlocks {
   }
 
   /**
-   * Adds about `limit` more stored entries to the per-account counts. Returns whether all are
-   * counted now.
+   * Continues counting each account's entries in the log of balances, for about `limit` more
+   * entries. Returns true once all are counted, so that garbage collection can start.
    */
   #countStored({ next }: EntrySpan, accounts: number, limit: number): boolean {
     if (accounts > this.#counts.length) {
@@ -110,8 +115,8 @@ export class BalanceBlocks {
   }
 
   /**
-   * Increments the entry count of each row's account. Rows are `stride` words long, and begin with
-   * the account's handle.
+   * Counts the entries in `rows` towards their accounts' numbers of entries in the log of balances.
+   * Each is `stride` words long, and begins with the account's index.
    */
   #count(rows: Uint32Array, stride: number): void {
     const counts = this.#counts;
@@ -119,8 +124,9 @@ export class BalanceBlocks {
   }
 
   /**
-   * Drops the oldest blocks until `surplus` outdated entries are gone or `limit` entries were read,
-   * and saves current entries in `kept`. Returns the log's new first position.
+   * Garbage-collects the oldest blocks of the log of balances, until `surplus` outdated entries are
+   * gone or `limit` entries were read. Entries that are still current are buffered to be appended
+   * again. Returns the log's new first position.
    */
   #dropOldest(span: EntrySpan, surplus: number, limit: number): number {
     let first = span.first;
@@ -149,7 +155,7 @@ export class BalanceBlocks {
   }
 
   /**
-   * If the newest block is at most half full, deletes it and moves its entries to `kept`, to be
+   * If the log's newest block is at most half full, deletes it and buffers its entries, to be
    * rewritten with the new ones. Small commits would otherwise leave many small blocks, which are
    * slow to read. Returns the position at which to append.
    */
@@ -162,8 +168,9 @@ export class BalanceBlocks {
   }
 
   /**
-   * Appends the rows in `kept` and then `balances` at position `place`, without a short block
-   * between them. Returns the next position.
+   * Appends to the log of balances, at the given position, first the buffered entries of deleted
+   * blocks and then `balances`, without a partly filled block between them. Returns the next
+   * position.
    */
   #appendAll(place: number, balances: Uint32Array): number {
     const keptEnd = kept.length;
@@ -176,8 +183,8 @@ export class BalanceBlocks {
   }
 
   /**
-   * Appends blocks at position `place` until they cover the words `at` to `end` of `rows`. The last
-   * block may take rows beyond `end`. Returns the next position.
+   * Appends blocks to the log of balances, at the given position, until they cover the words `at`
+   * to `end` of `rows`. The last block may take rows beyond `end`. Returns the next position.
    */
   #append(place: number, rows: Uint32Array, at: number, end: number): number {
     for (; at < end; at += packer.count * BALANCE_ROW_WORDS, place += packer.count) {

@@ -13,8 +13,8 @@ import { tableOf } from '../file/checksums/tables.ts';
 import { packDeltas, unpackDeltas } from '../file/delta-block.ts';
 
 /**
- * Maximum number of rows in a block of open cross-unit transfers or decisions. It is small because
- * deleting part of a block rewrites the rest.
+ * Maximum number of rows in a stored block of in-flight cross-unit transfers, or of commit
+ * decisions on them. It is small because deleting part of a block rewrites the rest.
  */
 const BLOCK_ROWS_MAX = 256;
 
@@ -41,9 +41,10 @@ const DECISIONS: Layout = {
 };
 
 /**
- * Writes the tables of open cross-unit transfers (crossings) and of decisions on them. Two units
- * process their crossings in order, so rows are added and deleted in ranges of consecutive sequence
- * numbers. Each range is stored as delta-encoded blocks, keyed by their last row.
+ * Writes the two-phase commit state of cross-unit transfers: those in flight from this unit, and
+ * this unit's decisions on incoming ones. Each pair of units numbers them and processes them in
+ * order, so rows are added and deleted in consecutive ranges. Each range is stored as delta-encoded
+ * blocks, keyed by their last row.
  */
 export class BulkCrossings {
   readonly opened: BlockTable;
@@ -63,8 +64,8 @@ export class BulkCrossings {
   }
 
   /**
-   * Deletes the decisions on cross-unit transfers from `homeUnit` with sequence numbers up to
-   * `through`. Returns their number.
+   * Deletes the stored commit decisions on the cross-unit transfers that `homeUnit` started, up to
+   * the sequence number `through`. Returns their number.
    */
   dropDecisions(homeUnit: number, through: bigint): number {
     return this.decisions.drop(homeUnit, 0n, through);

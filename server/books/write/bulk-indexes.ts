@@ -16,13 +16,16 @@ import { HISTORY, historyEntries, IDS, swapOrder, transferEntries } from '../run
 import type { WriteSizes } from '../runs/sizes.ts';
 import { duplicate, RunWriter } from '../runs/writer.ts';
 
-/** Number of a commit's transfer ids that are spot-checked against the failed ids (tombstones). */
+/**
+ * Number of a commit's transfers that are spot-checked for reusing the id of a failed transfer,
+ * which is forbidden.
+ */
 const CHECKED_IDS = 32;
 
 /**
- * Writes the indexes: ids, user data and balance history into LSM runs, and failed ids (tombstones)
- * into transfer_id. Call `save` before each commit. After an error, roll back and create a new
- * instance.
+ * Writes the indexes of transfers by id and user data and of past balances into LSM runs, and the
+ * tombstones of failed transfer ids into their table. Call `save` before each commit. After an
+ * error, roll back and create a new instance.
  */
 export class BulkIndexes {
   readonly #database: Database;
@@ -41,8 +44,9 @@ export class BulkIndexes {
   }
 
   /**
-   * Indexes transfer rows that are kept from before the archive horizon. Of their ids it adds only
-   * the retired ones (too old for new transfers), because `insertKeptIds` receives all others.
+   * Indexes old transfers from a snapshot that archiving exempts from deletion. The index of ids
+   * gets only ids that are too old for any new transfer to use (retired), because the snapshot
+   * sends all other ids separately.
    */
   insertKept(rows: Uint32Array, horizon: Horizon): void {
     indexBlockingRows(this.#database, rows);
@@ -82,8 +86,8 @@ export class BulkIndexes {
   }
 
   /**
-   * Spot-checks that no transfer in `rows` has a failed id. The state machine already rules that
-   * out, and checking all would cost a read per random id.
+   * Spot-checks that no transfer in `rows` reuses the id of a failed transfer. The state machine
+   * already rules that out, and checking all would cost a read per random id.
    */
   #assertNew(rows: Uint32Array): void {
     const failed = tableOf(this.#database, 'transfer_id');

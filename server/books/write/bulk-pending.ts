@@ -45,8 +45,8 @@ export class BulkPending {
   }
 
   /**
-   * Applies a write batch's PENDING rows: inserts all new pending transfers, then all resolutions.
-   * That order is safe because a transfer is pending before it is resolved.
+   * Stores one commit's state changes of pending transfers: first all new ones, then all posts,
+   * voids and expiries. That order is safe because a transfer is pending before it is resolved.
    */
   putPendings(rows: Uint32Array): void {
     const isBooked = (at: number) => rows[at + PendingRowWord.state] === PendingState.pending;
@@ -56,7 +56,8 @@ export class BulkPending {
   }
 
   /**
-   * Inserts PENDING rows in any state, as a snapshot carries them. None of them may be stored yet.
+   * Inserts the states of pending transfers, resolved or not, as a snapshot carries them. None of
+   * them may be stored yet.
    */
   insertPendings(rows: Uint32Array): void {
     put(this.#book, rows);
@@ -84,8 +85,8 @@ function put(statement: Statement, all: Uint32Array): void {
 }
 
 /**
- * Records PENDING rows in the Merkle trees of their table and its partial index. Returns their
- * CRC-32s as a bulk-insert blob.
+ * Records the states of pending transfers in the Merkle trees that verify their table and its index
+ * of unresolved ones. Returns their CRC-32s as a blob for a bulk INSERT.
  */
 function trackRows(database: Database, rows: Uint32Array): Uint32Array {
   const all = tableOf(database, 'pending_row');

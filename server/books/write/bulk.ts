@@ -36,8 +36,9 @@ const STORED_EVENT_BYTES = STORED_EVENT_WORDS * WORD_BYTES;
 const ID_WORDS = ID_BYTES / WORD_BYTES;
 
 /**
- * Bulk SQL that inserts or overwrites account rows. An account's id and handle never change, so it
- * skips a row whose stored id differs, which the caller detects by the count of changes.
+ * Bulk SQL that inserts or overwrites accounts, keyed by their index within the unit. The id at an
+ * index never changes, so it skips a row whose stored id differs, which the caller detects by the
+ * count of changes.
  */
 const PUT_ACCOUNTS = `INSERT OR FAIL INTO account_row (rowid, id, row)
   SELECT ${numberAt('numbers')} + 1, ${idAt('ids')}, substr(:rows, i * ${ACCOUNT_BYTES} + 1, ${ACCOUNT_BYTES})
@@ -64,8 +65,8 @@ export class BulkTables {
   }
 
   /**
-   * Inserts or overwrites account rows. It modifies `rows`: each handle is replaced by the row's
-   * CRC-32, because the table's key already encodes the handle.
+   * Inserts or overwrites account rows. It modifies `rows`: the account's index within the unit
+   * (handle) is replaced by the row's CRC-32, because the table's key already encodes that index.
    */
   putAccounts(rows: Uint32Array): void {
     const total = rows.length / ACCOUNT_ROW_WORDS;
@@ -91,8 +92,8 @@ export class BulkTables {
   }
 
   /**
-   * Inserts audit EVENT rows, except those of notes, which `NoteWriter` stores. Returns the sum of
-   * the CRC-32s of all rows, those of notes included.
+   * Inserts packed audit events, except those that record remittance notes, which are derived from
+   * the stored notes. Returns the sum of the CRC-32s of all events, those included.
    */
   insertEvents(rows: Uint32Array): number {
     const events = tableOf(this.#database, 'event');
@@ -120,7 +121,10 @@ export class BulkTables {
   }
 }
 
-/** Inserts the chunks of epoch seals, each with its CRC-32. */
+/**
+ * Stores the unit's recorded balances at cluster-wide snapshots (seals). Each row is one chunk of
+ * such a record, and gets a CRC-32.
+ */
 export function insertSeals(database: Database, rows: Uint32Array): void {
   const seals = tableOf(database, 'seal');
   for (let at = 0; at < rows.length; at += SEAL_ROW_WORDS) {

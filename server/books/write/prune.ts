@@ -1,9 +1,8 @@
 /**
- * Archiving has 2 stages. First `newBase` computes the base (the unit's state at the archive
- * horizon) in its own thread, and one commit makes it current. Older rows are then obsolete, except
- * those that `KeptReader` retains, and `pruneSteps` deletes them in short transactions between the
- * unit's commits. SQLite reuses the pages, so the file stops growing but does not shrink.
- *
+ * Archiving has 2 stages. First a separate thread computes the summary that replaces the archived
+ * rows (base), and one commit makes it current. Those rows are then obsolete, except where a
+ * retention rule keeps them, and this file deletes them in short transactions between the unit's
+ * commits. SQLite reuses the pages, so the file stops growing but does not shrink.
  * No progress is stored: after a crash the work restarts, and finds less to do. storage/archiver.ts
  * drives both stages.
  */
@@ -46,8 +45,8 @@ interface TableWalk {
 }
 
 /**
- * Deletes the archived rows up to `base`, in small steps. Run each step in its own transaction of
- * `database`. `file` is a second connection, which reads the committed state.
+ * Deletes the archived rows that the summary `base` replaces, in small steps. Run each step in its
+ * own transaction of `database`. `file` is a second connection, which reads the committed state.
  */
 export function* pruneSteps(
   database: Database,
@@ -145,8 +144,8 @@ function* pruneTable(
 type IsIdGone = (id: Uint32Array, at: number, timestamp: bigint) => boolean;
 
 /**
- * Deletes the failed ids (tombstones) for which `isIdGone` is true. Each step subtracts them from
- * the count and sum in `meta`.
+ * Deletes the tombstones of failed transfer ids for which `isIdGone` is true. Each step subtracts
+ * them from the count and checksum in the table `meta`.
  */
 function* pruneFailedIds(walk: TableWalk, isIdGone: IsIdGone): Steps {
   const { database } = walk;

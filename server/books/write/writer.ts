@@ -52,8 +52,8 @@ export class BooksLocked extends Error {
 }
 
 /**
- * Writes one unit's SQLite file, in the storage thread: commits of write batches, archiving and WAL
- * upkeep.
+ * Writes one unit's SQLite file, in the storage thread: commits the state machine's changes,
+ * deletes archived rows, and checkpoints the WAL.
  */
 export class BooksWriter {
   /**
@@ -103,7 +103,10 @@ export class BooksWriter {
     tablesOf(this.#database).indexMin = batch.throughIndex;
   }
 
-  /** Stores one chunk of the new archive base that `newBase` computes, in its own transaction. */
+  /**
+   * Stores one chunk of the new summary that will replace archived rows (base), in its own
+   * transaction.
+   */
   addToBase({ table, rows }: BooksChunk): void {
     const database = this.#database;
     this.#endPruning();
@@ -146,8 +149,8 @@ export class BooksWriter {
   }
 
   /**
-   * Checkpoints and truncates the WAL, so that no old version of a page, such as an erased note,
-   * remains. Returns false if a reader or another program prevented that.
+   * Checkpoints and truncates the WAL, so that no old version of a page remains, which might hold
+   * erased personal data. Returns false if a reader or another program prevented that.
    */
   emptyWal(): boolean {
     return this.#wal.empty();
@@ -242,7 +245,8 @@ export class BooksWriter {
   }
 
   /**
-   * Writes a batch's open cross-unit transfers, decisions and channels. Returns the net change in
+   * Writes a batch's changes to the state of cross-unit transfers: those in flight, this unit's
+   * commit decisions, and the sequence numbers per peer unit (channels). Returns the net change in
    * the number of stored decisions.
    */
   #writeCrossings({ opened, closed, decisions, channels }: WriteBatch): number {
