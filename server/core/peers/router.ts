@@ -24,9 +24,10 @@ import { type ReplyMessage, ReplyOutcome, RequestKind, type RequestMessage } fro
 import { SendBatcher } from './send-batcher.ts';
 
 /**
- * Completion callback of a routed request. It is called once, with ReplyOutcome.done and the
- * response, or with diskFull if the caller opted into that; never after cancel(). A coalesced
- * request may get `partial` results first, and may then end with `unknown`.
+ * Completion callback of a request to a unit's leader. It is called once, with ReplyOutcome.done
+ * and the response, or with diskFull if the caller opted into that; never after cancel(). A request
+ * that asks for its transfers' results one by one may get `partial` calls first, and may then end
+ * with `unknown`.
  */
 export type RouterDone = (outcome: number, words: Uint32Array) => void;
 
@@ -47,7 +48,10 @@ export interface RouterOptions {
   leaderOf(unit: number): ServerId;
   /** Returns the servers to try in rotation while no leader of the unit is known. */
   listed(unit: number): readonly ServerId[];
-  /** Returns the leader hint to include in this server's refusals for the unit, or 0. */
+  /**
+   * Returns the leader to which this server redirects the unit's requests when it refuses them, or
+   * 0.
+   */
   hint(unit: number): ServerId;
   send(to: ServerId, message: RequestMessage | ReplyMessage): void;
   /**
@@ -115,8 +119,8 @@ export class Router {
   #queues: UnitQueue[] = [];
   #queueOf: (UnitQueue | undefined)[] = [];
   /**
-   * Sent but unanswered requests by ref, including those that wait to be resent. Iteration is in
-   * the order of first sending.
+   * Sent but unanswered requests by request id (ref), including those that wait to be resent.
+   * Iteration is in the order of first sending.
    */
   #sent = new Map<number, PendingRequest>();
   #nextRef = 1;
@@ -202,7 +206,10 @@ export class Router {
     ];
   }
 
-  /** Returns the number of unanswered requests, indexed by unit (0 is the cluster registry). */
+  /**
+   * Returns the number of unanswered requests, indexed by unit (0 is the cluster's metadata Raft
+   * group).
+   */
   unansweredByUnit(units: number): number[] {
     const counts = new Array<number>(units + 1).fill(0);
     for (const { unit } of this.#unanswered()) counts[unit]! += 1;
@@ -239,8 +246,8 @@ export class Router {
   }
 
   /**
-   * Replies to a request that this server has received. `request` may hold several sub-batches: the
-   * reply covers `count` of them, starting at `offset`.
+   * Replies to a request message that this server has received. The message may hold several writes
+   * with consecutive ids: the reply covers `count` of them, starting at `offset`.
    */
   answer(
     to: ServerId,
@@ -306,8 +313,8 @@ export class Router {
   }
 
   /**
-   * Ends a coalesced request that has partial results with the outcome `unknown`, because only its
-   * caller knows which transfers may be retried.
+   * Ends a request whose transfers have been answered only in part with the outcome `unknown`,
+   * instead of resending it, because only its caller knows which transfers may be retried.
    */
   #giveUp(pending: PendingRequest): void {
     this.#cancel(pending);
@@ -416,8 +423,9 @@ export class Router {
   }
 
   /**
-   * Drops guessed leaders (from a hint or the list of servers) that have not replied in time. Units
-   * that then have another server to try are added to `changed`.
+   * Drops presumed leaders that are only guesses (from a redirect, or from trying the unit's
+   * servers in turn) and have not replied in time. Units that then have another server to try are
+   * added to `changed`.
    */
   #forgetSilentLeaders(now: number, changed: Set<number>): void {
     if (!this.#queues.some(({ leader }) => leader.isGuess)) return;
@@ -432,8 +440,9 @@ export class Router {
   }
 
   /**
-   * Whether a request has waited too long for an unreachable server. A hint may name a leader that
-   * has just died, whereas one behind a broken link would have replied through a relay by now.
+   * Whether a request has waited too long for an unreachable server. A redirect may name a leader
+   * that has just died, whereas one behind a broken link would have replied through a third server
+   * by now.
    */
   #isAway({ unit, sentTo, sentMs }: PendingRequest, now: number): boolean {
     if (now - sentMs < OUT_OF_TOUCH_ANSWER_MS || this.#options.isInTouch(sentTo)) return false;
@@ -524,7 +533,10 @@ export class Router {
     this.#sendNow(queue.unit, peer, [first], now);
   }
 
-  /** Sends requests in one message. If there are several, their refs must be consecutive. */
+  /**
+   * Sends requests in one message. If there are several, their ids (refs) must be consecutive,
+   * because the message carries only the first.
+   */
   #sendNow(unit: number, to: ServerId, requests: readonly PendingRequest[], now: number): void {
     invariant(to !== 0, 'a request is sent to no server');
     let nextRef: number | null = null;

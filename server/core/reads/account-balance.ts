@@ -16,8 +16,8 @@ export const BalanceQueryWord = { accountId: 0, timestamp: 4 } as const;
 
 /**
  * Size in u32 words of a balance result, laid out as in `BalanceWord`. The result is instead empty
- * if the account didn't exist at that time, and an archived page's header if the balances are
- * archived.
+ * if the account didn't exist at that time, and only a page header with the flag `archived` if that
+ * time is archived.
  */
 export const BALANCE_WORDS = BALANCES_WORDS + 4;
 export const BalanceWord = {
@@ -26,8 +26,8 @@ export const BalanceWord = {
   /** 1 if no later booking can change the result, else 0. */
   final: BALANCES_WORDS + 1,
   /**
-   * In a query for now, the account's flags among `TAKES_NO_DEBITS`; otherwise 0. One zero word
-   * follows.
+   * In a query for the current balance, those of the account's flags that forbid debits (closed or
+   * frozen); otherwise 0. One zero word follows.
    */
   flags: BALANCES_WORDS + 2,
 } as const;
@@ -52,7 +52,7 @@ export function accountBalance(source: ReadSource, query: Uint32Array): Uint32Ar
   const history = new AccountHistory(source, accountId, handle);
   if (!history.hasBalancesAt(timestamp)) return packPage(archivedPage(machine.horizon!));
   result.set(history.balancesAt(timestamp));
-  // Row timestamps ascend strictly in booking order, even for imported transfers.
+  // Times of booking ascend strictly within a unit, even for imported transfers.
   result[BalanceWord.final] = timestamp <= machine.lastRowTimestamp ? 1 : 0;
   return result;
 }

@@ -16,14 +16,14 @@ import { rowTimestampOf, sideOfAccount, withPendingState } from './row.ts';
 import { type ReadSource, TIMESTAMP_MAX } from './source.ts';
 
 /**
- * Minimum number of rows to read ahead from memory when listing oldest first, because reaching them
- * means walking through all newer rows.
+ * Minimum number of an account's transfers to read ahead from memory when listing oldest first,
+ * because reaching them means walking through all newer ones.
  */
 const MEMORY_ROWS = 2_048;
 
 /**
- * Reads one account's transfer rows and past balances at the applied index, from both the SQLite
- * books (older rows) and memory (newer rows). An instance serves a single request. A busy account
+ * Reads one account's stored transfers (rows) and past balances at the applied log index, from both
+ * SQLite (older rows) and memory (newer rows). An instance serves a single request. A busy account
  * may have 200,000 rows in memory, so only those that are needed are copied.
  */
 export class AccountHistory {
@@ -32,14 +32,14 @@ export class AccountHistory {
   readonly #handle: number;
   readonly #pendings: PendingRows;
   /**
-   * The timestamp of the unit's oldest row that is not yet written back. Rows from then on are read
-   * only from memory, because SQLite may briefly hold them too.
+   * Booking time of the unit's oldest transfer that is not yet written to SQLite. Transfers from
+   * then on are read only from memory, because SQLite may briefly hold them too.
    */
   readonly #memoryFrom: bigint;
   #newestInBooks: bigint | null = null;
   /**
-   * Approximate number of rows read from SQLite. A read counts as at least HISTORY_EVERY, because
-   * it may pass that many rows that it doesn't return.
+   * Approximate number of transfers read from SQLite, by which callers bound their work. Each query
+   * counts as at least HISTORY_EVERY, because it may scan that many without returning them.
    */
   rowsRead = 0;
   /**
@@ -72,16 +72,16 @@ export class AccountHistory {
   }
 
   /**
-   * A hook for subclasses to shorten a page before it is returned. The page was read from the row
-   * timestamp `_from` on.
+   * A hook that lets a snapshot read shorten a statement page before it is returned. The page was
+   * read from the booking time `_from` on. By default it is unchanged.
    */
   endPage(page: UnitPage, _from: bigint, _reversed: boolean): UnitPage {
     return page;
   }
 
   /**
-   * Returns up to `limit` of the account's rows, of all row kinds, with row timestamps from `from`
-   * to `to` inclusive.
+   * Returns up to `limit` of the account's history records (transfers, and internal ones such as
+   * reservations and expiries), booked from `from` to `to` inclusive.
    */
   rows(from: bigint, to: bigint, reversed: boolean, limit: number): Uint32Array[] {
     if (reversed) {
@@ -93,9 +93,9 @@ export class AccountHistory {
   }
 
   /**
-   * Returns the archived range if the account's rows with `code` (null for any) may be incomplete
-   * between `from` and `to`, else null. `withBalances` needs all rows, so it ignores the rules by
-   * which archiving keeps some.
+   * Returns the archived time range if some of the account's transfers with `code` (null for any)
+   * between `from` and `to` may have been archived, else null. Archiving can exempt certain
+   * accounts and codes, but that doesn't help `withBalances`, which needs every transfer.
    */
   gap(from: bigint, to: bigint, code: number | null, withBalances: boolean): ArchiveGap | null {
     const { machine } = this.#source;
@@ -107,13 +107,17 @@ export class AccountHistory {
     return created > gap.row || created > to || latest < from || latest === 0n ? null : gap;
   }
 
-  /** Whether the balances at this time can be computed. False if the rows needed are archived. */
+  /**
+   * Whether the account's balances at this time can be computed. False if the transfers needed are
+   * archived.
+   */
   hasBalancesAt(timestamp: bigint): boolean {
     return this.gap(timestamp + 1n, timestamp, null, true) === null;
   }
 
   /**
-   * Returns the balances after all rows up to this time, for which `hasBalancesAt` must be true.
+   * Returns the account's balances after all transfers booked up to this time. Those needed must
+   * not be archived (`hasBalancesAt`).
    */
   balancesAt(timestamp: bigint): Uint32Array {
     const { machine } = this.#source;
@@ -152,14 +156,14 @@ export class AccountHistory {
   }
 
   /**
-   * Prefetches in one read the pending transfers that `roll` or `rollBack` will need for these
-   * rows.
+   * Prefetches in one read the pending transfers that these transfers post or void, which are
+   * needed to apply them to balances or undo them.
    */
   prepare(rows: readonly Uint32Array[]): void {
     this.#pendings.add(rows);
   }
 
-  /** Applies these rows, oldest first, to `balances` in place. */
+  /** Applies these transfers of the account, oldest first, to `balances` in place. */
   roll(balances: Uint32Array, rows: readonly Uint32Array[]): void {
     this.#pendings.add(rows);
     for (const row of rows) {
@@ -167,7 +171,7 @@ export class AccountHistory {
     }
   }
 
-  /** Undoes these rows, newest first, on `balances` in place. */
+  /** Undoes these transfers of the account, newest first, on `balances` in place. */
   rollBack(balances: Uint32Array, rows: readonly Uint32Array[]): void {
     this.#pendings.add(rows);
     for (const row of rows) {

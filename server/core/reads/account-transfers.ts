@@ -12,12 +12,12 @@ const WITH_BALANCES = FilterBit.balances | FilterBit.part;
 
 /**
  * Returns a packed page of an account's transfers: the page header, the account's record, and the
- * rows, each followed by the balances after it (BALANCES_WORDS) if requested. Empty if there is no
- * such account.
+ * transfers, each followed by the balances after it (BALANCES_WORDS) if requested. Empty if there
+ * is no such account.
  *
- * For one unit's part of a spread (sharded) account, it returns the rows of all kinds, preceded by
- * the balances before the oldest unless those are archived. The gateway needs all that to sum the
- * parts.
+ * For an account that is sharded over all units, the gateway must sum the shards' running balances.
+ * It then gets all of this shard's history records, including internal ones, preceded by the
+ * balances before the oldest unless those are archived.
  */
 export function accountTransfers(source: ReadSource, filter: Uint32Array): Uint32Array {
   const accountId = filter.slice(FilterWord.accountId, FilterWord.accountId + 4);
@@ -27,8 +27,8 @@ export function accountTransfers(source: ReadSource, filter: Uint32Array): Uint3
 }
 
 /**
- * Returns a packed page of an existing account's transfers: the page header, the account's record,
- * and the rows. See `accountTransfers`.
+ * Returns a packed page of an existing account's transfers that match the filter: the page header,
+ * the account's record, and the transfers, with their running balances if requested.
  */
 export function pageOf(history: AccountHistory, filter: Uint32Array): Uint32Array {
   const { from, to } = boundsOf(filter);
@@ -81,8 +81,8 @@ function blockRows(history: AccountHistory): Pick<AccountHistory, 'rows'> {
 }
 
 /**
- * Returns the balances before `row`, which is followed by the balances after it. Without a row they
- * didn't change in the range, so those at `to` are returned.
+ * Returns the account's balances before a transfer. `row` holds the transfer and then the balances
+ * after it. Without a `row` they didn't change in the range, so those at time `to` are returned.
  */
 function balancesBefore(
   history: AccountHistory,

@@ -1,7 +1,7 @@
 /**
- * The error `archived`: a read needs a row from before the archive horizon. Reads go by the
- * replicated horizon (ledger/horizon.ts), never by which rows a replica has not deleted yet, so all
- * replicas agree.
+ * The error `archived`: a read needs a transfer that is old enough to be archived and deleted. That
+ * depends on a replicated cut-off time (horizon), never on what a replica has really deleted so
+ * far, so all replicas agree.
  */
 import type { Horizon } from '../../../ledger/horizon.ts';
 import { AccountWord, RECORD_WORDS } from '../../../ledger/layout.ts';
@@ -30,8 +30,8 @@ export class ArchivedError extends EvenkeelError {
 }
 
 /**
- * An archived range: rows may be missing up to the unit's row timestamp `row`. `time` is the bound
- * reported to clients, which is valid for all units.
+ * A time range whose transfers may be missing because they are archived. It ends at `row`, a time
+ * of booking in this unit. `time` is the bound reported to clients, which is valid for all units.
  */
 export interface ArchiveGap {
   readonly row: bigint;
@@ -39,8 +39,9 @@ export interface ArchiveGap {
 }
 
 /**
- * Returns the archived range for the rows of this account with this code, or null if none are
- * missing. A null `accountId` or `code` means any.
+ * Returns the time range in which this account's transfers with this code may be missing because
+ * they are archived, or null if none are. A null `accountId` or `code` means any. `horizon` is the
+ * unit's archiving cut-off.
  */
 export function gapOf(
   horizon: Horizon | null,
@@ -62,9 +63,10 @@ export function archivedPage({ time }: ArchiveGap): UnitPage {
 }
 
 /**
- * Reads a page of the filter's time range that avoids archived rows; `read` gets the start time.
- * Oldest first, a range that reaches into `gap` yields an archived page. Newest first, the page
- * ends at the gap and reports `more`, so that only the next page fails.
+ * Reads a page of the filter's time range without entering the archived range `gap`; `read` gets
+ * the start time. Oldest first, a range that reaches into `gap` yields an empty page flagged as
+ * archived. Newest first, the page ends at the gap and reports `more`, so that only the next page
+ * fails.
  */
 export function pageAfterGap(
   gap: ArchiveGap | null,

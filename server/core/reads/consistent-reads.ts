@@ -29,43 +29,49 @@ export const StepWord = {
   what: 0,
   /** An index (u64) in the unit's Raft log. */
   index: 1,
-  /** The timestamp (u64) of the unit's newest row. With `accountCount` it forms a UnitPosition. */
+  /**
+   * Booking time (u64) of the unit's newest transfer. With `accountCount` it identifies a point in
+   * the unit's history.
+   */
   lastRowTimestamp: 3,
   accountCount: 5,
   /**
-   * In a `mark` request, for how many ms the unit is to keep its journal of cross-unit transfers.
+   * In the request that starts a cross-unit snapshot read (`mark`), for how many ms the unit is to
+   * keep its journal of cross-unit transfers.
    */
   keepMs: 6,
-  /** In a `read` request, the RequestKind of its query. */
+  /**
+   * In a `read` request, the RequestKind of the ordinary query that is to run as of the snapshot.
+   */
   kind: 6,
   /**
-   * In a `read` request, the length in words of the packed `SequenceRuns` between the header and
-   * the query.
+   * In a `read` request, the length in words of the list between the header and the query: the
+   * cross-unit transfers that the snapshot counts as decided (packed `SequenceRuns`).
    */
   runsWords: 7,
 } as const;
 
 export const ConsistentStep = {
   /**
-   * Validates an optimistic read. Account ids follow the header. The outcome is `again` if one of
-   * these accounts has an open cross-unit transfer, or has changed since the request's position.
-   * The response has the unit's current position.
+   * Validates an optimistic snapshot read. Account ids follow the header. The outcome is `again` if
+   * one of these accounts has a cross-unit transfer in flight, or has changed since the point in
+   * the unit's history that the request gives. The response has the current point.
    */
   check: 1,
   /**
-   * Makes the unit journal its cross-unit transfers from now on. The response has its applied
-   * index.
+   * First round of a snapshot read across units: makes the unit keep a journal of its cross-unit
+   * transfers from now on. The response has its applied log index.
    */
   mark: 2,
   /**
-   * Requests a CrossingReport of the unit's cross-unit transfers since the request's log index. It
-   * follows the response's header.
+   * Second round of a snapshot read across units: requests a summary (CrossingReport) of the unit's
+   * cross-unit transfers since the request's log index. It follows the response's header.
    */
   report: 3,
   /**
-   * Runs a query as of the request's log index, or as of its position if the index is 0. After the
-   * header come the cross-unit transfers that count as decided (packed `SequenceRuns`), and then
-   * the query.
+   * Runs a query as of the request's log index or, if that is 0, as of the newest transfer and
+   * account count in its header. After the header come the cross-unit transfers that count as
+   * decided (packed `SequenceRuns`), and then the query.
    */
   read: 4,
 } as const;
@@ -82,7 +88,8 @@ export const StepOutcome = {
 } as const;
 
 /**
- * The highest possible position, so that a check for changes since this position never finds any.
+ * The highest possible point in a unit's history. A snapshot read passes it in its first check for
+ * changed accounts, which then finds none.
  */
 export const ANY_POSITION: UnitPosition = {
   lastRowTimestamp: 2n ** 64n - 1n,
@@ -136,8 +143,8 @@ type WholeSource = ReadSource & { readonly machine: Machine };
 export class ConsistentReads {
   readonly journal = new CrossingJournal();
   /**
-   * Cache of the last view built, because a request for statements sends one read per account, all
-   * as of the same consistent cut.
+   * Cache of the last snapshot view built, because a request for statements sends one read per
+   * account, all as of the same snapshot.
    */
   #last: { readonly index: number; readonly runs: Uint32Array; readonly view: UnitView } | null =
     null;
@@ -190,8 +197,9 @@ export class ConsistentReads {
   }
 
   /**
-   * Returns the view of the unit as of the log index, in which the cross-unit transfers in `runs`
-   * count as decided. Returns null while one of these is still open here.
+   * Returns a snapshot view of the unit as of the log index, in which the cross-unit transfers
+   * listed in `runs` count as decided. Returns null while this unit has yet to complete one of
+   * them.
    */
   #viewAt(machine: Machine, index: number, runs: Uint32Array): UnitView | null {
     const last = this.#last;
@@ -233,9 +241,9 @@ function areQuiet(machine: Machine, ids: Uint32Array, since: UnitPosition): bool
 }
 
 /**
- * Runs a query against a past view of the unit. Returns chunks that, concatenated, have the form of
- * an ordinary read's response, or null if the accounts have too many rows that are newer than the
- * view.
+ * Runs a query against a past snapshot (view) of the unit. Returns chunks that, concatenated, have
+ * the form of an ordinary read's response, or null if too many newer transfers would have to be
+ * undone.
  */
 function readInView(
   source: ReadSource,

@@ -18,20 +18,30 @@ import { SequenceRuns } from './sequence-runs.ts';
 import { positionOf, type UnitPosition } from './unit-view.ts';
 
 /**
- * Size in words of a completed cross-unit transfer in the journal: its OPEN row, followed by the
- * deciding unit's status.
+ * Size in words of the journal's record of a completed cross-unit transfer: a copy of the state
+ * that it had while in flight, and then the status that the deciding unit returned.
  */
 const COMPLETED_WORDS = OPEN_ROW_WORDS + 1;
-/** Offset of the status in an item of a `complete` sub-batch, after the u64 sequence number. */
+/**
+ * Word offset of the status in each item of the log command that completes cross-unit transfers.
+ * The u64 sequence number precedes it.
+ */
 const STATUS_WORD = 2;
-/** Estimated memory of one journal record, excluding its rows. */
+/**
+ * Estimated memory that the journal of cross-unit transfers needs per log entry, excluding the
+ * copied transfers. It counts against the journal's size limit.
+ */
 const STEP_BYTES = 1_024;
 
-/** What one applied log entry did about cross-unit transfers (crossings). */
+/**
+ * The journal's record of one applied log entry: which cross-unit transfers it started, decided or
+ * completed.
+ */
 interface JournalStep {
   readonly index: number;
   /**
-   * When this record may be dropped: the latest deadline of the reads that began before this entry.
+   * When this record may be dropped: the latest deadline of the snapshot reads that began before
+   * its log entry.
    */
   readonly untilMs: number;
   readonly before: UnitPosition;
@@ -41,16 +51,20 @@ interface JournalStep {
 }
 
 /**
- * Records what each applied log entry does about cross-unit transfers (crossings), so that a
- * consistent read can be answered as of an earlier index. It is only in one replica's memory, and
- * is idle unless a read has called `mark`. A read whose records were dropped starts over.
+ * Records which cross-unit transfers each applied log entry starts, decides or completes, so that a
+ * snapshot read across units can be answered as of an earlier log index. It is only in one
+ * replica's memory, and records only while such a read has asked for it (`mark`). A read whose
+ * records were dropped starts over.
  */
 export class CrossingJournal {
   #steps: JournalStep[] = [];
   #bytes = 0;
   /** The state machine whose entries are being recorded, or null while the journal is idle. */
   #machine: Machine | null = null;
-  /** The log index after which every command has a record. */
+  /**
+   * The log index after which the journal is complete: it has a record of every later command
+   * entry.
+   */
   #afterIndex = 0;
   #untilMs = 0;
   /**
@@ -120,7 +134,8 @@ export class CrossingJournal {
   }
 
   /**
-   * Summarizes the unit's cross-unit transfers since `markIndex`, for which `covers` must be true.
+   * Summarizes which cross-unit transfers the unit has started, decided and completed since the log
+   * index `markIndex`. The journal must reach back that far (`covers`).
    */
   report(machine: Machine, markIndex: number): CrossingReport {
     const steps = this.#stepsAfter(markIndex);
@@ -154,16 +169,17 @@ export class CrossingJournal {
   }
 
   /**
-   * Returns the machine's position (newest row and number of accounts) after the entry at `index`,
-   * for which `covers` must be true.
+   * Returns the unit's newest booking time and number of accounts after the log entry at `index`.
+   * The journal must reach back that far (`covers`).
    */
   positionAt(machine: Machine, index: number): UnitPosition {
     return this.#stepsAfter(index)[0]?.before ?? positionOf(machine);
   }
 
   /**
-   * Visits the OPEN rows of the cross-unit transfers completed after `index`, for which `covers`
-   * must be true. `isCreated` says whether the transfer succeeded.
+   * Visits the cross-unit transfers that were completed after the log index, each with the state
+   * that it had while in flight. `isCreated` says whether it succeeded. The journal must reach back
+   * that far (`covers`).
    */
   visitCompleted(
     index: number,
@@ -199,8 +215,8 @@ export class CrossingJournal {
 }
 
 /**
- * Returns copies of the open cross-unit transfers that the entry will complete, each followed by
- * its status. One that the entry names twice is copied once.
+ * Returns copies of the in-flight cross-unit transfers that the log entry will complete, each
+ * followed by its final status. One that the entry names twice is copied once.
  */
 function completedBy(
   { progress }: Machine,

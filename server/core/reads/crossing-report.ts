@@ -3,34 +3,38 @@ import { concat, safeIntegerAt } from '../words.ts';
 import { SequenceRuns } from './sequence-runs.ts';
 
 /**
- * What a unit has done about cross-unit transfers (crossings) since an index of its log, the
- * *mark*. The gateway computes a consistent cut from all units' reports. A crossing is identified
- * by the sequence number that its originating unit gave it.
+ * Which cross-unit transfers a unit has started, decided and completed since some index of its log.
+ * From all units' reports the gateway computes a consistent snapshot for a read. A transfer is
+ * identified by the sequence number that its starting unit gave it.
  */
 export interface CrossingReport {
   /** The log index of the last entry that the report covers. */
   readonly index: number;
   /**
-   * All cross-unit transfers that the unit ever opened. A run's value is the log index of the
-   * opening entry, or 0 if that is before the report's range.
+   * The sequence numbers of all cross-unit transfers that the unit ever started. Each run of
+   * numbers carries the log index of the starting entry, or 0 if that is before the report's range.
    */
   readonly opened: SequenceRuns;
   /**
-   * The cross-unit transfers that the unit completed within the report's range. A run's value is
-   * the log index of the completing entry.
+   * The sequence numbers of the cross-unit transfers that the unit completed within the report's
+   * range. Each run of numbers carries the log index of the completing entry.
    */
   readonly completed: SequenceRuns;
-  /** The unit's cross-unit transfers that are still open at the end of the report. */
+  /**
+   * The cross-unit transfers that the unit has started, and not completed by the end of the report.
+   */
   readonly open: SequenceRuns;
   /**
-   * Other units' transfers that this unit decided or forwarded within the report's range. A run's
-   * value is the log index of that entry.
+   * The sequence numbers of other units' transfers that this unit decided, or forwarded to a
+   * further unit, within the report's range. Each run of numbers carries the log index of that
+   * entry.
    */
   readonly taken: SequenceRuns;
   /**
-   * Other units' transfers that this unit forwarded to a further unit, and had not answered at the
-   * start of the report's range. A run's value is that further unit, and its link is the sequence
-   * number of the forwarded transfer.
+   * The sequence numbers of other units' transfers that this unit forwarded to a further unit (in a
+   * multi-unit chain), and had not answered at the start of the report's range. Each run of numbers
+   * carries that further unit as `value`, and the sequence number under which it was forwarded as
+   * `link`.
    */
   readonly passedOn: SequenceRuns;
   /** Other units' cross-unit transfers that this unit has answered by the end of the report. */
@@ -39,8 +43,8 @@ export interface CrossingReport {
 
 const LISTS = ['opened', 'completed', 'open', 'taken', 'passedOn', 'answered'] as const;
 /**
- * Word offset of the lists' lengths in a packed report. The log index (u64) comes before them, and
- * the lists after.
+ * Word offset, in a packed CrossingReport, of the lengths of its 6 lists. The log index (u64) comes
+ * before them, and the lists after.
  */
 const LENGTHS_WORD = 2;
 

@@ -24,12 +24,12 @@ import { TIMESTAMP_MAX } from './source.ts';
 
 /**
  * Size in u32 words of a packed query filter, which the gateway sends to units for every paged
- * read. The caller's access scope may follow, and then a note's reference to search for.
+ * read. The caller's access scope may follow, and then a payment reference to search for.
  */
 export const FILTER_WORDS = 28;
 /**
- * Size in words of a packed search for a transfer note's reference: its length in bytes, then up to
- * 4 bytes per character.
+ * Size in words of the payment reference that a query filter searches for: its length in bytes,
+ * then up to 4 bytes per character.
  */
 const REFERENCE_WORDS = 1 + NOTE_CHARACTERS_MAX.reference;
 export const FilterWord = {
@@ -37,8 +37,8 @@ export const FilterWord = {
   bits: 0,
   limit: 1,
   /**
-   * Start (u64) of the inclusive time range that ends at `to`. It bounds row timestamps, or
-   * creation times for accounts.
+   * Start (u64) of the inclusive time range that ends at `to`. It bounds the time of booking in the
+   * unit for transfers, and of creation for accounts.
    */
   from: 2,
   to: 4,
@@ -54,11 +54,14 @@ export const FilterWord = {
   amountMax: 20,
   accountId: 24,
   /**
-   * With `FilterBit.oneUnit`, the unit to query. It overlays `accountId`, which a query of accounts
-   * doesn't use.
+   * In a query for the accounts of a single unit, that unit. It overlays `accountId`, which such a
+   * query doesn't use.
    */
   unit: 24,
-  /** With `FilterBit.oneUnit`, the time (u64) as of which to report balances. 0 means now. */
+  /**
+   * In a query for the accounts of a single unit, the time (u64) as of which to report balances. 0
+   * means now.
+   */
   at: 26,
 } as const;
 
@@ -77,15 +80,15 @@ export const FilterBit = {
   reversed: 1 << 7,
   balances: 1 << 8,
   /**
-   * Requests all rows of this unit's part of a spread (sharded) account, with balances, ignoring
-   * the conditions. See `accountTransfers`.
+   * For an account that is sharded over all units: requests the whole history of this unit's shard
+   * with running balances, ignoring the conditions, so that the gateway can sum the shards.
    */
   part: 1 << 9,
   scoped: 1 << 10,
   oneUnit: 1 << 11,
   /**
-   * Scans few rows beyond the limit. That only ends a page sooner, so page tokens don't depend on
-   * this bit.
+   * Limits the rows scanned to hardly more than the page size, for a query that is one of many in a
+   * request. That only ends a page sooner, so page tokens don't depend on this bit.
    */
   brief: 1 << 12,
   pastHorizon: 1 << 13,

@@ -9,8 +9,9 @@ import { concat, putU64 } from '../words.ts';
 import type { MachineReads, ReadSource } from './source.ts';
 
 /**
- * The row kind of a placeholder in a look-up's result, which says that the id is archived. Its row
- * timestamp is the archive horizon's time.
+ * Marks a placeholder that a look-up returns instead of an archived transfer. It is stored in the
+ * field for the kind of row, and the booking time field holds the time up to which transfers are
+ * archived.
  */
 export const ARCHIVED_KIND = 0xff;
 
@@ -30,10 +31,10 @@ export function lookupAccounts(machine: MachineReads, ids: Uint32Array): Uint32A
 }
 
 /**
- * Returns the packed rows of the transfers found, in the order of the ids. Memory is searched
- * before SQLite. The credit side of a cross-unit post or void can't be found by its id. So a unit
- * in which one is still open returns a `creditSide` placeholder row, and the gateway looks further.
- * Older gateways skip all `creditSide` rows.
+ * Returns the packed transfers found, in the order of the ids. Memory is searched before SQLite.
+ * For a cross-unit post or void that this unit has in flight, it returns a placeholder of kind
+ * `creditSide`: the other unit may have booked it already, but can't find it by id, so the gateway
+ * must look further. Older gateways skip all `creditSide` rows.
  */
 export function lookupTransfers(source: ReadSource, ids: Uint32Array): Uint32Array {
   const { machine } = source;
@@ -67,7 +68,10 @@ function creditRowOf(record: Uint32Array): Uint32Array {
   return row;
 }
 
-/** Set in a result of `locateTransfers` if the id is a failed id (a tombstone) in that unit. */
+/**
+ * Set in a result of `locateTransfers` if that unit remembers the id as failed (a tombstone), so
+ * that it can never succeed.
+ */
 export const LOCATED_FAILED = 1 << 16;
 /** Set in a result of `locateTransfers` if that unit has archived the id's transfer. */
 export const LOCATED_ARCHIVED = 2 << 16;
@@ -88,9 +92,9 @@ export function locateTransfers(source: ReadSource, ids: Uint32Array): Uint32Arr
 }
 
 /**
- * Looks up transfers by id, with their current pending state. An id is `archived` if its row is
- * archived, or if it has no row and is too old to be used (retired), whether or not this replica
- * has deleted its old rows yet.
+ * Looks up transfers by id, with their current pending state. The result is `archived` if the
+ * transfer is due for archiving, or if there is none and the id is too old to be used, whether or
+ * not this replica has deleted its old transfers yet.
  */
 export function findUnarchived(source: ReadSource, ids: Uint32Array): LookupResult[] {
   const { machine } = source;

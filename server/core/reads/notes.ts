@@ -1,6 +1,6 @@
 /**
- * Reads a unit's transfer notes (remittance data): those in SQLite, overlaid with the notes and
- * erasures in memory.
+ * Reads the remittance information (notes) of a unit's transfers: the notes in SQLite, overlaid
+ * with the notes and erasures in memory.
  */
 import { TransferWord, WORD_BYTES } from '../../../ledger/layout.ts';
 import { NOTE_HEAD_WORDS, NoteForm, NoteWord, noteEnd, referenceOf } from '../../../ledger/note.ts';
@@ -11,8 +11,8 @@ import { findTransfers } from './look-ups.ts';
 import type { ReadSource } from './source.ts';
 
 /**
- * Whether the packed note or note key at `words[a]` has the same transfer id and timestamp as the
- * one at `others[b]`.
+ * Whether two packed records of remittance information, or their keys, at `words[a]` and
+ * `others[b]` belong to the same transfer: they have the same transfer id and timestamp.
  */
 export function hasKey(words: Uint32Array, a: number, others: Uint32Array, b: number): boolean {
   const { timestamp } = NoteWord;
@@ -24,10 +24,10 @@ export function hasKey(words: Uint32Array, a: number, others: Uint32Array, b: nu
 }
 
 /**
- * Returns the packed transfer notes found, in the order of the keys (id and timestamp). A note from
- * before the archive horizon is returned only if its transfer is open or not archived, or if
- * another unit has the row and the horizon keeps such notes. Other keys that old get a placeholder
- * of the form `archived`.
+ * Returns the packed remittance information (notes) found for these keys (transfer id and
+ * timestamp), in their order. A key from the archived period gets a placeholder marked `archived`,
+ * unless its note is still valid: its transfer is in flight or exempt from archiving, or is stored
+ * in another unit and archiving keeps such notes.
  */
 export function lookupNotes(source: ReadSource, keys: Uint32Array): Uint32Array {
   const { machine } = source;
@@ -48,8 +48,8 @@ export function lookupNotes(source: ReadSource, keys: Uint32Array): Uint32Array 
 }
 
 /**
- * Returns the row of a note's transfer if this unit has it, even if it is archived; 'open' if the
- * transfer is still in flight; else null.
+ * Returns the stored transfer to which this remittance information (note) belongs, if this unit has
+ * it, even if it is archived; 'open' if the transfer is still in flight; else null.
  */
 export function rowOf(source: ReadSource, note: Uint32Array): Uint32Array | 'open' | null {
   const [row] = findTransfers(source, note.subarray(NoteWord.id, NoteWord.id + 4));
@@ -75,8 +75,8 @@ export function notesAt({ machine, books }: ReadSource, keys: Uint32Array): (Uin
 }
 
 /**
- * Updates `found`, which has one transfer note per key, in place with the `later` notes and
- * erasures, oldest first.
+ * Overlays remittance information (notes) read from SQLite with newer changes: updates `found`,
+ * which has one note per key, in place with the `later` notes and erasures, oldest first.
  */
 export function applyNotes(
   later: readonly Uint32Array[],
@@ -102,8 +102,8 @@ export function applyNotes(
 }
 
 /**
- * Returns one page of the transfer notes that currently have the query's reference. `next` is the
- * timestamp at which to continue, or null at the end.
+ * Returns one page of the remittance information (notes) that has the query's payment reference.
+ * `next` is the timestamp at which to continue, or null at the end.
  */
 export function notesWithReference(
   source: ReadSource,
@@ -121,9 +121,9 @@ export function notesWithReference(
 }
 
 /**
- * Returns the keys of the in-memory notes that have the query's reference, within its time range.
- * It first compares whole words of the encoded field, to avoid allocating for each of the many
- * notes.
+ * Searches the remittance information (notes) that is not yet written to SQLite for the query's
+ * payment reference and time range, and returns the keys. It first compares whole words of the
+ * encoded field, to avoid allocating for each of the many notes.
  */
 function dirtyCandidates({ machine }: ReadSource, query: ReferenceQuery): Uint32Array[] {
   const { reference, fromTimestamp, toTimestamp } = query;

@@ -1,8 +1,8 @@
 /**
- * Finds the notes that a unit still stores for archived transfers: notes of holds that were
- * resolved after the archive horizon, notes whose row is in another unit (ledger/horizon.ts), and
- * notes that await deletion. No index leads from such an id to its note, so the oldest notes are
- * scanned, a page at a time.
+ * Finds the remittance information (notes) that a unit still stores for archived transfers, so that
+ * it can be erased: notes of holds that were resolved after the archiving cut-off, notes whose
+ * transfer is stored in another unit (ledger/horizon.ts), and notes that await deletion. No index
+ * leads from such an id to its note, so the oldest notes are scanned, a page at a time.
  */
 import { TransferWord } from '../../../ledger/layout.ts';
 import { isErased, NOTE_HEAD_WORDS, NoteWord, noteEnd } from '../../../ledger/note.ts';
@@ -14,18 +14,20 @@ import { notesAt, rowOf } from './notes.ts';
 import type { ReadSource } from './source.ts';
 
 /**
- * Word offsets in a query for the notes of archived transfers: the last sequence number scanned
- * (u64), the timestamp at which to stop (u64), and the transfer ids.
+ * Word offsets in a query that scans for the remittance information (notes) of archived transfers:
+ * the sequence number of the last note scanned (u64), the timestamp at which to stop (u64), and the
+ * transfer ids.
  */
 export const OldNotesWord = { after: 0, through: 2, ids: 4 } as const;
 /**
- * Word offset of the note headers (NOTE_HEAD_WORDS each) in a result of `scanOldNotes`. Before them
- * comes the next query's `after` (u64), or 0 at the end.
+ * Word offset at which the matches begin in the result of a scan for archived transfers' remittance
+ * information. Each is a header of NOTE_HEAD_WORDS, without the text. Before them comes the
+ * position (u64) at which to continue the scan, or 0 at the end.
  */
 export const OLD_NOTES_HEADS_WORD = 2;
 /**
- * Maximum number of stored notes that one call scans, because reads share the thread with
- * consensus.
+ * Maximum number of stored records of remittance information (notes) that one call scans, because
+ * reads share the thread with consensus.
  */
 export const OLD_NOTES_PAGE = 1_024;
 

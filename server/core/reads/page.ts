@@ -6,7 +6,10 @@ export const PAGE_HEADER_WORDS = 4;
 export const PageWord = {
   /** 1 if there may be more rows, else 0. */
   more: 0,
-  /** 1 if the next rows are archived. `position` is then the archive horizon's time. */
+  /**
+   * 1 if the next rows are archived. `position` is then the time up to which transfers are
+   * archived.
+   */
   archived: 1,
   /**
    * The timestamp (u64) of the last row scanned, after which the next page continues. 0 if there

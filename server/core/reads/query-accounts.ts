@@ -16,16 +16,16 @@ import { packPage } from './page.ts';
 import { type MachineReads, type ReadSource, TIMESTAMP_MAX } from './source.ts';
 
 /**
- * Below this number of later rows, undoing them is cheaper than rolling forward from a stored past
- * balance.
+ * Threshold for computing an account's past balance. With fewer later transfers than this, undoing
+ * them from the current balance is cheaper than rolling forward from a stored past balance.
  */
 const UNDONE_ROWS_MAX = 16;
 
 /**
- * Returns a packed page of the unit's accounts: the page header and records. Clearing accounts are
- * omitted, because their ids have a meaning only within a unit. A spread (sharded) account is
- * listed by the unit that its id maps to, or by any unit that is queried alone. A query that names
- * a ledger scans only that ledger's accounts.
+ * Returns a packed page of the unit's accounts: the page header and records. Internal clearing
+ * accounts are omitted, because their ids have a meaning only within a unit. An account that is
+ * sharded over all units is listed only by the unit that its id maps to, or by any unit that is
+ * queried alone. A query that names a ledger scans only that ledger's accounts.
  */
 export function queryAccounts(source: ReadSource, filter: Uint32Array): Uint32Array {
   const { machine } = source;
@@ -72,8 +72,8 @@ export function queryAccounts(source: ReadSource, filter: Uint32Array): Uint32Ar
 }
 
 /**
- * Returns the number of `handles` (sorted) that are below `handle`, by binary search. Null stands
- * for the handles of all accounts.
+ * Returns the number of account indexes in the sorted list `handles` that are below `handle`, by
+ * binary search. Null stands for the list of all accounts.
  */
 function indexOf(handle: number, handles: Uint32Array | null): number {
   if (handles === null) return handle;
@@ -90,7 +90,10 @@ function isOwn(machine: MachineReads, record: Uint32Array): boolean {
   return !isSpreadId(record, AccountWord.id) || machine.owns(slotOf(record, AccountWord.id));
 }
 
-/** Sets the balances in `record` to those at time `at`. Returns roughly how many rows that read. */
+/**
+ * Sets the balances in the account's `record` to those at time `at`. Returns roughly how many
+ * stored transfers it had to read.
+ */
 function rewind(source: ReadSource, handle: number, record: Uint32Array, at: bigint): number {
   const history = new AccountHistory(source, record.slice(0, 4), handle);
   const from = AccountWord.debitsPending;

@@ -45,7 +45,7 @@ export function queryTransfers(source: ReadSource, filter: Uint32Array): Uint32A
 function gapOfQuery({ machine }: ReadSource, filter: Uint32Array): ArchiveGap | null {
   const { horizon } = machine;
   if (horizon === null || hasBit(filter, FilterBit.pastHorizon)) return null;
-  // A note may be stored in a unit that has no row of its transfer.
+  // A transfer's payment reference may be stored in a unit that doesn't store the transfer.
   if (hasBit(filter, FilterBit.reference)) return { row: horizon.time, time: horizon.time };
   if (filter[FilterWord.pendingState] === PendingState.pending) return null;
   if (hasBit(filter, FilterBit.ledger)) {
@@ -82,9 +82,10 @@ function pageByTime(source: ReadSource, filter: Uint32Array, from: bigint): Unit
 }
 
 /**
- * Returns a page of the transfers whose notes, stored in this unit, have `reference`, ordered by
- * the transfers' own timestamps. For a transfer that another unit lists, it returns a `creditSide`
- * placeholder row with only id, timestamp and ledger, which the gateway replaces.
+ * Returns a page of the transfers with this payment reference, among those whose remittance
+ * information this unit stores, ordered by the transfers' own timestamps. If the debit side is in
+ * another unit, it returns a `creditSide` placeholder with only id, timestamp and ledger, which the
+ * gateway replaces.
  */
 function pageByReference(
   source: ReadSource,

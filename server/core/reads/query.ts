@@ -7,8 +7,8 @@ import type { Scope } from '../access/scope.ts';
  */
 export interface AccountQuery {
   /**
-   * Start of the inclusive time range, in ns: of creation times for accounts, or row timestamps for
-   * transfers. 0n means no bound.
+   * Start of the inclusive time range, in ns: of creation for accounts, or of booking in the unit
+   * for transfers. 0n means no bound.
    */
   readonly fromTimestamp: bigint;
   /** End of the inclusive time range, in ns. 2^63-1 means no bound. */
@@ -23,7 +23,10 @@ export interface AccountQuery {
   readonly userData32?: number;
   readonly ledger?: number;
   readonly code?: number;
-  /** Queries only this unit. For a spread (sharded) account it returns only this unit's part. */
+  /**
+   * Queries only this unit. For an account that is sharded over all units, that returns only this
+   * unit's shard.
+   */
   readonly unit?: number;
   /**
    * The caller's access scope. Only accounts in it are returned, and transfers with at least one
@@ -43,13 +46,14 @@ export interface TransferQuery extends AccountQuery {
   readonly amountMax?: bigint;
   readonly pendingState?: PendingState;
   /**
-   * Matches transfers whose note has this reference, in UTF-8. The time range and order then use
-   * the transfers' own timestamps, not their rows'.
+   * Matches transfers whose remittance information has this payment reference, in UTF-8. The time
+   * range and order then use the transfers' own timestamps, not the times at which a unit booked
+   * them.
    */
   readonly reference?: Uint8Array;
   /**
-   * Lists the archived rows that are not deleted yet, instead of failing with `archived`. Only for
-   * erasing notes.
+   * Lists the archived transfers that are not deleted yet, instead of failing with `archived`. Only
+   * for erasing their remittance information.
    */
   readonly pastHorizon?: boolean;
   /** Whether the API service should add the transfers' notes (remittance data) to the rows. */

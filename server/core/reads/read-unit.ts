@@ -10,8 +10,8 @@ import { queryTransfers } from './query-transfers.ts';
 import type { ReadSource } from './source.ts';
 
 /**
- * Answers one read from a unit's applied state. `kind` is a RequestKind, and `words` must have
- * passed `requestProblem`.
+ * Answers one read from a unit's applied state. `kind` is a RequestKind, and `words` is the
+ * request's body, which must have been validated.
  */
 export function readUnit(source: ReadSource, kind: number, words: Uint32Array): Uint32Array {
   switch (kind) {

@@ -2,23 +2,26 @@ import type { Machine } from '../../../ledger/machine/machine.ts';
 import { SEAL_ANSWER_WORDS_MAX } from '../limits.ts';
 
 /**
- * Size in u32 words of a request for a chunk of an epoch seal (a unit's balance snapshot): the
- * epoch (0 requests only the response's header), the word offset in the seal, and 2 zero words.
+ * Size in u32 words of a request for a chunk of the unit's recorded balances at a cluster-wide
+ * snapshot (seal): the snapshot number (0 requests only the response's header), the chunk's word
+ * offset, and 2 zero words.
  */
 export const SEAL_QUERY_WORDS = 4;
 export const SealQueryWord = { epoch: 0, from: 1 } as const;
 
 /**
- * Size in u32 words of the header that precedes a chunk of an epoch seal (a unit's balance
- * snapshot) in a response.
+ * Size in u32 words of the header of a response with a chunk of the unit's recorded balances at a
+ * cluster-wide snapshot (seal).
  */
 export const SEAL_HEAD_WORDS = 4;
 export const SealHeadWord = {
-  /** The epoch of the unit's newest seal (balance snapshot). */
+  /**
+   * The number of the newest cluster-wide snapshot for which the unit has recorded its balances.
+   */
   epoch: 0,
   /**
-   * The length in words of the whole requested seal (balance snapshot), or 0 if it is not kept any
-   * more or not made yet.
+   * Total length in words of the unit's recorded balances for the requested snapshot, or 0 if they
+   * are not kept any more or not recorded yet.
    */
   length: 2,
 } as const;

@@ -11,8 +11,8 @@ export interface SequenceRun {
    */
   readonly value: number;
   /**
-   * If not 0, the start of a second range of sequence numbers, to which this run's numbers map one
-   * to one.
+   * For transfers that were forwarded to a further unit: the sequence number under which the first
+   * was forwarded, with the others following consecutively. Otherwise 0.
    */
   readonly link: number;
 }

@@ -35,8 +35,8 @@ export type MachineReads = Pick<
 > & { readonly progress: Pick<Machine['progress'], 'findOpen'> };
 
 /**
- * The part of a unit's SQLite books that reads use, for rows that have left memory. The books may
- * also hold some rows that are still in memory.
+ * The methods of a unit's SQLite database (books) that reads use, for transfers that have left
+ * memory. The database may also hold some that are still in memory.
  */
 export type BooksReads = Pick<
   Books,
@@ -52,8 +52,8 @@ export type BooksReads = Pick<
 >;
 
 /**
- * One unit as reads see it: the in-memory state machine and the SQLite books together hold
- * everything that is applied.
+ * One unit as reads see it: the in-memory state machine and the SQLite database (books) together
+ * hold everything that is applied.
  */
 export interface ReadSource {
   readonly machine: MachineReads;

@@ -3,16 +3,17 @@ import { rowTimestampOf, withPendingState } from './row.ts';
 import { type ReadSource, TIMESTAMP_MAX } from './source.ts';
 
 export interface TimeRange {
-  /** Start of the inclusive range of row timestamps that ends at `to`. */
+  /** Start of the inclusive range of booking times (ns) that ends at `to`. */
   readonly from: bigint;
   readonly to: bigint;
   readonly reversed: boolean;
 }
 
 /**
- * Iterates over a unit's rows of all kinds in timestamp order: first from SQLite and then from
- * memory, or the reverse. SQLite returns only the rows of the index `scan`, but memory returns all,
- * so the caller must filter. An instance serves a single request.
+ * Iterates over a unit's stored transfers and internal records (rows) in booking order: first from
+ * SQLite and then from memory, or the reverse. SQLite returns only the rows in the index that
+ * `scan` selects, but memory returns all, so the caller must filter. An instance serves a single
+ * request.
  */
 export class TimeRows {
   readonly #source: ReadSource;
@@ -21,8 +22,8 @@ export class TimeRows {
   #from: bigint;
   #to: bigint;
   /**
-   * The timestamp of the oldest row that is not yet written back. Rows from then on are read only
-   * from memory, because SQLite may briefly hold them too.
+   * Booking time of the oldest transfer that is not yet written to SQLite. Transfers from then on
+   * are read only from memory, because SQLite may briefly hold them too.
    */
   readonly #oldestDirty: bigint;
   #phase: 'books' | 'memory' | 'end';

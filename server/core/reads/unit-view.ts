@@ -11,8 +11,8 @@ import type { MachineReads, ReadSource } from './source.ts';
 import { TimeRows } from './time-rows.ts';
 
 /**
- * A point in a unit's history between two log entries: its newest row and its number of accounts.
- * Both only grow, even with imports.
+ * A point in a unit's history between two log entries, identified by the booking time of its newest
+ * transfer and its number of accounts. Both only grow, even with imports.
  */
 export interface UnitPosition {
   readonly lastRowTimestamp: bigint;
@@ -24,22 +24,23 @@ export function positionOf({ lastRowTimestamp, accountCount }: MachineReads): Un
 }
 
 /**
- * Decides which of a unit's rows and accounts are visible to a consistent read. They are those up
- * to `position`, except for cross-unit transfers (crossings) that were open there. Such a transfer
- * is visible if its decision is within the consistent cut, whether its rows are before or after the
- * position.
+ * Decides which of a unit's stored transfers (rows) and accounts are visible to a snapshot read
+ * across units. They are those up to `position`, except for cross-unit transfers that were in
+ * flight then. Such a transfer is visible if the snapshot includes its decision, whether this unit
+ * booked it before or after the position.
  */
 export class UnitView {
   readonly position: UnitPosition;
   /**
-   * The keys of transfers that were booked after the position, but are visible because they were
-   * decided within the consistent cut.
+   * The keys of cross-unit transfers that this unit booked after the snapshot's position, but that
+   * are visible because another unit decided them within the snapshot.
    */
   readonly #lateTransfers = new Set<string>();
   readonly #lateAccounts = new Set<string>();
   /**
-   * By account, the OPEN rows of invisible cross-unit transfers that booked a row when they were
-   * opened. That row must be hidden.
+   * By account, the cross-unit transfers that the snapshot must not show, although this unit
+   * already booked something, such as a reservation, when it started them. That booking must be
+   * hidden.
    */
   readonly #early = new Map<string, Uint32Array[]>();
 
@@ -48,8 +49,8 @@ export class UnitView {
   }
 
   /**
-   * Registers the OPEN row of a cross-unit transfer that was not complete at the position.
-   * `isVisible` says whether it succeeded within the consistent cut.
+   * Registers a cross-unit transfer that was in flight at the snapshot's position; its in-flight
+   * state is at `words[at]`. `isVisible` says whether it succeeded within the snapshot.
    */
   addCrossing(words: Uint32Array, at: number, isVisible: boolean): void {
     const kind = crossingKindOf(words, at);
@@ -69,7 +70,10 @@ export class UnitView {
     this.#early.set(key, rows);
   }
 
-  /** Whether the view would need rows that are archived. */
+  /**
+   * Whether the snapshot would need transfers that are archived, given the unit's archiving cut-off
+   * (`horizon`).
+   */
   isBehind(horizon: Horizon | null): boolean {
     if (horizon === null) return false;
     const isOld = (opened: Uint32Array) => u64At(opened, OpenRowWord.openedAt) <= horizon.time;
@@ -85,8 +89,9 @@ export class UnitView {
   }
 
   /**
-   * Whether a row that is newer than the position is visible nevertheless. Expiry rows never are,
-   * although they have their pending transfer's id and timestamp.
+   * Whether a transfer that was booked after the snapshot's position is visible nevertheless,
+   * because it was decided within the snapshot. The record of an expiry never is, although it has
+   * its pending transfer's id and timestamp.
    */
   hasLateRow(row: Uint32Array): boolean {
     const late = this.#lateTransfers;
@@ -94,8 +99,8 @@ export class UnitView {
   }
 
   /**
-   * Returns the account's rows up to the position that must be hidden, because their cross-unit
-   * transfer is not visible.
+   * Returns the account's bookings that precede the snapshot's position but must be hidden, because
+   * they began a cross-unit transfer that the snapshot doesn't show.
    */
   earlyRows(source: ReadSource, accountId: Uint32Array): Uint32Array[] {
     if (this.#early.size === 0) return [];
@@ -119,8 +124,9 @@ function transferKey(words: Uint32Array, at: number): string {
 }
 
 /**
- * Returns the row that a cross-unit transfer booked when it was opened. Posts and voids are found
- * by id instead of by time, because an imported one has a past row timestamp.
+ * Returns what this unit booked, such as a reservation, when it started the cross-unit transfer
+ * whose in-flight state is `opened`. Posts and voids are found by id instead of by time, because an
+ * imported one has a past booking time.
  */
 function rowOfOpening(source: ReadSource, opened: Uint32Array): Uint32Array {
   const time = u64At(opened, OpenRowWord.openedAt);

@@ -22,25 +22,32 @@ import type { UnitView } from './unit-view.ts';
 const CLOSED = AccountFlag.closed << 16;
 
 /**
- * An account as of a consistent read. The account's current state is the starting point, and rows
- * that are invisible in the view are rolled back, as with an undo log. An instance serves a single
- * request, and reads all the account's rows that are newer than the view's position. If
- * `newerCount` exceeds `newerMax`, it has read only some, and must not be used.
+ * An account's history as a snapshot read sees it. The account's current state is the starting
+ * point, and the bookings that the snapshot (view) doesn't include are rolled back, as with an undo
+ * log. An instance serves a single request, and reads all the account's bookings after the
+ * snapshot's position. If their number `newerCount` exceeds `newerMax`, it has read only some, and
+ * must not be used.
  */
 export class ViewedHistory extends AccountHistory {
   readonly newerCount: number = 0;
   readonly #source: ReadSource;
   readonly #accountId: Uint32Array;
   readonly #position: bigint;
-  /** The rows that are newer than the view's position but visible, newest first. */
+  /**
+   * The cross-unit transfers that were booked here after the snapshot's position, but decided
+   * within the snapshot and so are visible. Newest first.
+   */
   readonly #late: Uint32Array[] = [];
-  /** The rows that are invisible in the view and must be rolled back, newest first. */
+  /**
+   * The account's bookings that the snapshot doesn't include, and that must be rolled back. Newest
+   * first.
+   */
   readonly #hidden: Uint32Array[] = [];
   readonly #earlyCount: number;
   readonly #hiddenTimestamps: ReadonlySet<bigint>;
   /**
-   * The ids of pending transfers that only hidden rows have resolved, so that they are still
-   * pending in the view.
+   * The ids of pending transfers that are resolved by now, but were still pending as of the
+   * snapshot.
    */
   readonly #stillPending = new Set<string>();
 
@@ -72,8 +79,8 @@ export class ViewedHistory extends AccountHistory {
   }
 
   /**
-   * Returns a row of the account with the pending state that it has in the view, or null if the row
-   * is hidden.
+   * Returns a transfer of the account with the pending state that it has in the snapshot, or null
+   * if the snapshot doesn't include it.
    */
   shown(row: Uint32Array): Uint32Array | null {
     if (this.#hiddenTimestamps.has(rowTimestampOf(row))) return null;
@@ -97,8 +104,8 @@ export class ViewedHistory extends AccountHistory {
   }
 
   /**
-   * Returns the blocks (freezes) in force in the view: including those that a hidden row ended, and
-   * excluding those that are hidden themselves.
+   * Returns the account freezes (blocks) in force as of the snapshot: including those that have
+   * ended since, and excluding those set since.
    */
   override blocks(): Uint32Array[] {
     const ended = this.#hidden
@@ -129,8 +136,9 @@ export class ViewedHistory extends AccountHistory {
   }
 
   /**
-   * Ends a forward page before its first hidden transfer, if more pages follow. The next page
-   * starts after this page's position, so otherwise that transfer would never be returned.
+   * If more pages follow, ends an oldest-first page before the first transfer that the snapshot
+   * hides. The next page starts where this one ends, so otherwise that transfer would never be
+   * returned.
    */
   override endPage(page: UnitPage, from: bigint, reversed: boolean): UnitPage {
     if (reversed || !page.more) return page;
@@ -143,9 +151,9 @@ export class ViewedHistory extends AccountHistory {
   }
 
   /**
-   * Sorts the rows newer than the view's position into visible and hidden. A row is also hidden if
-   * the row that reserved its amount is. No real cut has one without the other, but a faulty peer's
-   * may, and undoing only the reservation would take a balance below 0.
+   * Sorts the bookings after the snapshot's position into visible and hidden. A booking is also
+   * hidden if the one that reserved its amount is. No real snapshot has one without the other, but
+   * one from a faulty peer may, and undoing only the reservation would take a balance below 0.
    */
   #sortOut(newer: readonly Uint32Array[], view: UnitView): void {
     const reserved = new Set<string>();

@@ -29,23 +29,25 @@ import { assertKnownRules } from './known-rules.ts';
 import { WriteBackTimer } from './write-back-timer.ts';
 
 /**
- * Decides when a write batch may be committed to a unit's SQLite books. A remote server delays them
- * so that its units' books stay consistent with each other, for a disaster promotion
- * (promotion/hold.ts).
+ * Decides when a unit may write its applied changes from memory to SQLite. A disaster-recovery
+ * server in another city delays these writes so that its units' databases stay consistent with each
+ * other, in case it must found a new cluster alone (promotion/hold.ts).
  */
 export interface WriteBackGate {
-  /** Calls `commit`, at once or when the unit's write batch may be written. */
+  /**
+   * Calls `commit`, at once or later, when the unit may write its next batch of changes to SQLite.
+   */
   admit(unit: number, commit: () => void): void;
   /**
-   * Announces that the unit's books change outside the gate, as by a snapshot. A write batch of the
-   * unit that waits is committed now.
+   * Announces that the unit's SQLite database changes without asking this gate, as when a snapshot
+   * is installed. If a batch of the unit's changes is being delayed, it is written now.
    */
   bypass(unit: number): void;
 }
 
 export interface AppliedStateOptions {
   readonly machine: MachineOptions;
-  /** A random u32 that staggers this replica's write-backs against those of other replicas. */
+  /** A random u32 that staggers this replica's writes to SQLite against those of other replicas. */
   readonly batchSeed: number;
   /** The owning unit of each hash slot of account ids. */
   readonly slots: Uint16Array;
@@ -57,12 +59,15 @@ export interface AppliedStateOptions {
   /** Called after the state machine has applied a command entry, with its results. */
   applied(entry: Entry, results: EntryResults): void;
   /**
-   * Called when a write-back to the SQLite books has ended, so the state machine may be ready for
-   * more entries.
+   * Called when a batch of applied changes has been written to SQLite, so the state machine may be
+   * ready for more entries.
    */
   writtenBack(): void;
   readonly comparison: Pick<ReplicaComparison, 'loaded' | 'applied'>;
-  /** Called when corruption halts the state machine after the start. */
+  /**
+   * Called when the replica stops applying entries because it has found corruption. Not called for
+   * corruption found at startup.
+   */
   halted(cause: EvenkeelError): void;
 }
 
@@ -70,8 +75,9 @@ const NONE_FOUND: readonly LookUpResult[] = [];
 const NO_ROWS: readonly (Uint32Array | null)[] = [];
 
 /**
- * Applies a command entry, whose payload is `words`. It first reads from the SQLite books the ids
- * and rows that the state machine does not have in memory, so that applying does no I/O.
+ * Applies a command entry, whose payload is `words`. It first reads from SQLite the ids and
+ * transfers that the entry needs and the state machine does not have in memory, so that applying
+ * does no I/O.
  */
 export function applyToMachine(
   machine: Machine,
@@ -87,37 +93,43 @@ export function applyToMachine(
 
 /**
  * The applied state of one replica: the state machine in memory, which acts as a write-back cache,
- * and the SQLite books on disk, which follow in large write batches.
+ * and the SQLite database (books) on disk, to which its changes are written in large batches.
  */
 export class AppliedState implements StateMachine {
   readonly books: Books;
-  /** The Raft membership that the SQLite books had at start, or null if they had none. */
+  /**
+   * The Raft membership that was stored in the unit's SQLite database at startup, or null if there
+   * was none.
+   */
   readonly membership: Membership | null;
-  /** Whether applying is paused, which catch-up requests while it replaces the books. */
+  /**
+   * Whether applying entries is paused. A replica that fetches a snapshot to replace its database
+   * sets this.
+   */
   isPaused = false;
   readonly #options: AppliedStateOptions;
   readonly #env: UnitEnvironment;
   readonly #log: Log;
   #machine: Machine;
   /**
-   * Set while the state machine is halted by corruption: its last applied index, and the cause.
-   * Only new books end a halt.
+   * Set while the replica applies no entries because of corruption: its last applied index, and the
+   * cause. Only installing a snapshot clears it.
    */
   #halt: { readonly index: number; readonly cause: EvenkeelError } | null = null;
   #isWritingBack = false;
   #idsDueMs = 0;
   readonly #writeBackTimer: WriteBackTimer;
   /**
-   * The books of a received snapshot, from when they are complete until they are installed.
+   * The database built from a received snapshot, from when it is complete until it is installed.
    * Otherwise null.
    */
   #snapshot: { readonly index: number; readonly build: BooksBuild } | null = null;
   #afterWriteBack: (() => void) | null = null;
 
   /**
-   * Loads the state machine from the unit's SQLite books. Throws EvenkeelError, before anything is
-   * written, if the log can't be trusted or a newer release is needed. If the books are corrupt,
-   * the machine is empty, and halted at the start of the log.
+   * Loads the state machine from the unit's SQLite database. Throws EvenkeelError, before anything
+   * is written, if the log can't be trusted or a newer release is needed. If the database is
+   * corrupt, the machine is empty, and halted at the start of the log.
    */
   constructor(options: AppliedStateOptions, log: Log, env: UnitEnvironment) {
     const { unit } = options.machine;
@@ -152,7 +164,7 @@ export class AppliedState implements StateMachine {
     return this.#halt?.cause ?? null;
   }
 
-  /** Halts the state machine if the error reports corrupt books. Rethrows any other error. */
+  /** Stops applying entries if the error reports a corrupt database. Rethrows any other error. */
   halt(cause: unknown): void {
     if (!isCorruptBooks(cause)) throw cause;
     this.books.recordCorruption(cause.message);
@@ -161,20 +173,21 @@ export class AppliedState implements StateMachine {
   }
 
   /**
-   * Whether the state machine may take another entry. False while it is paused, halted or
-   * installing a snapshot, and as backpressure once DIRTY_BYTES_MAX are not yet written back.
+   * Whether the state machine may take another entry. False while it is paused, halted by
+   * corruption or installing a snapshot, and as backpressure once DIRTY_BYTES_MAX of changes are
+   * not yet written to SQLite.
    */
   get ready(): boolean {
     const isHeld = this.isPaused || this.isInstalling || this.isHalted;
     return !isHeld && this.#machine.dirtyBytes < DIRTY_BYTES_MAX;
   }
 
-  /** Whether a snapshot has been passed to `prepare` and is not yet installed. */
+  /** Whether a snapshot has been received completely, and is not yet installed. */
   get isInstalling(): boolean {
     return this.#snapshot !== null;
   }
 
-  /** Whether no write-back is in progress and no snapshot waits to be installed. */
+  /** Whether no changes are being written to SQLite, and no snapshot waits to be installed. */
   get isAtRest(): boolean {
     return !this.#isWritingBack && this.#snapshot === null;
   }
@@ -213,16 +226,16 @@ export class AppliedState implements StateMachine {
   }
 
   /**
-   * Registers the complete books of a snapshot at `index`, for the `install` call that the Raft
-   * group will make.
+   * Registers the database built from a received snapshot at log `index`, for the `install` call
+   * that the Raft group will make.
    */
   prepare(index: number, build: BooksBuild): void {
     this.#snapshot = { index, build };
   }
 
   /**
-   * Installs the prepared snapshot: waits for a running write-back, switches to the snapshot's
-   * books, and loads a new state machine from them.
+   * Installs the received snapshot: waits for a running write to SQLite, switches to the snapshot's
+   * database, and loads a new state machine from it.
    */
   install(mark: SnapshotMeta, done: () => void): void {
     const snapshot = this.#snapshot;
@@ -255,21 +268,25 @@ export class AppliedState implements StateMachine {
   }
 
   /**
-   * Records in the log which entry the SQLite books have reached. That state is the snapshot
-   * offered to a peer whose next entry has been compacted.
+   * Records in the Raft log store up to which entry the SQLite database is written. That state is
+   * the snapshot offered to a peer whose next entry has been compacted.
    */
   markBooks(mark: SnapshotMeta): void {
     this.#log.unit(this.#unit).setBooksMark(mark);
   }
 
-  /** Whether `keepUp` has work: a write-back, or ids to load into the id filter. */
+  /**
+   * Whether background work (`keepUp`) is due: writing applied changes to SQLite, or loading more
+   * stored transfer ids into the in-memory filter that speeds up duplicate checks.
+   */
   isDue(nowMs: number): boolean {
     return this.#idsAreDue(nowMs) || this.#isWriteBackDue(nowMs);
   }
 
   /**
-   * Starts a write-back to the SQLite books if one is due, and loads the next ids from them while
-   * the state machine fills its id filter. Call it once per event-loop iteration.
+   * Does the background work that is due: starts writing applied changes to SQLite, and loads the
+   * next stored transfer ids into the in-memory filter that speeds up duplicate checks. Call it
+   * once per event-loop iteration.
    */
   keepUp(membership: Membership): void {
     const machine = this.#machine;
@@ -295,8 +312,8 @@ export class AppliedState implements StateMachine {
   }
 
   /**
-   * Starts writing the dirty state back to the SQLite books, if there is any. `membership` is the
-   * Raft membership at the machine's index. Returns whether a write-back is now in progress.
+   * Starts writing the changes that are only in memory to SQLite, if there are any. `membership` is
+   * the Raft membership at the machine's index. Returns whether a write is now in progress.
    */
   writeBatch(membership: Membership): boolean {
     if (this.#isWritingBack) return true;
@@ -337,8 +354,8 @@ export class AppliedState implements StateMachine {
   }
 
   /**
-   * Loads a state machine from the SQLite books. If they are corrupt, or `accept` throws that they
-   * are, the machine is empty and halted at `index`.
+   * Loads a state machine from the SQLite database. If that is corrupt, or `accept` throws that it
+   * is, the machine is empty and halted at `index`.
    */
   #load(
     index: number,

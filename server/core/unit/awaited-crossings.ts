@@ -11,65 +11,68 @@ import { ReplyOutcome } from '../peers/messages.ts';
 import { safeIntegerAt } from '../words.ts';
 
 /**
- * Receives the outcome (a ReplyOutcome) of a proposed sub-batch, with its results if it was
- * applied. Called once, after any partial results that were requested.
+ * Receives the outcome (a ReplyOutcome) of a write that was proposed to a unit's log, with its
+ * results if it was applied. Called once, after any partial results that were requested.
  */
 export type ProposalDone = (outcome: number, results: Uint32Array) => void;
 
 export const NO_RESULTS = new Uint32Array(0);
 
 /**
- * The results of an applied sub-batch in which some cross-unit transfers still wait for other
+ * The results of an applied write request in which some cross-unit transfers still wait for other
  * units.
  */
 interface PartialResults {
   readonly words: Uint32Array;
   readonly stride: number;
   readonly done: ProposalDone;
-  /** Number of the sub-batch's cross-unit transfers that are not complete. */
+  /** Number of the request's cross-unit transfers that are still in flight. */
   missing: number;
   /**
-   * Whether the proposer wants partial results and is up to date, so that the next change must be
-   * reported.
+   * Whether the requester wants results as they become known, and has been sent all so far. The
+   * next change must then be queued for reporting.
    */
   isUpToDate: boolean;
 }
 
 /**
- * A run of cross-unit transfers (crossings) of one sub-batch, to one other unit, with consecutive
+ * Cross-unit transfers of one write request that go to the same other unit, and have consecutive
  * sequence numbers from `first`.
  */
 interface Range {
   readonly first: number;
-  /** The word offset of each crossing's result within the sub-batch's results. */
+  /** The word offset of each cross-unit transfer's result within the request's results. */
   readonly offsets: number[];
   readonly partial: PartialResults;
 }
 
 /**
- * The awaited runs of cross-unit transfers to one other unit, ordered by `first`. They never
- * overlap in part, but one may be listed twice: each successive leader of the previous unit sends a
- * chain that continues from this unit. A deposed leader's request may arrive last, so all are
- * answered.
+ * The cross-unit transfers to one other unit for which requests wait, as ranges of sequence numbers
+ * in ascending order. Ranges never overlap in part, but one may be listed twice: if a multi-unit
+ * chain passes through this unit, each successive leader of the previous unit sends it again. A
+ * deposed leader's request may arrive last, so all are answered.
  */
 interface Ranges {
   all: Range[];
-  /** Index in `all` of the last match, which is usually the next match too. */
+  /**
+   * Index in `all` of the range in which the last completed transfer was found. The next one is
+   * usually there too, which saves a search.
+   */
   last: number;
-  /** Number of sub-batches answered since `all` was last cleaned up. */
+  /** Number of requests answered since their ranges were last removed from `all`. */
   answered: number;
 }
 
 /**
- * Holds back a leader's response to each sub-batch until the cross-unit transfers (crossings) that
- * it opened are complete.
+ * Holds back a leader's response to each write request until the cross-unit transfers (crossings)
+ * that it started are complete.
  */
 export class AwaitedCrossings {
   #byUnit: (Ranges | undefined)[] = [];
   #toReport: PartialResults[] = [];
 
   /**
-   * Takes the results of an applied sub-batch. Calls `done` at once if it opened no cross-unit
+   * Takes the results of an applied write request. Calls `done` at once if it started no cross-unit
    * transfer, and otherwise when the last of them is complete.
    */
   add(results: Uint32Array, stride: number, done: ProposalDone, wantsPartial = false): void {
@@ -110,8 +113,9 @@ export class AwaitedCrossings {
 
   /**
    * Records the final result of a cross-unit transfer, which is at word `at`, and answers its
-   * sub-batch if it was the last. `far` is the deciding unit's result if that adds balances or a
-   * guess, or null. A transfer that no proposer waits for, as after a change of leader, is ignored.
+   * request if it was the last. `far` is the other unit's result if that adds the credit account's
+   * balances or a corrected balancing amount, or null. A transfer that no request waits for, as
+   * after a change of leader, is ignored.
    */
   complete(results: Uint32Array, at: number, stride: number, far: Uint32Array | null): void {
     const ranges = this.#byUnit[results[at + ResultWord.unit]!];
@@ -132,8 +136,8 @@ export class AwaitedCrossings {
   }
 
   /**
-   * Forgets all waiting sub-batches, and returns the callbacks of those that have not been
-   * answered.
+   * Forgets all requests that wait for cross-unit transfers, and returns the callbacks of those
+   * that have not been answered.
    */
   takeAll(): ProposalDone[] {
     const partials = this.#byUnit.flatMap((ranges) => ranges?.all.map((one) => one.partial) ?? []);
@@ -149,8 +153,8 @@ export class AwaitedCrossings {
   }
 
   /**
-   * Counts an answered sub-batch, and rebuilds a list once half of it may be answered, for
-   * amortized constant time.
+   * Counts an answered request, and drops the answered requests' entries from each unit's list once
+   * they may make up half of it, for amortized constant time.
    */
   #removeAnswered(): void {
     for (const ranges of this.#byUnit) {

@@ -7,8 +7,8 @@ export interface ComparisonOptions {
   readonly self: ServerId;
   voters(): readonly ServerId[];
   /**
-   * Whether the peer can be asked for its fingerprint. False if it is silent, or runs a release
-   * that does not compare.
+   * Whether the peer can be asked for its fingerprint (a running hash of all its results), to
+   * detect divergence. False if it is silent, or its release doesn't support that.
    */
   answers(peer: ServerId): boolean;
   isCorrupt(): boolean;
@@ -29,23 +29,23 @@ interface Round {
 }
 
 /**
- * Placeholder for a fingerprint, in a request and in the response of a replica whose books are
- * corrupt.
+ * Stands for "no state hash (fingerprint)": in a request for one, and in the response of a replica
+ * whose database is corrupt.
  */
 const NONE = -1;
 const BODY_BYTES = 16;
 
 /**
- * Detects a replica whose state has diverged, by asking the unit's voters for their
- * `Machine.fingerprint` after an entry that this replica has just applied. All responses concern
- * that one entry, so they show who agrees with whom. Nothing is sent while the unit is idle and all
- * have responded.
+ * Detects a replica whose state has diverged, by asking the unit's voters for their fingerprint (a
+ * running hash of all results) after an entry that this replica has just applied. All responses
+ * concern that one entry, so they show who agrees with whom. Nothing is sent while the unit is idle
+ * and all have responded.
  */
 export class ReplicaComparison {
   readonly #options: ComparisonOptions;
   /**
-   * A ring buffer of the fingerprints after the newest entries, between the indexes `#first` and
-   * `#last`.
+   * A ring buffer of this replica's state hashes (fingerprints) after its newest log entries,
+   * between the indexes `#first` and `#last`, for answering peers.
    */
   readonly #recent = new Float64Array(COMPARE_ENTRIES);
   #first = 0;
@@ -58,12 +58,18 @@ export class ReplicaComparison {
     this.#options = options;
   }
 
-  /** Whether the last response of the peer's current process matched this replica's fingerprint. */
+  /**
+   * Whether the state hash (fingerprint) that the peer's current process last reported matched this
+   * replica's.
+   */
   agreesWith(peer: ServerId): boolean {
     return this.#agreeing.has(peer);
   }
 
-  /** Restarts the comparison after the state machine was loaded from its books at `index`. */
+  /**
+   * Restarts the comparison of replicas after the state machine was loaded from disk at log
+   * `index`, with this state hash (`fingerprint`).
+   */
   loaded(index: number, fingerprint: number): void {
     this.#first = index;
     this.#round = null;
@@ -77,8 +83,9 @@ export class ReplicaComparison {
   }
 
   /**
-   * Forgets a peer whose process has ended, and abandons the round. The next process must agree
-   * again, and may not know an entry as old as the round's.
+   * Forgets that a peer agreed with this replica's state, because its process has ended, and
+   * abandons the comparison in progress. The next process must agree again, and may not know an
+   * entry that old.
    */
   forget(peer: ServerId): void {
     this.#agreeing.delete(peer);
@@ -113,8 +120,8 @@ export class ReplicaComparison {
   }
 
   /**
-   * Responds to a peer's request for the fingerprint after an entry. If this replica does not have
-   * it, it stays silent, and the peer asks again.
+   * Responds to a peer's request for this replica's state hash (fingerprint) after a log entry. If
+   * this replica does not have it, it stays silent, and the peer asks again.
    */
   #answer(to: ServerId, index: number): void {
     const isKnown =

@@ -27,8 +27,8 @@ import { copy } from '../../../ledger/u128.ts';
 import { copyRecord, writeSafeU64 } from '../../../ledger/words.ts';
 
 /**
- * Returns the Decide sub-batch that asks the deciding (far) unit to book or refuse these cross-unit
- * transfers, which must be open.
+ * Builds the request (Decide) that asks the other unit, `farUnit`, to book or refuse its side of
+ * these cross-unit transfers. They are given by sequence number, and must be in flight.
  */
 export function decideOf(
   machine: Machine,
@@ -68,9 +68,9 @@ export function decideOf(
 }
 
 /**
- * Returns the Complete sub-batch that records, in this unit, the far unit's decisions on cross-unit
- * transfers. `results` are that unit's response to the Decide of these sequences. Returns null if
- * it decided none.
+ * Builds the log command (Complete) that finishes cross-unit transfers in the unit that started
+ * them. `results` are the decisions of the other unit, `farUnit`, on the transfers with these
+ * sequence numbers. Returns null if it decided none.
  */
 export function completeOf(
   farUnit: number,
@@ -103,17 +103,17 @@ export function completeOf(
 }
 
 /**
- * Whether the deciding unit's status is a decision that has yet to be completed here.
- * `decision_forgotten` means that it was completed before, and `in_flight` that there is no
- * decision yet.
+ * Whether the status that the other unit returned for a cross-unit transfer is a decision that this
+ * unit has yet to apply. `decision_forgotten` means that it was applied before, and `in_flight`
+ * that there is no decision yet.
  */
 function isDecision(status: number): boolean {
   return status !== InternalStatus.decision_forgotten && status !== InternalStatus.in_flight;
 }
 
 /**
- * Writes the sub-batch header into `all`, and returns the sub-batch. The words from offset
- * `amounts` on are cut off unless `flags` has SubBatchFlag.amounts.
+ * Writes a log command's header into `all`, and returns the command. Its optional trailing list of
+ * amounts, from word offset `amounts` on, is cut off unless `flags` has SubBatchFlag.amounts.
  */
 function withHeader(
   all: Uint32Array,

@@ -23,33 +23,36 @@ import { completeOf, decideOf } from './crossing-sub-batches.ts';
 import type { Proposals } from './proposals.ts';
 
 /**
- * The leader's outgoing queue of cross-unit transfers for one deciding (far) unit. Each far unit
- * has two: one for single transfers, and one for chains.
+ * The leader's outgoing queue of cross-unit transfers that one other unit (`farUnit`) is to decide.
+ * There are two queues per unit: one for single transfers, and one for linked chains.
  */
 interface Channel {
   readonly farUnit: number;
   readonly isChains: boolean;
   /**
-   * The highest sequence number queued so far. It keeps a repeated Decide from queueing a chain
-   * twice.
+   * The highest sequence number queued so far. It keeps a multi-unit chain from being forwarded
+   * twice when the previous unit resends it.
    */
   openedThrough: number;
   /**
-   * Unsent sequence numbers, grouped by sub-batch. Each chain gets its own sub-batch, because it
-   * may wait for further units and must not delay others.
+   * Sequence numbers of the transfers that are not sent yet, grouped by message. Each chain gets
+   * its own message, because it may wait for further units and must not delay others.
    */
   readonly toSend: number[][];
   /** Whether the last queued transfer is linked, so that the next one belongs to the same chain. */
   isLinked: boolean;
-  /** The Decide sub-batches that were sent and have no response yet. */
+  /**
+   * The requests to decide cross-unit transfers that were sent to the other unit and have no
+   * response yet.
+   */
   readonly sent: Set<SentRequest>;
 }
 
 /**
- * Drives the cross-unit transfers (crossings) that this unit's leader has opened, in a form of
- * two-phase commit: it asks the other (far) unit to decide each one, and then completes it in this
- * unit's log. All open crossings are in the replicated state, so a new leader resumes them. No
- * timeout decides anything: the far unit is asked until it responds. A chain may wait there for
+ * Drives the cross-unit transfers (crossings) that this unit has started, on its leader, in a form
+ * of two-phase commit: it asks the other unit to decide each one, and then completes it in this
+ * unit's log. All transfers in flight are in the replicated state, so a new leader resumes them. No
+ * timeout decides anything: the other unit is asked until it responds. A chain may wait there for
  * further units, but can't deadlock, because its route has no unit twice.
  */
 export class Crossings {
@@ -60,21 +63,22 @@ export class Crossings {
   /** The outgoing queues, ordered by the unit that they lead to. */
   #channels: Channel[] = [];
   /**
-   * Results from deciding units that hold more for the client than the Complete entry will: the
-   * credit account's balances, or a chain's next guessed amount. Keyed by unit and sequence, and
-   * kept until that entry is applied.
+   * Details from the other units' decisions that clients need, but that this unit's log won't
+   * contain: the credit account's balances, or a corrected amount for retrying a chain's balancing
+   * transfer. Keyed by unit and sequence number, and kept until the transfer is completed here.
    */
   #farResults = new Map<string, Uint32Array>();
   #driving = false;
   /**
-   * Whether `#remind` must run when this server next leads, because the process found the unit
-   * under rules older than RuleVersion.reminders.
+   * Whether this server, once it leads, must tell the other units which decisions on cross-unit
+   * transfers they may forget. That is a one-time cleanup after an upgrade: at startup the unit's
+   * cluster version was below RuleVersion.reminders.
    */
   #mustRemind: boolean;
   #toRemind: [farUnit: number, lastSequence: number][] = [];
   /**
-   * Cross-unit transfers to send again later, because the deciding unit must first get a response
-   * from this unit.
+   * Cross-unit transfers to send again later. The other unit couldn't decide them yet, because it
+   * must first get this unit's decision on a transfer of its own.
    */
   #retries: [farUnit: number, sequence: number][] = [];
   #retryMs = 0;
@@ -100,7 +104,10 @@ export class Crossings {
     this.#mustRemind = initialised && ruleVersion < RuleVersion.reminders;
   }
 
-  /** Queues all open cross-unit transfers. Call it when this server becomes the unit's leader. */
+  /**
+   * Queues all cross-unit transfers in flight, to ask the other units for their decisions. Call it
+   * when this server becomes the unit's leader.
+   */
   start(): void {
     invariant(this.#channels.length === 0, 'channels of an earlier leadership are left');
     this.#driving = true;
@@ -158,9 +165,10 @@ export class Crossings {
   }
 
   /**
-   * Sends each other unit an empty Decide, which tells it which decisions it may forget. Under
-   * older rules a restore left gaps among the remembered decisions, and between idle units those
-   * kept a disaster promotion from finding a consistent cut. A gap may follow an open crossing, so
+   * A one-time cleanup after an upgrade: sends each other unit an empty request, whose header tells
+   * it which of its decisions on this unit's transfers it may forget. Under older cluster versions
+   * a restore left gaps among the remembered decisions, and between idle units those kept a
+   * disaster recovery from finding a consistent state. A gap may follow a transfer in flight, so
    * that must be complete first.
    */
   #remind(): void {
@@ -177,7 +185,10 @@ export class Crossings {
     return this.#channels.some(maySend);
   }
 
-  /** Sends the queued Decide sub-batches, as far as the limit on those in flight allows. */
+  /**
+   * Sends the queued requests that ask other units to decide cross-unit transfers, as far as the
+   * limit on those in flight allows.
+   */
   flush(): void {
     for (const channel of this.#channels) {
       while (maySend(channel)) this.#send(channel, channel.toSend.shift()!);
@@ -185,8 +196,8 @@ export class Crossings {
   }
 
   /**
-   * Queues the cross-unit transfer that the result at `at` has opened, if any. Outside of Decide
-   * and Complete, only such a result names a unit.
+   * If the applied result at word `at` has started a cross-unit transfer, queues it to be sent to
+   * the other unit. The result then names that unit.
    */
   #opened(words: Uint32Array, at: number): void {
     const farUnit = words[at + ResultWord.unit]!;
@@ -195,8 +206,9 @@ export class Crossings {
   }
 
   /**
-   * Queues a chain that another unit has sent here and that continues to a further unit. A repeated
-   * Decide has the same result, and the chain is not queued again.
+   * If the applied result at word `at` is for a multi-unit chain that another unit has sent here
+   * and that continues to a further unit, queues it for that unit. A resent chain has the same
+   * result, and is not queued again.
    */
   #passedOn(words: Uint32Array, at: number): void {
     if (words[at + ResultWord.status] !== InternalStatus.crossing_opened) return;
@@ -233,8 +245,8 @@ export class Crossings {
   }
 
   /**
-   * Whether the open row is a post or void outside any longer chain. The next unit decides it at
-   * once, so it may share a sub-batch with single transfers.
+   * Whether the in-flight cross-unit transfer is a post or void outside any longer chain. The other
+   * unit decides it at once, so it may share a message with single transfers.
    */
   #isLoneResolution(rows: Uint32Array, row: number): boolean {
     const isChain = crossingKindOf(rows, row) === CrossingKind.chain;
@@ -275,8 +287,9 @@ export class Crossings {
   }
 
   /**
-   * Handles the response to a Decide: proposes the decisions to this unit's log as a Complete, and
-   * schedules undecided transfers for another attempt.
+   * Handles the other unit's decisions on cross-unit transfers: proposes them to this unit's log,
+   * which completes the transfers, and schedules those that it couldn't decide yet for another
+   * attempt.
    */
   #decided(farUnit: number, sequences: readonly number[], results: Uint32Array): void {
     invariant(this.#driving, 'a Decide is answered after it was cancelled');
@@ -301,8 +314,9 @@ export class Crossings {
 }
 
 /**
- * Whether the queue has a Decide that may be sent now. Chains have no limit in flight, because
- * chains that could proceed would otherwise wait behind blocked ones.
+ * Whether the queue of cross-unit transfers has a message that may be sent to the other unit now.
+ * Chains have no limit in flight, because chains that could proceed would otherwise wait behind
+ * blocked ones.
  */
 function maySend({ toSend, sent, isChains }: Channel): boolean {
   return toSend.length > 0 && (isChains || sent.size < DECIDES_IN_FLIGHT_MAX);

@@ -10,7 +10,7 @@ import type { LogLine } from '../log-line.ts';
 export interface UnitEnvironment {
   readonly clock: Clock;
   readonly log: LogLine;
-  /** Opens the unit's SQLite books, and creates empty ones if there are none. */
+  /** Opens the unit's SQLite database (books), and creates an empty one if there is none. */
   openBooks(unit: number): Books;
   /**
    * Asks the host to run an event-loop iteration of the server soon, because work has arrived from

@@ -5,9 +5,9 @@ import { type ClusterHorizon, horizonOfUnit } from '../registry/horizon.ts';
 import type { Proposals } from './proposals.ts';
 
 /**
- * Makes a unit adopt the cluster's archive horizon: the leader proposes the unit's part of it until
- * it is applied. All state is in the cluster registry and the state machine, so a new leader simply
- * continues.
+ * Makes a unit adopt the cluster-wide time up to which transfers are archived and deleted
+ * (horizon): the leader proposes it to the unit's log until it is applied. All state is replicated,
+ * so a new leader simply continues.
  */
 export class HorizonProposer {
   readonly #unit: number;

@@ -3,8 +3,9 @@ import type { UnitLog } from '../log/unit-log.ts';
 import { newestRules, releaseTooOld } from '../release.ts';
 
 /**
- * Throws `release_too_old` if a unit's SQLite books or log use a newer version of the rules than
- * `known`, the newest that this release can apply. Call it before anything is written.
+ * Throws `release_too_old` if a unit's SQLite database or Raft log uses a newer version of the
+ * state machine's rules than `known`, the newest that this release can apply. Call it before
+ * anything is written.
  */
 export function assertKnownRules(known: number, books: BooksImage, log: UnitLog): void {
   let newest = books.ruleVersion;

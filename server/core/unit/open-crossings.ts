@@ -64,8 +64,9 @@ export function openSummary(machine: Crossings, nowNs: bigint): { count: number;
 }
 
 /**
- * Lists the unit's unfinished cross-unit transfers (crossings), oldest first. `completes` are the
- * leader's unapplied Complete sub-batches, which show which of them are already decided.
+ * Lists the unit's cross-unit transfers in flight, oldest first. `completes` are the log commands
+ * with the other units' decisions that the leader has not applied yet. They show which transfers
+ * are already decided.
  */
 export function listOpenCrossings(
   machine: Crossings,

@@ -14,19 +14,29 @@ const NS_PER_MS = 1_000_000;
 const STALLED_NS = BigInt(PRIORITY_STALLED_MS * NS_PER_MS);
 
 interface Grant {
-  /** The request's ticket (its age), possibly with the bit EXCLUSIVE. */
+  /**
+   * The age (ticket) of the request for which the account is reserved. The bit EXCLUSIVE may be set
+   * in it.
+   */
   readonly priority: number;
-  /** Time (ns) at which the priority lapses, unless its request claims it again. */
+  /**
+   * Time (ns) at which the account's reservation lapses, unless the waiting request claims it
+   * again.
+   */
   readonly untilNs: bigint;
 }
 
 /**
- * Prevents starvation on contended accounts: the leader remembers which request has waited longest
- * for each account, and grants it priority in every log entry (ledger/state/priorities.ts). A new
- * leader starts with no grants, and learns them again when the requests retry.
+ * Prevents starvation on contended accounts: the leader reserves each for the request that has
+ * waited longest (grants it priority), and repeats the reservations in every log entry
+ * (ledger/state/priorities.ts). A new leader starts with none, and learns them again when the
+ * requests retry.
  */
 export class PriorityGrants {
-  /** The priorities in force, by account handle. */
+  /**
+   * For each contended account, by its index (handle), the reservation for the oldest request that
+   * waits for it.
+   */
   readonly #grants = new Map<number, Grant>();
   readonly #stalled = new StalledAccounts();
 
@@ -36,8 +46,9 @@ export class PriorityGrants {
   }
 
   /**
-   * Updates the grants from the last applied entry: drops those whose request got through, and
-   * gives each claimed account to its oldest claimant.
+   * Updates the reservations of contended accounts from the last applied entry: drops those whose
+   * request got through, and reserves each account that requests had to wait for, for the oldest of
+   * them.
    */
   applied({ priorities: { served, claims }, lastTimestamp }: Machine): void {
     for (const account of served) this.#grants.delete(account);
@@ -60,8 +71,9 @@ export class PriorityGrants {
   }
 
   /**
-   * Returns the sub-batch of account priorities that begins the entry with timestamp `nowNs`, or
-   * null if none is in force. Drops lapsed grants.
+   * Returns the log command that lists which contended account is reserved for which waiting
+   * request, to begin the entry with timestamp `nowNs`. Drops lapsed reservations, and returns null
+   * if none is left.
    */
   subBatch(machine: Machine, nowNs: bigint): Uint32Array | null {
     if (this.#grants.size === 0 && this.#stalled.isEmpty) return null;
@@ -78,15 +90,16 @@ export class PriorityGrants {
 interface Stall {
   readonly handles: Set<number>;
   /**
-   * Sequence number of the next cross-unit transfer to examine. There may be very many, so each is
-   * examined only once.
+   * Sequence number of the next cross-unit transfer to check for being in flight too long. There
+   * may be very many, so each is checked only once.
    */
   next: number;
 }
 
 /**
- * The accounts with a cross-unit transfer that has been open for too long, on which no priority is
- * granted. An account stays in the set until the other unit has no such transfer left.
+ * The accounts with a cross-unit transfer that has been in flight for too long, as when the other
+ * unit is down. They are not reserved for waiting requests, which would only block others. An
+ * account stays in the set until no such transfer to that unit is left.
  */
 class StalledAccounts {
   #byFarUnit = new Map<number, Stall>();

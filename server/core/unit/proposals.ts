@@ -12,7 +12,10 @@ import { ReplyOutcome } from '../peers/messages.ts';
 import { AwaitedCrossings, NO_RESULTS, type ProposalDone } from './awaited-crossings.ts';
 import type { UnansweredRequest } from './unanswered-requests.ts';
 
-/** A sub-batch that is to be appended to the unit's log, with the callback for its outcome. */
+/**
+ * A command (sub-batch) that is to become part of an entry in the unit's log, with the callback for
+ * its outcome.
+ */
 interface Proposal {
   readonly words: Uint32Array;
   readonly done: ProposalDone;
@@ -34,8 +37,8 @@ interface ProposedEntry {
  */
 export class Proposals {
   /**
-   * The high-priority queue, for the Decide and Complete steps of cross-unit transfers. Without it
-   * such a transfer would queue three times.
+   * The high-priority queue, for the second and third commit of cross-unit transfers (deciding and
+   * completing them). Without it such a transfer would wait behind new requests three times.
    */
   #continuing: Proposal[] = [];
   #waiting: Proposal[] = [];
@@ -57,7 +60,7 @@ export class Proposals {
   }
 
   /**
-   * Returns the sub-batches of this SubBatchKind that are queued, or proposed and not yet applied.
+   * Returns the log commands of this SubBatchKind that are queued, or proposed and not yet applied.
    */
   ofKind(kind: number): Uint32Array[] {
     return [
@@ -103,8 +106,8 @@ export class Proposals {
   }
 
   /**
-   * Dequeues the sub-batches for the next entry: as many as fit into ENTRY_BYTES_FULL, and at least
-   * one if any is queued.
+   * Dequeues the proposals for the next log entry: as many as fit into ENTRY_BYTES_FULL, and at
+   * least one if any is queued.
    */
   take(): readonly Proposal[] {
     const taken: Proposal[] = [];
@@ -131,13 +134,13 @@ export class Proposals {
     invariant(isRight, 'the count of waiting bytes does not match the queues');
   }
 
-  /** Puts the sub-batches of an entry that Raft has refused back at the front of the queue. */
+  /** Puts the proposals of an entry that Raft has refused back at the front of the queue. */
   putBack(proposals: readonly Proposal[]): void {
     this.#continuing.unshift(...proposals);
     for (const proposal of proposals) this.#waitingBytes += proposal.words.byteLength;
   }
 
-  /** Records that the sub-batches are now in the log, in the entry with this index and term. */
+  /** Records that the proposals are now in the log, in the entry with this index and term. */
   proposed(index: number, term: number, proposals: readonly Proposal[], proposedMs = 0): void {
     invariant(index > (this.#entries.at(-1)?.index ?? 0), 'entries are proposed out of order');
     invariant(term >= (this.#entries.at(-1)?.term ?? 0), 'the term of proposed entries falls');

@@ -15,8 +15,8 @@ import {
 import { isLaterWord } from '../../../proto/bank/ids.ts';
 
 /**
- * Splits a message into its sub-batches, as views of `words`. Throws RangeError if one runs past
- * the end.
+ * Splits a message into its log commands (sub-batches), each a header and a body, as views of
+ * `words`. Throws RangeError if one runs past the end.
  */
 export function splitSubBatches(words: Uint32Array): Uint32Array[] {
   const subBatches: Uint32Array[] = [];
@@ -32,8 +32,8 @@ export function splitSubBatches(words: Uint32Array): Uint32Array[] {
 }
 
 /**
- * Returns a copy of the sub-batch with the flag `memoryFull`, which makes the state machine refuse
- * its new accounts. A sub-batch that can't add accounts is returned unchanged.
+ * Returns a copy of the log command (sub-batch) with the flag `memoryFull`, which makes the state
+ * machine refuse its new accounts. A command that can't add accounts is returned unchanged.
  */
 export function refusingAccounts(subBatch: Uint32Array): Uint32Array {
   const word = subBatch[SubBatchWord.kindAndFlags]!;
@@ -42,8 +42,8 @@ export function refusingAccounts(subBatch: Uint32Array): Uint32Array {
 }
 
 /**
- * Whether the sub-batch creates only accounts that running loans need, so that it may use the
- * memory reserved for them.
+ * Whether the log command (sub-batch) creates only accounts that existing loans need. When memory
+ * for accounts is full, such a command may still use a reserve.
  */
 export function mayUseReserve(subBatch: Uint32Array): boolean {
   const kind = subBatchKindOf(subBatch);

@@ -5,8 +5,8 @@ export interface UnansweredRequest {
   /** Whether the sender has cancelled the request or has restarted, so that it need not begin. */
   isCancelled: boolean;
   /**
-   * The partial results last sent, or an empty array before the first. Undefined if the sender
-   * wants none.
+   * If the sender wants results as they become known: those last sent, for resending, or an empty
+   * array before the first. Otherwise undefined.
    */
   partial?: Uint32Array;
 }

@@ -7,19 +7,23 @@ import {
 } from '../limits.ts';
 
 /**
- * Decides when a unit's dirty state is next written back to its SQLite books. A busy unit waits
- * longer, because large write batches cost less per transfer.
+ * Decides when a unit next writes its applied changes from memory to SQLite. A busy unit waits
+ * longer, because large batches cost less per transfer.
  */
 export class WriteBackTimer {
   readonly #delayMs: number;
   #dueMs = 0;
   #delays = 0;
-  /** The number of dirty bytes when the write-back was last postponed. */
+  /**
+   * Size of the changes not yet written to SQLite when the write was last postponed. Growth since
+   * then shows whether the unit is still busy.
+   */
   #delayedBytes = 0;
 
   /**
-   * `seed` is a random u32 that sets this replica's postponement (jitter). Without it all replicas
-   * would write their books at the same moment, and no quorum would respond quickly meanwhile.
+   * `seed` is a random u32 that sets how long this replica postpones a write (jitter). Without it
+   * all replicas would write to SQLite at the same moment, and no quorum would respond quickly
+   * meanwhile.
    */
   constructor(seed: number) {
     this.#delayMs = WRITE_BACK_AGE_MS * (1 - seed / 2 ** 33);
