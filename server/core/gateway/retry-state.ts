@@ -49,7 +49,7 @@ export class RetryState {
    */
   wasCorrected = false;
   /**
-   * Whether this round of sends counts as progress although it finished nothing. A multi-unit chain
+   * Whether this round of sends counts as progress even if it finished nothing. A multi-unit chain
    * must guess its balancing amounts, and a few corrections of each guess are expected.
    */
   isConverging = false;

@@ -78,7 +78,7 @@ export class Crossings {
   #toRemind: [farUnit: number, lastSequence: number][] = [];
   /**
    * Cross-unit transfers to send again later. The other unit couldn't decide them yet, because it
-   * must first get this unit's decision on a transfer of its own.
+   * is itself waiting for a response from this unit.
    */
   #retries: [farUnit: number, sequence: number][] = [];
   #retryMs = 0;

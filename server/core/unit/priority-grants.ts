@@ -15,8 +15,8 @@ const STALLED_NS = BigInt(PRIORITY_STALLED_MS * NS_PER_MS);
 
 interface Grant {
   /**
-   * The age (ticket) of the request for which the account is reserved. The bit EXCLUSIVE may be set
-   * in it.
+   * The age (ticket) of the request for which the account is reserved. If the bit EXCLUSIVE is also
+   * set, newer requests can't use the account at all.
    */
   readonly priority: number;
   /**
