@@ -26,9 +26,9 @@ export function watchExits(
   fail: (error: Error) => void,
 ): void {
   let hasFailed = false;
-  cluster.on('exit', ({ id, asked, ...exit }) => {
+  cluster.on('exit', ({ id, isExpected, ...exit }) => {
     // Ctrl-C reaches the servers too, so exits after an abort are expected.
-    if (asked || hasFailed || signal.aborted) return;
+    if (isExpected || hasFailed || signal.aborted) return;
     hasFailed = true;
     fail(serverExited(`Evenkeel's server ${id}`, exit, cluster.server(id).logFile));
   });

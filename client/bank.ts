@@ -33,8 +33,8 @@ export function bankCalls(calls: ClientCalls): BankCalls {
     (request: object, options: CallOptions = {}) => {
       const encode = () => Buffer.from(toBinary(input, create(input, fieldsOf(input, request))));
       const decode = (response: Buffer) => toResponse(fromBinary(output, response));
-      const isPatient = options?.timeoutMs === undefined;
-      const time = LONG.test(name) && { workMs: LONG_MS_MAX, mayOverrun: isPatient };
+      const hasNoTimeout = options?.timeoutMs === undefined;
+      const time = LONG.test(name) && { workMs: LONG_MS_MAX, mayOverrun: hasNoTimeout };
       const writes = !READ.test(name) && !isDryRun(request);
       const call = { method: `Bank/${name}`, encode, decode, writes, ...time };
       return calls.send(call, options);

@@ -41,7 +41,7 @@ export class Digest {
   }
 
   /** Adds the u128 balance at `at` to the hash. Call it after each change of a balance. */
-  column(words: Uint32Array, at: number): void {
+  balance(words: Uint32Array, at: number): void {
     this.#mix4(words[at]! | 0, words[at + 1]! | 0, words[at + 2]! | 0, words[at + 3]! | 0);
   }
 

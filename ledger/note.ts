@@ -159,7 +159,7 @@ export function writeNoteHash(notes: Uint32Array, at: number): void {
  * Whether the nonce and content of the remittance information (note) at `at` match the hash in its
  * header.
  */
-export function fitsHash(notes: Uint32Array, at: number): boolean {
+export function matchesHash(notes: Uint32Array, at: number): boolean {
   const digest = digestOf(notes, at);
   for (let word = 0; word < HASH_BYTES / WORD_BYTES; word += 1) {
     if (notes[at + NoteWord.hash + word] !== wordOf(digest, word)) return false;

@@ -84,7 +84,7 @@ export class EntryUnpacker {
     const packed = asEntryWords(payload);
     if (((packed[EntryWord.subBatchCount] ?? 0) & PACKED) === 0) return packed;
     const length = packed[FULL_LENGTH_AT] ?? 0;
-    if (length < ENTRY_HEADER_WORDS || length * WORD_BYTES > ENTRY_BYTES_MAX) misfit();
+    if (length < ENTRY_HEADER_WORDS || length * WORD_BYTES > ENTRY_BYTES_MAX) malformed();
     if (this.#buffer.length < length) this.#buffer = new Uint32Array(length);
     const full = this.#buffer.subarray(0, length);
     copyWords(packed, 0, full, 0, ENTRY_HEADER_WORDS);
@@ -98,11 +98,11 @@ function unpackBody(packed: Uint32Array, full: Uint32Array): void {
   let from = BODY_AT;
   let before = -1;
   for (let to = ENTRY_HEADER_WORDS; to < full.length; ) {
-    if (from + SUB_BATCH_HEADER_WORDS > packed.length) misfit();
+    if (from + SUB_BATCH_HEADER_WORDS > packed.length) malformed();
     const { words, count, first, stride } = recordsOf(packed, from);
     const end = to + words;
     const isWithin = count === 0 || first + (count - 1) * stride + RECORD_WORDS <= words;
-    if (end > full.length || !isWithin) misfit();
+    if (end > full.length || !isWithin) malformed();
     for (let i = 0, start = to + first; i < count; i += 1, start += stride) {
       while (to < start) full[to++] = packed[from++]!;
       if (before < 0) copyRecord(NO_RECORD, 0, full, start);
@@ -119,7 +119,7 @@ function unpackBody(packed: Uint32Array, full: Uint32Array): void {
     from += end - to;
     to = end;
   }
-  if (from !== packed.length) misfit();
+  if (from !== packed.length) malformed();
 }
 
 /**
@@ -179,6 +179,6 @@ function bitCount(mask: number): number {
   return count;
 }
 
-function misfit(): never {
+function malformed(): never {
   throw new MalformedEntryError('malformed entry: its packed words do not fit together');
 }

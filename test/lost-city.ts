@@ -17,7 +17,7 @@ import { findCut } from '../server/core/promotion/cut.ts';
 import { loadSurvivor } from '../server/core/promotion/survivor.ts';
 import { slotOwners } from '../server/core/topology.ts';
 import { concat } from '../server/core/words.ts';
-import { leadersAreHome } from '../sim/check/settle.ts';
+import { leadersArePreferred } from '../sim/check/settle.ts';
 import { runUntil } from '../sim/testing/run-until.ts';
 import { statusesOf } from '../sim/testing/three-units.ts';
 import { foundSuccessor } from '../sim/world/successor.ts';
@@ -55,7 +55,7 @@ export class LostCity {
       Object.defineProperty(this.world.host(1 + i), 'clockOffsetMs', { get });
     }
     this.world.start();
-    this.until(() => this.#running.registry.topology !== null && leadersAreHome(this.world));
+    this.until(() => this.#running.registry.topology !== null && leadersArePreferred(this.world));
     this.run(500);
   }
 

@@ -87,12 +87,12 @@ export function isDerivedFrom(id: bigint, day: Day): boolean {
  * from the key, and `others` must have fresh ids.
  */
 export async function bookOnce(
-  books: IdContext,
+  context: IdContext,
   once: OnceKey,
   first: Omit<NewTransfer, 'id'>,
   others: readonly NewTransfer[] = [],
 ): Promise<OnceResult> {
-  const results = await sendOnce(books, once, [{ ...first, id: 0n }, ...others], 0);
+  const results = await sendOnce(context, once, [{ ...first, id: 0n }, ...others], 0);
   const { status } = results[0]!;
   if (isChainDone(results)) return status === 'created' ? 'created' : 'exists';
   if (status.startsWith('exists_with_different_')) return 'differs';
@@ -125,7 +125,7 @@ export async function sendOnce(
         // The bank's transfers with derived ids are never archived, so this one is another
         // program's.
         break;
-      } else if (!status.startsWith('exists_with_') || (await hasRow(client, account, id))) {
+      } else if (!status.startsWith('exists_with_') || (await hasTransfer(client, account, id))) {
         return results;
       } else break;
     }
@@ -164,6 +164,6 @@ async function assertOpen(
  * Whether the account's statement has a transfer with this id. A lookup by id is not enough,
  * because it may return another unit's transfer with the same id.
  */
-async function hasRow(client: EvenkeelClient, account: bigint, id: bigint): Promise<boolean> {
+async function hasTransfer(client: EvenkeelClient, account: bigint, id: bigint): Promise<boolean> {
   return (await findRow(client, account, { reversed: true }, (row) => row.id === id)) !== undefined;
 }

@@ -104,7 +104,7 @@ export async function readPage(
  */
 export class ControlRecords {
   readonly accountId: bigint;
-  readonly #books: IdContext;
+  readonly #context: IdContext;
   readonly #ledger: number;
   readonly #unit: number;
   /** Cache of closed days, which never change. */
@@ -118,11 +118,11 @@ export class ControlRecords {
    * Timestamps of the transfers that the latest range read verified as the bank's own records. A
    * cache, so that verifying several day closes from one linked chain reads that chain only once.
    */
-  #around: ReadonlySet<bigint> = new Set();
+  #verified: ReadonlySet<bigint> = new Set();
 
-  constructor(books: IdContext, ledger: number, accountId: bigint, units: Topology['units']) {
+  constructor(context: IdContext, ledger: number, accountId: bigint, units: Topology['units']) {
     this.accountId = accountId;
-    this.#books = books;
+    this.#context = context;
     this.#ledger = ledger;
     this.#unit = controlUnitOf(units);
   }
@@ -143,12 +143,12 @@ export class ControlRecords {
     transfers: readonly NewTransfer[] = [],
   ): Promise<OnceResult> {
     const { accountId: account } = this;
-    const clock = ClusterClock.of(this.#books.client);
+    const clock = ClusterClock.of(this.#context.client);
     const [first, ...others] = entries.map((entry) =>
       transferOf(this.#ledger, account, entry, clock.newId()),
     );
     const once = { day, name: `${name} of ledger ${this.#ledger}`, account };
-    return bookOnce(this.#books, once, first!, [...others, ...transfers]);
+    return bookOnce(this.#context, once, first!, [...others, ...transfers]);
   }
 
   /**
@@ -164,7 +164,7 @@ export class ControlRecords {
    * settings (`page` is 0), including transfers that other programs booked in the same format.
    */
   rowsOf(page: Day): Promise<Transfer[]> {
-    return readPage(this.#books.client, this.#unit, this.#ledger, page);
+    return readPage(this.#context.client, this.#unit, this.#ledger, page);
   }
 
   /**
@@ -228,12 +228,12 @@ export class ControlRecords {
    * day is not closed.
    */
   closed(day: Day): Promise<ClosedDay> {
-    const known = this.#closed.get(day);
-    if (known !== undefined) return known;
-    const reading = this.#read(day);
-    this.#closed.set(day, reading);
-    reading.catch(() => this.#closed.delete(day));
-    return reading;
+    const cached = this.#closed.get(day);
+    if (cached !== undefined) return cached;
+    const promise = this.#read(day);
+    this.#closed.set(day, promise);
+    promise.catch(() => this.#closed.delete(day));
+    return promise;
   }
 
   /**
@@ -263,7 +263,7 @@ export class ControlRecords {
     query: AccountTransfersQuery & { readonly limit?: number },
   ): AsyncIterable<AccountTransfer> {
     const own = { unit: this.#unit, side: 'debits' } as const;
-    return this.#books.client.statement(this.accountId, { ...query, ...own });
+    return this.#context.client.statement(this.accountId, { ...query, ...own });
   }
 
   /**
@@ -276,12 +276,12 @@ export class ControlRecords {
     for (const row of rows) {
       const { code, timestamp } = row;
       if (code !== TransferCode.closed || records.has(row) || !hasFormOfRecord(row)) continue;
-      if (!this.#around.has(timestamp)) {
+      if (!this.#verified.has(timestamp)) {
         const range = { from: timestamp - CHAIN_MAX, to: timestamp + CHAIN_MAX };
         const around = recordsIn(await Array.fromAsync(this.#rows(range)));
-        this.#around = new Set(around.map((one) => one.timestamp));
+        this.#verified = new Set(around.map((one) => one.timestamp));
       }
-      if (this.#around.has(timestamp)) records.add(row);
+      if (this.#verified.has(timestamp)) records.add(row);
     }
     return rows.filter((row) => records.has(row));
   }

@@ -128,7 +128,7 @@ export function termsInForce(
   const backdated: BackdatedRate[] = [];
   const all = entered.flatMap(({ terms, backdatedOn }, i) => {
     const { product, from, rate } = terms;
-    const inForce = { asked: from, terms: { ...terms, from: days[i]! } };
+    const inForce = { requested: from, terms: { ...terms, from: days[i]! } };
     if (backdatedOn === null) return inForce;
     const later = entered
       .slice(0, i)
@@ -138,6 +138,6 @@ export function termsInForce(
     backdated.push({ product, from, to, rate, enteredOn: days[i]! });
     return to < days[i]! ? [] : inForce;
   });
-  all.sort((a, b) => a.terms.from - b.terms.from || a.asked - b.asked);
+  all.sort((a, b) => a.terms.from - b.terms.from || a.requested - b.requested);
   return { terms: all.map(({ terms }) => terms), backdated };
 }

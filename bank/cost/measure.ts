@@ -18,14 +18,14 @@ const PAGE_ROWS = 2_048;
  * one loan as end-of-day processing does. A server can't attribute its usage to callers, so the
  * results include all its other work.
  */
-export async function measure(loan: Loan, ask: FetchTopologies): Promise<Measured> {
-  const before = await ask();
+export async function measure(loan: Loan, fetchAll: FetchTopologies): Promise<Measured> {
+  const before = await fetchAll();
   const rates = ratesOf(before, loan.unit);
-  const readings = await readLoans(loan);
-  const cpuUs = sum(await ask(), 'cpuUs') - sum(before, 'cpuUs');
+  const reads = await readLoans(loan);
+  const cpuUs = sum(await fetchAll(), 'cpuUs') - sum(before, 'cpuUs');
   // A server has restarted and reset its counter, so measure again.
-  if (cpuUs < 0) return measure(loan, ask);
-  return { ...rates, cpuSecondsPerReading: cpuUs / 1e6 / readings };
+  if (cpuUs < 0) return measure(loan, fetchAll);
+  return { ...rates, cpuSecondsPerReading: cpuUs / 1e6 / reads };
 }
 
 /**

@@ -12,18 +12,18 @@ export type AccrualState = ReadonlyMap<number, { readonly through: Day; readonly
 /**
  * Interest is accrued daily for a whole product, but charged per account. Returns the days,
  * inclusive, between an account's last `charged` day and its product's last accrued day
- * (`totalled`). `sign` is 1 if these days are accrued and not yet charged, and -1 if they are
+ * (`accrued`). `sign` is 1 if these days are accrued and not yet charged, and -1 if they are
  * charged and not yet accrued.
  */
-export function accrualGap(charged: Day, totalled: Day): { first: Day; last: Day; sign: bigint } {
-  if (totalled > charged) return { first: charged + 1, last: totalled, sign: 1n };
-  return { first: totalled + 1, last: charged, sign: -1n };
+export function accrualGap(charged: Day, accrued: Day): { first: Day; last: Day; sign: bigint } {
+  if (accrued > charged) return { first: charged + 1, last: accrued, sign: 1n };
+  return { first: accrued + 1, last: charged, sign: -1n };
 }
 
 /**
  * Returns the last day for which the daily interest accrual of a loan's or deposit's product is
  * booked, but at least the day before its contract began.
  */
-export function lastTotalled(accrued: AccrualState, { contract }: Loan | Deposit): Day {
+export function lastAccruedDay(accrued: AccrualState, { contract }: Loan | Deposit): Day {
   return Math.max(accrued.get(contract.product)?.through ?? 0, contract.firstDay - 1);
 }

@@ -10,7 +10,7 @@ import { termsOn } from '../interest/terms.ts';
 import type { Loan } from '../loans/loan.ts';
 import { inBatches, principalsSince } from '../loans/uncharged.ts';
 import { forAccountsAt } from './accounts-at.ts';
-import { type AccrualState, accrualGap, lastTotalled } from './accrual-gap.ts';
+import { type AccrualState, accrualGap, lastAccruedDay } from './accrual-gap.ts';
 import { checkOverdrafts, overdraftsAmong } from './overdrafts.ts';
 import { PayableCheck } from './payable.ts';
 import { chargedAt, type NamedStrays, StrayFilter } from './strays.ts';
@@ -75,8 +75,8 @@ export async function checkDay(
       if (account.id === accruedId) seen.accrued += debitBalance(account);
     const loans = (await strays.loansAmong(accounts)).map(([loan]) => loan);
     for (const some of inBatches(loans)) {
-      const parts = await exactUncharged(some, present, day, accrued, strays);
-      seen.exactOwed += parts;
+      const exact = await exactUncharged(some, present, day, accrued, strays);
+      seen.exactOwed += exact;
     }
     seen.loans += loans.length;
     for await (const found of overdraftsAmong({ institution, present, day }, accounts, strays)) {
@@ -94,20 +94,20 @@ export async function checkDay(
     onProgress(seen.accounts);
   });
   const amount = (minor: bigint) => formatAmount(minor, institution.ledger.scale);
-  const kept = (code: number) => balances.find((one) => one.code === code)?.balance ?? 0n;
+  const stored = (code: number) => balances.find((one) => one.code === code)?.balance ?? 0n;
   const codes = [...new Set([...sums.keys(), ...balances.map(({ code }) => code)])].filter(
     (code) => code !== CLEARING && !archived.has(code),
   );
-  const differing = codes.filter((code) => kept(code) !== (sums.get(code) ?? 0n));
+  const differing = codes.filter((code) => stored(code) !== (sums.get(code) ?? 0n));
   const chart = differing.length === 0 ? null : await chartOf(institution);
   const named = (code: number) => (chart?.get(code)?.name ? ` (${chart.get(code)!.name})` : '');
   const wrong = differing.map(
     (code) =>
-      `code ${code}: the cut kept ${amount(kept(code))}, and its accounts add up to ${amount(sums.get(code) ?? 0n)}${named(code)}`,
+      `code ${code}: the cut kept ${amount(stored(code))}, and its accounts add up to ${amount(sums.get(code) ?? 0n)}${named(code)}`,
   );
   const exactOwed = [...accrued].reduce(
-    (parts, [product, { carried }]) =>
-      institution.depositRules(product) ? parts : parts - carried,
+    (exact, [product, { carried }]) =>
+      institution.depositRules(product) ? exact : exact - carried,
     seen.exactOwed,
   );
   if (exactOwed !== seen.accrued * EXACT_UNIT)
@@ -164,7 +164,9 @@ async function exactUncharged(
   strays: StrayFilter,
 ): Promise<bigint> {
   const charges = await chargedAt(loans, day, strays);
-  const gaps = loans.map((loan, i) => accrualGap(charges[i]!.through, lastTotalled(accrued, loan)));
+  const gaps = loans.map((loan, i) =>
+    accrualGap(charges[i]!.through, lastAccruedDay(accrued, loan)),
+  );
   const firsts = gaps.map(({ first }) => first);
   const [principals, pricings] = await Promise.all([
     principalsSince(loans, firsts, today),
@@ -172,8 +174,8 @@ async function exactUncharged(
   ]);
   return charges.reduce((sum, { through, carried, dropped }, i) => {
     const { first, last, sign } = gaps[i]!;
-    const parts = interestOf(terms, pricings[i]!, principals[i]!, first, last);
+    const exact = interestOf(terms, pricings[i]!, principals[i]!, first, last);
     const atOnce = chargedAtOnce(principals[i]!, through + 1, day);
-    return sum + carried + dropped - atOnce + sign * parts;
+    return sum + carried + dropped - atOnce + sign * exact;
   }, 0n);
 }

@@ -12,7 +12,7 @@ import {
   closedEntry,
   cutEntry,
 } from '../control-records/entries.ts';
-import { isRehearsed, MS_NS } from '../institution/calendar.ts';
+import { isSimulatedDay, MS_NS } from '../institution/calendar.ts';
 import type { Institution } from '../institution/institution.ts';
 import { enterV3ForTerms } from '../institution/version.ts';
 import {
@@ -21,7 +21,7 @@ import {
   type DatesToClose,
   type DayCut,
   needsArchived,
-  sealUnits,
+  takeTrialBalance,
 } from './cuts.ts';
 
 /** A request to close a business day. */
@@ -124,10 +124,10 @@ async function closeDate(
         isNew: false,
       });
   });
-  const balance = await sealFor(due, refuse);
+  const balance = await trialBalanceFor(due, refuse);
   if (balance !== null) {
     const begun = await forEach(due, refuse, async ({ institution, first }) => {
-      if (day > sealedDate(institution, balance)) throw inFuture(institution, day, first);
+      if (day > trialBalanceDate(institution, balance)) throw inFuture(institution, day, first);
     });
     closed.push(...(await closeDates(begun, balance, refuse, onProgress)));
   }
@@ -156,10 +156,13 @@ export async function closeEndedDays(
     await assertNext(institution, first, { day: last, withMissed: true, nowMs });
     due.push({ institution, first, last });
   });
-  const balance = await sealFor(due, refuse);
+  const balance = await trialBalanceFor(due, refuse);
   if (balance === null) return { closed: [], refusals };
   const ended = due
-    .map((one) => ({ ...one, last: Math.min(one.last, sealedDate(one.institution, balance) - 1) }))
+    .map((one) => ({
+      ...one,
+      last: Math.min(one.last, trialBalanceDate(one.institution, balance) - 1),
+    }))
     .filter(({ first, last }) => last >= first);
   return { closed: await closeDates(ended, balance, refuse, onProgress), refusals };
 }
@@ -172,7 +175,7 @@ function dateNow({ clock, timeZone }: Institution, nowMs = Number.POSITIVE_INFIN
  * Returns the date, in the bank's time zone, of the earliest of the units' timestamps in a trial
  * balance. No later date can be closed with that trial balance, whatever other clocks say.
  */
-function sealedDate({ timeZone }: Institution, { cuts }: TrialBalance): Day {
+function trialBalanceDate({ timeZone }: Institution, { cuts }: TrialBalance): Day {
   return dateIn(timeZone, Math.min(...cuts.map(({ timestamp }) => Number(timestamp / MS_NS))));
 }
 
@@ -230,7 +233,7 @@ async function assertNext(
     );
   }
   // Don't let a scheduler charge real borrowers from a `firstDay` that was copied from an example.
-  if (open !== firstDay || day === open || day < date - 1 || !isRehearsed(institution, open))
+  if (open !== firstDay || day === open || day < date - 1 || !isSimulatedDay(institution, open))
     return;
   const accrued = (await institution.present()).terms.flatMap(({ deposit }) =>
     deposit ? [institution.coded('accrued', deposit.codes.accrued)] : [],
@@ -252,9 +255,12 @@ async function assertNext(
  * none, or if it fails. A failure is passed to `refuse` for each institution instead of being
  * thrown, because a caller that may not take trial balances can still have other work.
  */
-async function sealFor(due: readonly DatesToClose[], refuse: Refuse): Promise<TrialBalance | null> {
+async function trialBalanceFor(
+  due: readonly DatesToClose[],
+  refuse: Refuse,
+): Promise<TrialBalance | null> {
   if (due.length === 0) return null;
-  return sealUnits(due.map(({ institution }) => institution)).catch((error: unknown) => {
+  return takeTrialBalance(due.map(({ institution }) => institution)).catch((error: unknown) => {
     for (const { institution } of due) refuse(institution, error);
     return null;
   });
@@ -267,7 +273,7 @@ async function closeDates(
   onProgress: CloseProgress | undefined,
 ): Promise<Closed[]> {
   const fixed = await forEach(due, refuse, async ({ institution, first, last }) => {
-    assert(first <= last && last <= sealedDate(institution, balance), 'a date has not begun');
+    assert(first <= last && last <= trialBalanceDate(institution, balance), 'a date has not begun');
     assertShown(institution, balance);
     await institution.fixOpening(first);
     await enterV3ForTerms(institution);

@@ -5,7 +5,7 @@ import type { Day } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
 import { inParallel } from '../basics/in-parallel.ts';
 import type { ClosingBalance, CutOff } from '../control-records/entries.ts';
-import { isRehearsed, lastMomentOf } from '../institution/calendar.ts';
+import { isSimulatedDay, lastMomentOf } from '../institution/calendar.ts';
 import { assertUnitsAnswer, type Institution } from '../institution/institution.ts';
 
 // Computes the closing balances of business days without stopping bookings. A trial balance is a
@@ -55,7 +55,7 @@ const UNITS_AT_ONCE = 8;
  * Takes one trial balance (a consistent snapshot of all units) that covers the institutions'
  * ledgers. Throws if it doesn't balance.
  */
-export async function sealUnits(
+export async function takeTrialBalance(
   institutions: readonly Institution[],
   client: EvenkeelClient = institutions[0]!.client,
 ): Promise<TrialBalance> {
@@ -151,7 +151,7 @@ function periodsOf(
 ): Period[] {
   // A simulated past day of a demo or test bank is cut off at the trial balance instead of its
   // midnight, so no later date can end before that.
-  const endsWithSeal = isRehearsed(institution, first);
+  const endsWithSeal = isSimulatedDay(institution, first);
   return Array.from({ length: last - first + 1 }, (_, i) => {
     const end = endsWithSeal ? null : lastMomentOf(institution, first + i);
     const cuts = sealed.map(({ unit, timestamp }) => ({

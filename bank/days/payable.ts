@@ -9,7 +9,7 @@ import type { BankState, Institution } from '../institution/institution.ts';
 import { EXACT_UNIT } from '../interest/accrual.ts';
 import { accruedOver } from '../interest/deposit-interest.ts';
 import { inBatches } from '../loans/uncharged.ts';
-import { type AccrualState, accrualGap, lastTotalled } from './accrual-gap.ts';
+import { type AccrualState, accrualGap, lastAccruedDay } from './accrual-gap.ts';
 import { chargedAt, type StrayFilter } from './strays.ts';
 
 /**
@@ -82,10 +82,10 @@ export class PayableCheck {
    */
   differences(): string[] {
     const amount = (minor: bigint) => formatAmount(minor, this.#institution.ledger.scale);
-    const lines = [...this.#owed].flatMap(([code, parts]) => {
+    const lines = [...this.#owed].flatMap(([code, exact]) => {
       const booked = this.#booked.get(code) ?? 0n;
-      if (parts === booked * EXACT_UNIT) return [];
-      return `accrued interest payable (code ${code}) is ${amount(booked)}, and the deposits have earned ${amount(parts / EXACT_UNIT)} of it`;
+      if (exact === booked * EXACT_UNIT) return [];
+      return `accrued interest payable (code ${code}) is ${amount(booked)}, and the deposits have earned ${amount(exact / EXACT_UNIT)} of it`;
     });
     const { count, first } = this.#unlocked;
     if (count === 0) return lines;
@@ -100,14 +100,14 @@ export class PayableCheck {
   async #addDeposits(deposits: readonly Deposit[]): Promise<void> {
     const { terms, today } = this.#present;
     const postings = await chargedAt(deposits, this.#day, this.#strays);
-    const totalled = deposits.map((deposit) => lastTotalled(this.#accrued, deposit));
+    const totalled = deposits.map((deposit) => lastAccruedDay(this.#accrued, deposit));
     const gaps = postings.map(({ through }, i) => accrualGap(through, totalled[i]!));
     const firsts = gaps.map(({ first }) => first);
     const balances = await balancesSince(deposits, firsts, today);
     for (const [i, { contract, rules }] of deposits.entries()) {
       const { first, last, sign } = gaps[i]!;
-      const parts = accruedOver(terms, contract, balances[i]!, first, last);
-      addTo(this.#owed, rules.codes.accrued, postings[i]!.dropped + sign * parts);
+      const exact = accruedOver(terms, contract, balances[i]!, first, last);
+      addTo(this.#owed, rules.codes.accrued, postings[i]!.dropped + sign * exact);
     }
   }
 }

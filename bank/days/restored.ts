@@ -1,11 +1,11 @@
 import type { EvenkeelClient } from '../../client/index.ts';
 import { dateIn } from '../basics/dates.ts';
 import { BankError } from '../basics/error.ts';
-import { isRehearsed, MS_NS } from '../institution/calendar.ts';
+import { isSimulatedDay, MS_NS } from '../institution/calendar.ts';
 import type { Institution } from '../institution/institution.ts';
 import { accountPages } from './accounts-at.ts';
 import { recordClose } from './close.ts';
-import { assertShown, cutsOfDates, sealUnits } from './cuts.ts';
+import { assertShown, cutsOfDates, takeTrialBalance } from './cuts.ts';
 
 /**
  * Closes business days that were left open for so long that the transfers needed to compute their
@@ -20,7 +20,7 @@ export async function closeArchivedDays(
   const { epoch = 0, timeMs = 0 } = (await client.topology()).archive ?? {};
   const first = await institution.today();
   const last = dateIn(institution.timeZone, timeMs) - 1;
-  if (last < first || isRehearsed(institution, first)) return;
+  if (last < first || isSimulatedDay(institution, first)) return;
   const horizon = BigInt(timeMs + 1) * MS_NS - 1n;
   // Posted sums only grow, so they are equal only if the restored cluster has every transfer.
   const sums = [client, restored].map((source) => postedAt(source, institution, horizon));
@@ -30,7 +30,7 @@ export async function closeArchivedDays(
       'refused',
       `${ledger.currency} has other transfers up to the horizon in the restored cluster; restore this cluster's backup to the first cut after epoch ${epoch}`,
     );
-  const balance = await sealUnits([institution], restored);
+  const balance = await takeTrialBalance([institution], restored);
   assertShown(institution, balance);
   await institution.fixOpening(first);
   const source = { client: restored, horizon: 0n, onProgress: undefined };

@@ -46,9 +46,9 @@ export async function previewClose(
   { penalty }: ClosingOptions = {},
 ): Promise<ClosingPreview> {
   const present = await deposit.institution.present();
-  const reading = await readDeposit(deposit, present.today);
-  const ending = reading.hasEnded ? await endedWith(deposit, penalty, present) : null;
-  return ending ? { ...ending, interest: 0n, tax: 0n } : checkedQuoteOf(reading, penalty, present);
+  const state = await readDeposit(deposit, present.today);
+  const ending = state.hasEnded ? await endedWith(deposit, penalty, present) : null;
+  return ending ? { ...ending, interest: 0n, tax: 0n } : checkedQuoteOf(state, penalty, present);
 }
 
 /**
@@ -65,12 +65,12 @@ export async function closeDeposit(
   return untilBooked(WHAT, async () => {
     const present = await institution.present();
     const [last, { terms, today }] = [present.today - 1, present];
-    const reading = await readDeposit(deposit, today);
-    const ending = reading.hasEnded ? await endedWith(deposit, penalty, present) : null;
+    const state = await readDeposit(deposit, today);
+    const ending = state.hasEnded ? await endedWith(deposit, penalty, present) : null;
     if (ending !== null) return { ...ending, isNew: false };
-    const quote = await checkedQuoteOf(reading, penalty, present);
-    if (reading.hasEnded) return payWhatIsOwed(reading, present);
-    const { postings } = postingsUpTo(reading, last, terms);
+    const quote = await checkedQuoteOf(state, penalty, present);
+    if (state.hasEnded) return payWhatIsOwed(state, present);
+    const { postings } = postingsUpTo(state, last, terms);
     const posting = postings.at(-1) ?? null;
     if (posting !== null && (postings.length > 1 || posting.renews)) {
       // These periods are due anyway, and end-of-day processing has not reached them yet.
@@ -81,8 +81,8 @@ export async function closeDeposit(
     // The id is deterministic, so that a salvage (rebooking transfers lost in a disaster)
     // recognizes a closing that was repeated. It varies by attempt, because another program may
     // have taken the first one.
-    const closingId = derivedId(today, `the closing of account ${reading.account.id}`, attempts++);
-    const transfers = chainOf(reading, posting, quote, closingId);
+    const closingId = derivedId(today, `the closing of account ${state.account.id}`, attempts++);
+    const transfers = chainOf(state, posting, quote, closingId);
     if (!(await sendChain(deposit, WHAT, { transfers, once }))) return null;
     return { ...(await endingOf(deposit))!, isNew: true };
   });
@@ -105,21 +105,21 @@ async function endedWith(
 }
 
 async function checkedQuoteOf(
-  reading: DepositState,
+  state: DepositState,
   penalty: bigint | undefined,
   present: BankState,
 ): Promise<ClosingPreview> {
-  const { deposit, account, hasEnded } = reading;
+  const { deposit, account, hasEnded } = state;
   const { institution, contract } = deposit;
   if ((penalty ?? 0n) < 0n) throw new BankError('bad_input', 'penalty: must be 0 or more');
   if (hasEnded && (account.creditsPosted !== account.debitsPosted || penalty))
     throw refused(WHAT, [{ status: 'debit_account_already_closed' }]);
   const stale = staleDay(institution, present.today, WHAT, 0);
   if (stale !== null) throw stale;
-  const obstacle = hasEnded ? null : obstacleToClosing(reading);
+  const obstacle = hasEnded ? null : obstacleToClosing(state);
   if (obstacle !== null) throw obstacle;
   const posted = contract.maturity === null ? [] : await postingsOf(deposit);
-  const quote = quoteOf(reading, posted, present, penalty);
+  const quote = quoteOf(state, posted, present, penalty);
   if (quote.paidOut > 0n || quote.interest > 0n) await assertPayable(deposit);
   if (hasEnded) return { ...quote, paidOut: quote.interest - quote.tax };
   const balance = quote.paidOut + quote.penalty;
@@ -166,12 +166,12 @@ async function payWhatIsOwed(
  * has left since the read, and a final sweep moves any that has arrived.
  */
 function chainOf(
-  reading: DepositState,
+  state: DepositState,
   posting: DepositPosting | null,
   { penalty, paidOut }: ClosingPreview,
   closingId: bigint,
 ): NewTransfer[] {
-  const { deposit } = reading;
+  const { deposit } = state;
   const { institution, rules } = deposit;
   const [own, current] = [deposit.account('principal'), deposit.account('current')];
   const [head, ...interest] =
@@ -182,9 +182,9 @@ function chainOf(
   ];
   return [
     ...(head === undefined ? [] : [head]),
-    ...unlockOf(reading),
+    ...unlockOf(state),
     ...interest,
-    ...endOfLimit(institution, reading),
+    ...endOfLimit(institution, state),
     ...paid.filter(({ amount }) => amount > 0n),
     sweepOf(deposit),
     { ...closingOf(deposit, penalty), id: closingId },

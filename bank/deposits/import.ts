@@ -10,10 +10,10 @@ import { BankError, refuse } from '../basics/error.ts';
 import { inParallel } from '../basics/in-parallel.ts';
 import { assertOpen } from '../customers/closed.ts';
 import { createCurrent, currentIdsOf } from '../customers/current.ts';
-import { dayOfImport, enterImport } from '../instalments/import-day.ts';
+import { dayOfImport, recordImportDay } from '../instalments/import-day.ts';
 import { staleDay } from '../institution/calendar.ts';
 import type { BankState, Institution } from '../institution/institution.ts';
-import { assertAgainst, presentOn } from '../institution/migration.ts';
+import { assertAgainst, stateAsOf } from '../institution/migration.ts';
 import { createCoded } from '../institution/own-accounts.ts';
 import { needVersion3 } from '../institution/version.ts';
 import { EXACT_UNIT } from '../interest/accrual.ts';
@@ -131,7 +131,7 @@ export async function importDeposits(
   await needVersion3(institution);
   await createCoded(institution, [['migration', against]]);
   if (key !== undefined && begunOn === undefined)
-    await enterImport(institution, key, first.asOf ?? present.today);
+    await recordImportDay(institution, key, first.asOf ?? present.today);
   await forEach(async (request, i) => {
     const { deposit: planned, isNew } = results[i] as ImportedDeposit;
     const deposit = await create(planned, request, accounts);
@@ -190,7 +190,7 @@ async function check(
     return { deposit: existing, isNew: true };
   }
   const firstDay = request.asOf ?? present.today;
-  const then = presentOn(institution, present, firstDay);
+  const then = stateAsOf(institution, present, firstDay);
   const day = `${formatDay(firstDay)}, the day of the import`;
   if (!isWithin(start, 1, firstDay)) refuse('start', `must be from 1970-01-02 to ${day}`);
   if (maturity !== null && maturity <= firstDay)

@@ -75,7 +75,7 @@ export async function openDeposit(
   // term's rate.
   if (existing !== null && existing.contract.maturity !== null) await lockUnopened(existing);
   const hasSpareCurrent = current.id !== currentIdsOf(institution, party)[0];
-  const made =
+  const planned =
     existing ??
     new Deposit(institution, party, {
       ...(await contractOf(institution, request)),
@@ -86,14 +86,14 @@ export async function openDeposit(
     throw refused('the deposit', [{ status: 'debit_account_blocked' }]);
   const funds = (await readFunds(institution, [current.id]))[0]!;
   if (amount > freeOf(funds)) throw noFunds(institution, funds);
-  const { maturity } = made.contract;
+  const { maturity } = planned.contract;
   if (maturity !== null && maturity <= businessDay(institution, await institution.today()))
     refuse(
       'until',
       `${formatDay(maturity)} has come, and nothing was paid in; open another deposit`,
     );
   await (request.renew ? needVersion3(institution) : institution.fixFirstDay());
-  const deposit = await createDeposit(made, request);
+  const deposit = await createDeposit(planned, request);
   const [from, to] = [deposit.account('current'), deposit.account('principal')];
   const paid = () =>
     amount > 0n
@@ -113,19 +113,19 @@ export async function openDeposit(
 }
 
 /**
- * Idempotently creates the accounts of the deposit `made`, and returns the deposit as it is stored.
+ * Idempotently creates the accounts of the deposit `planned`, and returns the deposit as it is stored.
  * Throws if an existing one differs from `request`. `start`, given only for an import, is the day
  * on which its term began in the old system.
  */
 export async function createDeposit(
-  made: Deposit,
+  planned: Deposit,
   request: NewDeposit,
   start?: Day,
 ): Promise<Deposit> {
-  const { institution, party, number } = made;
+  const { institution, party, number } = planned;
   const what = "the deposit's accounts";
-  if (await createUnlessTaken(institution.client, what, made.newAccounts, { isSpare: true }))
-    return made;
+  if (await createUnlessTaken(institution.client, what, planned.newAccounts, { isSpare: true }))
+    return planned;
   // Another call may have created them first.
   const deposit = (await Deposit.find(institution, party, number)) ?? idsTaken(party);
   assertSame(deposit, request, start);

@@ -177,7 +177,7 @@ function chainOf(state: LoanState, order: EventOrder): Settlement | BankError {
     ...settled.transfers.filter((one) => !isShare(one)),
     ...(after?.(state, event) ?? []),
   ];
-  return funded(what, state, { ...settled, transfers: [head, ...linked.map(labelled)] });
+  return checkFunds(what, state, { ...settled, transfers: [head, ...linked.map(labelled)] });
 }
 
 /**
@@ -185,7 +185,7 @@ function chainOf(state: LoanState, order: EventOrder): Settlement | BankError {
  * them, and the current account has the funds. Returns them, ready to send, or a refusal. `what`
  * names the command in errors.
  */
-export function funded(what: string, state: LoanState, settled: Settlement) {
+export function checkFunds(what: string, state: LoanState, settled: Settlement) {
   const funds = -unreservedOf(accountIn(state, 'current')!);
   const transfers =
     blockOn(what, nonZero(settled.transfers), state.accounts) ??

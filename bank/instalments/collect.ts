@@ -26,7 +26,7 @@ import {
 } from '../loans/version.ts';
 import { hasRulesV3 } from '../schedule/rule-versions.ts';
 import { pricingOf } from './accruals.ts';
-import { funded } from './book-event.ts';
+import { checkFunds } from './book-event.ts';
 import { collectionLimit } from './collection-limit.ts';
 import { EVENT_AMOUNT_MAX, eventsInForce, userDataOfEvent } from './events.ts';
 import { completeHistories, lastDayOf, readNewestEvents } from './history.ts';
@@ -175,14 +175,14 @@ function collectAlone(loan: Loan, plan: PlanFn): Promise<CollectResult> {
     const settled = await plan(state);
     if (settled === null) return false;
     if (settled instanceof BankError)
-      return (await isCurrent(state)) ? postponed(state, settled) : READ_AGAIN;
+      return (await isCurrent(state)) ? markOverdue(state, settled) : READ_AGAIN;
     await createMemoAccounts(loan, settled.transfers, state.accounts);
     const transfers = [settled.record, ...settled.transfers];
     const results = await sendRecord(loan, state.history.version, transfers, 0);
     const reason = reasonOf(results);
     if (reason === 'created') return true;
     const mayPass = /^(exists|exceeds_)|_blocked$/.test(reason);
-    return mayPass ? READ_AGAIN : postponed(state, refused(WHAT, results));
+    return mayPass ? READ_AGAIN : markOverdue(state, refused(WHAT, results));
   }).catch((error: unknown) => {
     if (isRefusal(error)) return error;
     throw error;
@@ -194,7 +194,7 @@ function collectAlone(loan: Loan, plan: PlanFn): Promise<CollectResult> {
  * payable amount on the memo account `overdue`, because end-of-day processing retries only loans
  * with a balance there. No interest or instalment is booked.
  */
-async function postponed(state: LoanState, refusal: BankError): Promise<BankError> {
+async function markOverdue(state: LoanState, refusal: BankError): Promise<BankError> {
   const { history, today, accounts } = state;
   const { loan, version } = history;
   const memo = memoTransfer(state, 'overdue', amortizationOn(state, today).payable);
@@ -258,5 +258,7 @@ function collectionOf(state: LoanState, day: Day, most = EVENT_AMOUNT_MAX): Plan
     const amount = [then, payable, most, EVENT_AMOUNT_MAX].reduce(min, available);
     return amount > 0n || isBehind ? { kind: 'collection', day, amount } : null;
   });
-  return settled === null || settled instanceof BankError ? settled : funded(WHAT, state, settled);
+  return settled === null || settled instanceof BankError
+    ? settled
+    : checkFunds(WHAT, state, settled);
 }

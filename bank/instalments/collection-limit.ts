@@ -22,7 +22,7 @@ export async function collectionLimit(state: LoanState, day: Day): Promise<bigin
   const overdue = accountIn(state, 'overdue');
   if (!hasRulesV3(state) || !overdue || debitBalance(overdue) === 0n) return undefined;
   const [own, then] = [amortizationOn(state, today), amortizationOn(state, day)];
-  const urgent = min(urgentOf(own), urgentOf(then));
+  const urgent = min(priorDebtOf(own), priorDebtOf(then));
   if (own.fees.lateOwed === 0n || available <= urgent) return undefined;
   // A balance of exactly what this loan asks for is meant for it.
   if (available === then.payable) return undefined;
@@ -31,11 +31,11 @@ export async function collectionLimit(state: LoanState, day: Day): Promise<bigin
     if (one.number !== loan.number && one.contract.instalments !== undefined)
       others.push(amortizationOn({ ...state, history: await readHistory(one) }, today));
   if (others.every(({ payOff, fees }) => payOff === fees.lateOwed)) return undefined;
-  return urgent + spareOf(available, [own, ...others], today);
+  return urgent + surplusOf(available, [own, ...others], today);
 }
 
 /** Returns the debts that are paid before late charges: due instalments and ordinary fees. */
-function urgentOf({ due, owed, fees }: Amortization): bigint {
+function priorDebtOf({ due, owed, fees }: Amortization): bigint {
   return due + owed.fees - fees.lateOwed;
 }
 
@@ -43,11 +43,11 @@ function urgentOf({ due, owed, fees }: Amortization): bigint {
  * Returns what is left of `available` after all loans' due debts, each loan's next instalment, and
  * as many later instalments as it covers in full.
  */
-function spareOf(available: bigint, amortizations: readonly Amortization[], today: Day): bigint {
+function surplusOf(available: bigint, amortizations: readonly Amortization[], today: Day): bigint {
   let left = available;
   const later: { due: Day; unpaid: bigint }[] = [];
   for (const amortization of amortizations) {
-    left -= urgentOf(amortization);
+    left -= priorDebtOf(amortization);
     if (amortization.payOff === amortization.owed.fees) continue;
     const [next, ...rest] = amortization
       .finish()

@@ -12,7 +12,7 @@ import type { LoanVersion } from '../loans/version.ts';
 import type { Agreement } from '../schedule/agreement.ts';
 import { Amortization } from '../schedule/amortization.ts';
 import { chargeLateFees } from '../schedule/late-charges.ts';
-import type { TakenOver } from '../schedule/start-options.ts';
+import type { ImportedState } from '../schedule/start-options.ts';
 import { type AccrualRate, accrualsIn } from './accruals.ts';
 import { agreementOf, ratesOf } from './agreement.ts';
 import {
@@ -118,7 +118,7 @@ export function replay(
     checkpoint: resumed?.checkpoint,
     rulesV2From: present.rulesV2From,
     rulesV3From: present.rulesV3From,
-    coming: inForce
+    futureTerms: inForce
       .filter(isAhead)
       .flatMap(({ change }) => change ?? [])
       .sort((a, b) => a.day - b.day),
@@ -188,7 +188,7 @@ export function applyEvent(amortization: Amortization, event: LoanEvent): Debts 
  * Returns an imported loan's opening state. Its arrears are divided evenly among the due days since
  * the oldest unpaid one.
  */
-function takenOverOf(agreement: Agreement, imported: ImportDetails, day: Day): TakenOver {
+function takenOverOf(agreement: Agreement, imported: ImportDetails, day: Day): ImportedState {
   const { instalment: size, arrears: all, arrearsInterest, fees } = imported;
   const since = Number(imported.arrearsSince);
   const dues = all === 0n ? [] : [since];

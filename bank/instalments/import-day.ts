@@ -32,7 +32,11 @@ export async function dayOfImport(
  * repeated import uses the same day. Call it before booking the first loan. The first day recorded
  * wins.
  */
-export async function enterImport(institution: Institution, key: string, day: Day): Promise<void> {
+export async function recordImportDay(
+  institution: Institution,
+  key: string,
+  day: Day,
+): Promise<void> {
   const userData128 = hashOf(key);
   const entry = {
     code: TransferCode.importBegun,

@@ -28,7 +28,7 @@ import { assertOpen } from '../customers/closed.ts';
 import { assertParty, createCurrent, currentIdsOf, principalIdsOf } from '../customers/current.ts';
 import { staleDay } from '../institution/calendar.ts';
 import type { BankState, Institution } from '../institution/institution.ts';
-import { assertAgainst, presentOn } from '../institution/migration.ts';
+import { assertAgainst, stateAsOf } from '../institution/migration.ts';
 import { createCoded } from '../institution/own-accounts.ts';
 import { needVersion2 } from '../institution/version.ts';
 import { dueDay, isDueOn } from '../interest/periods.ts';
@@ -42,7 +42,7 @@ import { agreementOf, userDataOfAgreement } from './agreement.ts';
 import { collect } from './collect.ts';
 import { type NewLoanEvent, payoutIn, rowsOfImport } from './events.ts';
 import { readHistory } from './history.ts';
-import { dayOfImport, enterImport } from './import-day.ts';
+import { dayOfImport, recordImportDay } from './import-day.ts';
 import { amortizationWith, type LoanState } from './loan-state.ts';
 import { assertValid } from './open.ts';
 import { nonZero } from './postings.ts';
@@ -155,7 +155,7 @@ export class LoanImport {
     await createCoded(institution, [['migration', this.#code]]);
     const [present, accounts] = await Promise.all([institution.present(), this.#accountsOf(loans)]);
     if (this.#key !== undefined && this.#begunOn === undefined && loans.length > 0) {
-      await enterImport(institution, this.#key, loans[0]!.asOf ?? present.today);
+      await recordImportDay(institution, this.#key, loans[0]!.asOf ?? present.today);
       this.#begunOn = await dayOfImport(institution, this.#key);
     }
     const booked: boolean[] = [];
@@ -245,7 +245,7 @@ export class LoanImport {
     const asOf = existing?.contract.firstDay ?? input.asOf ?? this.#begunOn ?? present.today;
     const agreement = existing
       ? agreementOf(existing, undrawn!)
-      : agreementFor(institution, onDueDay(input), presentOn(institution, present, asOf));
+      : agreementFor(institution, onDueDay(input), stateAsOf(institution, present, asOf));
     const [usual, spare] = currentIdsOf(institution, party);
     if (!existing) assertOpen('borrower', found.get(usual) ?? found.get(spare));
     const loan =

@@ -11,8 +11,8 @@ import {
   claimIn,
   nothingOwed,
   recoveredAt,
+  recoveryReversal,
   reopeningOfClaim,
-  transfersOfBounce,
   transfersOfRecovery,
 } from '../loans/claim.ts';
 import type { Repayment } from '../loans/draft.ts';
@@ -161,7 +161,7 @@ export async function reverseEvent(
   const [cash, current] = [loan.institution.own('cash'), loan.account('current')];
   const wasPaidIn = recovery?.wasPaidIn ?? kind === 'paid-in repayment';
   const after = () => [
-    ...transfersOfBounce(loan, id, recovery?.recovered ?? 0n),
+    ...recoveryReversal(loan, id, recovery?.recovered ?? 0n),
     ...(wasPaidIn ? [loan.transfer(TransferCode.returned, current, cash, amount)] : []),
   ];
   const head = recordOf(loan, TransferCode.instalmentReversal, id, repaymentId);

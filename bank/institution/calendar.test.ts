@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { parseDay } from '../basics/dates.ts';
-import { endOfDate, isRehearsed, overdueDays } from './calendar.ts';
+import { endOfDate, isSimulatedDay, overdueDays } from './calendar.ts';
 
 const day = (text: string) => parseDay('day', text);
 
@@ -25,8 +25,12 @@ it.each([
 it('treats as a rehearsal only days before the opening, and only if the first is over a week before it', () => {
   const openedOn = day('2026-03-10');
   const since = (days: number) => ({ timeZone: 'UTC', openedOn, firstDay: openedOn - days });
-  expect(isRehearsed(since(7), openedOn - 7)).toBe(false);
-  expect([-8, -1, 0].map((i) => isRehearsed(since(8), openedOn + i))).toEqual([true, true, false]);
+  expect(isSimulatedDay(since(7), openedOn - 7)).toBe(false);
+  expect([-8, -1, 0].map((i) => isSimulatedDay(since(8), openedOn + i))).toEqual([
+    true,
+    true,
+    false,
+  ]);
   const nowMs = Date.parse('2026-03-12T00:00Z');
   expect([-1, 0, 2, 3].map((i) => overdueDays(since(8), openedOn + i, nowMs))).toEqual([
     0, 2, 0, 0,

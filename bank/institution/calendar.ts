@@ -3,7 +3,7 @@ import { BankError } from '../basics/error.ts';
 import type { Institution } from './institution.ts';
 
 // A business day ends at midnight in the institution's time zone, however late it is closed. The
-// one exception, `isRehearsed`, lets tests and demos run a year in minutes.
+// one exception, `isSimulatedDay`, lets tests and demos run a year in minutes.
 
 type Calendar = Pick<Institution, 'firstDay' | 'timeZone' | 'openedOn'>;
 
@@ -28,7 +28,7 @@ export const MS_NS = 1_000_000n;
  * over a week before the date on which it was created. A day before that date lasts until it is
  * closed, instead of ending at midnight.
  */
-export function isRehearsed({ firstDay, openedOn }: Calendar, day: Day): boolean {
+export function isSimulatedDay({ firstDay, openedOn }: Calendar, day: Day): boolean {
   return day < openedOn && firstDay < openedOn - BACKDATED_DAYS_MAX;
 }
 
@@ -52,7 +52,7 @@ export function endOfDate(timeZone: string, day: Day): number {
  * simulated past day, which ends only when it is closed.
  */
 export function lastMomentOf(calendar: Calendar, day: Day): bigint | null {
-  if (isRehearsed(calendar, day)) return null;
+  if (isSimulatedDay(calendar, day)) return null;
   return BigInt(endOfDate(calendar.timeZone, day)) * MS_NS - 1n;
 }
 
@@ -61,7 +61,7 @@ export function lastMomentOf(calendar: Calendar, day: Day): bigint | null {
  * closed.
  */
 export function overdueDays(calendar: Calendar, open: Day, nowMs: number): number {
-  return isRehearsed(calendar, open) ? 0 : Math.max(0, dateIn(calendar.timeZone, nowMs) - open);
+  return isSimulatedDay(calendar, open) ? 0 : Math.max(0, dateIn(calendar.timeZone, nowMs) - open);
 }
 
 /**

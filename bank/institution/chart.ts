@@ -153,7 +153,7 @@ export function assertClass(role: CodeRole, charted: ChartCode | undefined): voi
  * Stores those of the given account codes that are new or changed, all or none. Returns their
  * number.
  */
-export async function enterChart(
+export async function storeChart(
   institution: Institution,
   wanted: readonly ChartCode[],
 ): Promise<number> {

@@ -159,7 +159,7 @@ export function parseCharter(json: unknown): Charter {
   const leftOut = alone.map((one, i) =>
     Object.keys(writtenOf(one, scale)).filter((key) => Reflect.get(given[i]!, key) === undefined),
   );
-  const terms = withKept(alone, leftOut, [], scale);
+  const terms = inheritOmitted(alone, leftOut, [], scale);
   if (terms.flatMap(termsEntries).length > TERMS_MAX)
     throw new BankError(
       'bad_input',
@@ -203,7 +203,7 @@ export function parseCharter(json: unknown): Charter {
  * Returns the requested terms with each omitted field (`leftOut`) inherited from the product's
  * preceding terms, stored or requested.
  */
-export function withKept(
+export function inheritOmitted(
   wanted: readonly Terms[],
   leftOut: readonly (readonly string[])[],
   stored: readonly Terms[],

@@ -46,7 +46,7 @@ export interface BankState extends RuleDates {
  * The bank's state as the public API returns it. `revisedOn` and `amendedOn` are aliases of
  * `rulesV2From` and `rulesV3From`, kept for compatibility.
  */
-type ReleasedPresent = BankState & { readonly revisedOn: Day; readonly amendedOn: Day };
+type PublicBankState = BankState & { readonly revisedOn: Day; readonly amendedOn: Day };
 
 /**
  * A bank or lender. All of its state is in one ledger: its general-ledger accounts, and the
@@ -81,8 +81,8 @@ export class Institution {
    * How far this object has read the bank's log of settings and closed days: `next` is the first
    * unread timestamp, and `closed` the last closed day before it. Null before the first read.
    */
-  #followed: { readonly next: bigint; readonly closed: Day | null } | null = null;
-  #present: { readonly present: ReleasedPresent; readonly setUp: SetUp } | null = null;
+  #cursor: { readonly next: bigint; readonly closed: Day | null } | null = null;
+  #present: { readonly present: PublicBankState; readonly setUp: SetUp } | null = null;
 
   /** Loads the institution of a ledger, or returns null if the ledger has none. */
   static async find(
@@ -128,7 +128,7 @@ export class Institution {
     this.#openedMs = Number(setUp[0]!.timestamp / 1_000_000n);
     this.#setUpPage = rows;
     this.#setUp = setUpOf(rows);
-    this.#assertKnown();
+    this.#assertSupported();
     // Stored ids derive from this string, so it must never change.
     const key = hash('sha256', `${this.secret}/the later accounts`, 'buffer').readUInt32BE();
     this.#laterId = spareAccountId(this.controlRecords.accountId, key);
@@ -235,7 +235,7 @@ export class Institution {
   }
 
   async readSetUp(): Promise<SetUp> {
-    this.#takeSetUp(await this.controlRecords.rowsOf(SET_UP_PAGE));
+    this.#cacheSetUp(await this.controlRecords.rowsOf(SET_UP_PAGE));
     return this.#setUp;
   }
 
@@ -271,11 +271,11 @@ export class Institution {
    * request, for newly stored settings and closed days. The result is always fresh, so `isFresh`
    * has no effect.
    */
-  async present(_options: { readonly isFresh?: boolean } = {}): Promise<ReleasedPresent> {
-    await this.#follow();
+  async present(_options: { readonly isFresh?: boolean } = {}): Promise<PublicBankState> {
+    await this.#readNewRecords();
     await this.clock.read();
-    this.#assertKnown();
-    const { closed } = this.#followed!;
+    this.#assertSupported();
+    const { closed } = this.#cursor!;
     const [today, setUp] = [closed === null ? this.firstDay : closed + 1, this.#setUp];
     if (this.#present?.setUp === setUp && this.#present.present.today === today)
       return this.#present.present;
@@ -295,28 +295,28 @@ export class Institution {
     return present;
   }
 
-  async #follow(): Promise<void> {
-    if (this.#followed === null) {
+  async #readNewRecords(): Promise<void> {
+    if (this.#cursor === null) {
       const newest = await this.controlRecords.newestEntry(TransferCode.closed);
       if (newest !== undefined) await this.readSetUp();
-      this.#followed ??= { next: newest?.timestamp ?? 0n, closed: null };
+      this.#cursor ??= { next: newest?.timestamp ?? 0n, closed: null };
     }
     const setUpKey = pageKey(this.ledger.number, SET_UP_PAGE);
-    const { entries, next: end } = await this.controlRecords.since(this.#followed.next);
+    const { entries, next: end } = await this.controlRecords.since(this.#cursor.next);
     // Concurrent calls read some records twice.
-    const { next, closed: before } = this.#followed;
+    const { next, closed: before } = this.#cursor;
     const unread = entries.filter(({ timestamp }) => timestamp >= next);
     if (end <= next) return;
     const lastKnown = recordsIn(this.#setUpPage).at(-1)!.timestamp;
     const added = unread.filter((one) => one.userData64 === setUpKey && one.timestamp > lastKnown);
-    if (added.length > 0) this.#takeSetUp([...this.#setUpPage, ...added]);
+    if (added.length > 0) this.#cacheSetUp([...this.#setUpPage, ...added]);
     const closed =
       unread.findLast(({ code }) => code === TransferCode.closed)?.userData32 ?? before;
     if (closed !== null) this.#lastClosed = Math.max(closed, this.#lastClosed ?? closed);
-    this.#followed = { next: end, closed };
+    this.#cursor = { next: end, closed };
   }
 
-  #assertKnown(): void {
+  #assertSupported(): void {
     if (!isTimeZone(this.timeZone))
       throw new BankError(
         'refused',
@@ -329,7 +329,7 @@ export class Institution {
     );
   }
 
-  #takeSetUp(page: readonly Transfer[]): void {
+  #cacheSetUp(page: readonly Transfer[]): void {
     // Ignore a result that is older than the cached one, because reads can overtake each other.
     // Compare the bank's own records first, because archiving may remove other programs' transfers.
     const gained = recordsIn(page).length - recordsIn(this.#setUpPage).length;

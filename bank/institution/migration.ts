@@ -51,7 +51,7 @@ export async function assertNoneImported(
  * Returns the bank's state as it was on `day`, for importing as of that day: `today` is `day`, and
  * later product terms are left out. Throws if that day is out of range.
  */
-export function presentOn({ firstDay }: Institution, present: BankState, day: Day): BankState {
+export function stateAsOf({ firstDay }: Institution, present: BankState, day: Day): BankState {
   if (!isWithin(day, firstDay, present.today))
     refuse(
       'as-of',

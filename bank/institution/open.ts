@@ -11,12 +11,12 @@ import {
 import type { EnteredTerms, SetUp } from '../control-records/set-up.ts';
 import { assertFits, codesIn, gainsTaxCode } from '../interest/deposit-product.ts';
 import { type Terms, termsOn } from '../interest/terms.ts';
-import { assertClasses, chartOf, enterChart } from './chart.ts';
-import { type Charter, withKept, writtenOf } from './charter.ts';
+import { assertClasses, chartOf, storeChart } from './chart.ts';
+import { type Charter, inheritOmitted, writtenOf } from './charter.ts';
 import { assertUnitsAnswer, Institution } from './institution.ts';
 import { changesOf, differences, type FieldChange } from './left-out.ts';
 import { assertNoneImported } from './migration.ts';
-import { createCoded, enterOpening } from './own-accounts.ts';
+import { createCoded, createInstitution } from './own-accounts.ts';
 import { enterV3ForTerms, enterVersion2, requireVersion3, switchToRulesV2 } from './version.ts';
 
 export interface OpenedInstitution {
@@ -81,7 +81,7 @@ export async function openInstitution(
   let institution = await Institution.find(client, ledger, units);
   let isNew = false;
   if (institution === null) {
-    isNew = await enterOpening(client, charter, units);
+    isNew = await createInstitution(client, charter, units);
     institution = (await Institution.find(client, ledger, units))!;
   }
   if (!isNew) await assertClasses(institution, charter);
@@ -89,7 +89,7 @@ export async function openInstitution(
   const corrected = await correctOpening(institution, charter);
   const stored = isNew || !charter.chart ? null : await chartOf(institution);
   const terms = await addTerms(institution, charter, backdates);
-  const chartedCodes = await enterChart(institution, charter.chart ?? []);
+  const chartedCodes = await storeChart(institution, charter.chart ?? []);
   const renamed = (charter.chart ?? []).flatMap((one) =>
     differences({ code: one.code }, stored?.get(one.code) ?? one, one),
   );
@@ -209,7 +209,7 @@ function termsToAdd(
   const stored = new Map(entered.map(({ terms }) => [keyOf(terms), terms]));
   const [older, { scale }] = [[...stored.values()], charter.ledger];
   const leftOut = charter.terms.map((one) => charter.leftOut?.get(one) ?? []);
-  const wanted = withKept(charter.terms, leftOut, older, scale);
+  const wanted = inheritOmitted(charter.terms, leftOut, older, scale);
   const added = wanted.filter((terms, i) => {
     const same = stored.get(keyOf(terms));
     if (!backdates || terms.from >= today || isSame(terms, same))

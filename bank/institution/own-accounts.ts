@@ -25,7 +25,7 @@ import type { Institution } from './institution.ts';
  * false if another call did so first. If a writer of another ledger has taken the usual account
  * ids, random fallback ids are used.
  */
-export async function enterOpening(
+export async function createInstitution(
   client: EvenkeelClient,
   { ledger: { number: ledger }, firstDay, timeZone }: Charter,
   units: Topology['units'],

@@ -8,7 +8,7 @@ export const TIERS_MAX = 16;
 export const SURCHARGES_MAX = 4;
 const ALL = 1_000_000;
 /** The fields of a deposit product that later terms can't change. */
-const LASTING = ['codes', 'post', 'compound', 'payOut', 'dayCount', 'rounding'] as const;
+const IMMUTABLE = ['codes', 'post', 'compound', 'payOut', 'dayCount', 'rounding'] as const;
 
 /**
  * Default name and required class of each account code that a deposit product names, by its role.
@@ -83,7 +83,7 @@ export function assertFits(path: string, terms: Terms, others: readonly Terms[])
       return { ...one, ...one.deposit, codes: { ...codes, tax: codes.tax || anyTax } };
     };
     const [ours, theirs] = [lastingOf(terms), lastingOf(other)];
-    const field = LASTING.find((one) => !isDeepStrictEqual(ours[one], theirs[one]));
+    const field = IMMUTABLE.find((one) => !isDeepStrictEqual(ours[one], theirs[one]));
     if (field !== undefined)
       throw refuse(
         `${field}: differs from the other terms of product ${product}; only rates, tiers, tax, penalty and days of grace can change, so take a new product`,

@@ -129,11 +129,11 @@ export function allocate(amount: bigint, owed: Readonly<Debts>, order: readonly 
 /**
  * Divides with the given rounding mode, where `carry` rounds down. The divisor must be positive.
  */
-export function divide(above: bigint, below: bigint, rounding: Rounding): bigint {
-  const towardsZero = above / below;
-  const floor = towardsZero * below > above ? towardsZero - 1n : towardsZero;
+export function divide(dividend: bigint, divisor: bigint, rounding: Rounding): bigint {
+  const towardsZero = dividend / divisor;
+  const floor = towardsZero * divisor > dividend ? towardsZero - 1n : towardsZero;
   if (rounding === 'carry') return floor;
-  const twice = 2n * (above - floor * below);
+  const twice = 2n * (dividend - floor * divisor);
   const halfGoesUp = rounding === 'nearest' || floor % 2n !== 0n;
-  return twice > below || (twice === below && halfGoesUp) ? floor + 1n : floor;
+  return twice > divisor || (twice === divisor && halfGoesUp) ? floor + 1n : floor;
 }

@@ -54,7 +54,10 @@ export async function chargeThrough(
     if (booked === 'created') count += 1;
     charged = booked === 'differs' ? (await chargedSoFar([loan]))[0]! : next;
     if (charged.through < first)
-      throw new BankError('refused', `something else has the id of ${onceOf(loan, first).name}`);
+      throw new BankError(
+        'refused',
+        `something else has the id of ${chargeKeyOf(loan, first).name}`,
+      );
   }
   return count;
 }
@@ -77,7 +80,7 @@ export function transfersOfCharge(
 ): NewTransfer[] {
   const [due, accrued] = [loan.account('interestDue'), loan.institution.own('accrued')];
   const charge = loan.transfer(TransferCode.charge, due, accrued, amount < 0n ? 0n : amount);
-  const id = derivedId(first, onceOf(loan, first).name, 0);
+  const id = derivedId(first, chargeKeyOf(loan, first).name, 0);
   return [
     { ...charge, ...userDataOf(first, next), id },
     ...(amount < 0n ? refundOf(loan, accrued, -amount) : []),
@@ -88,7 +91,7 @@ async function bookCharge(
   { loan, interestDue }: Uncharged,
   due: InterestCharge,
 ): Promise<OnceResult> {
-  const once = onceOf(loan, due.first);
+  const once = chargeKeyOf(loan, due.first);
   const [charge, ...refund] = transfersOfCharge(loan, due);
   const block = blockOn(once.name, [charge!], [interestDue]);
   if (block !== null) throw block;
@@ -99,7 +102,7 @@ async function bookCharge(
  * Returns the idempotency key of a loan's interest charge that starts on day `first`. Stored ids
  * derive from it, so never change the name.
  */
-function onceOf(loan: Loan, first: Day): OnceKey {
+function chargeKeyOf(loan: Loan, first: Day): OnceKey {
   const name = `the charge of account ${loan.account('principal')}`;
   return { day: first, name, account: loan.account('interestDue') };
 }

@@ -109,7 +109,7 @@ export function transfersOfRecovery(
  * Returns the transfers that reverse a recovery on a written-off loan, back to the current account.
  * `id` is the reversal's id.
  */
-export function transfersOfBounce(loan: Loan, id: bigint, recovered: bigint): NewTransfer[] {
+export function recoveryReversal(loan: Loan, id: bigint, recovered: bigint): NewTransfer[] {
   if (recovered === 0n) return [];
   const [income, current] = [loan.institution.own('recoveries'), loan.account('current')];
   const returned = loan.transfer(TransferCode.returned, income, current, recovered);

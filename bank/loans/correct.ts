@@ -47,7 +47,13 @@ export async function correctLine(loan: Loan, correction: Correction): Promise<R
     const refusal = kind === 'draw' ? await overLimitBefore(loan, basis, events, was, is) : null;
     return refusal ?? differenceOf(loan, basis, correction, was, is);
   };
-  const { isNew } = await bookDraft(loan, { what: 'the correction', head, note, day, sequel });
+  const { isNew } = await bookDraft(loan, {
+    what: 'the correction',
+    head,
+    note,
+    day,
+    build: sequel,
+  });
   return { isNew, day };
 }
 

@@ -31,7 +31,9 @@ export async function creditLineEventsOf(loan: Loan, today: Day): Promise<Credit
     Array.fromAsync(client.statement(loan.account(account), code === undefined ? {} : { code }));
   const [onCurrent, onDebts] = await Promise.all([
     Promise.all(
-      [...ORDER_CODES, TransferCode.reversal].map((code) => read('current', code + offsetOf(loan))),
+      [...ORDER_CODES, TransferCode.reversal].map((code) =>
+        read('current', code + codeOffsetOf(loan)),
+      ),
     ),
     Promise.all(DEBTS.map((debt) => read(ACCOUNT_OF_DEBT[debt]))),
   ]);
@@ -43,7 +45,7 @@ export async function creditLineEventsOf(loan: Loan, today: Day): Promise<Credit
   );
   const heads = onCurrent.flat().filter(({ timestamp }) => starts.has(timestamp));
   const orders = new Set(heads.map(({ id }) => id));
-  const reversals = heads.filter(({ code }) => code === TransferCode.reversal + offsetOf(loan));
+  const reversals = heads.filter(({ code }) => code === TransferCode.reversal + codeOffsetOf(loan));
   const reversed = new Set(reversals.map(({ userData128 }) => userData128));
   const rows = [
     ...heads.filter(({ id }) => !reversed.has(id)).map((row) => ({ row, debt: null })),
@@ -70,7 +72,7 @@ export async function creditLineEventsOf(loan: Loan, today: Day): Promise<Credit
  * loan, such as a repayment. Any program may book such a transfer, but only the bank's is directly
  * followed by the transfer of 0 that takes the loan's next version number.
  */
-export async function isHead(loan: Loan, { timestamp }: AccountTransfer): Promise<boolean> {
+export async function beginsOrder(loan: Loan, { timestamp }: AccountTransfer): Promise<boolean> {
   const query = { code: TransferCode.turn, from: timestamp + 1n, to: timestamp + 1n };
   const { client } = loan.institution;
   const { transfers } = await client.accountTransfers(loan.account('undrawn'), query);
@@ -126,7 +128,7 @@ function changeIn(loan: Loan, debt: Debt, row: AccountTransfer, day: Day): Credi
  * booked on `day`. Null if the command is a reversal.
  */
 export function orderEventIn(loan: Loan, row: AccountTransfer, day: Day): CreditLineEvent | null {
-  const kind = row.code - offsetOf(loan);
+  const kind = row.code - codeOffsetOf(loan);
   if (!ORDER_CODES.includes(kind)) return null;
   assert(
     row.amount === 0n || row.amount === row.userData128,
@@ -148,6 +150,6 @@ export function orderEventIn(loan: Loan, row: AccountTransfer, day: Day): Credit
  * and reversals. It is 0 for the borrower's default line (number 0), which sets its transfers apart
  * from those of further lines on the shared current account.
  */
-export function offsetOf({ number }: Loan): number {
+export function codeOffsetOf({ number }: Loan): number {
   return number === 0 ? 0 : NUMBERED_CODES;
 }

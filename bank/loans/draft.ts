@@ -83,7 +83,7 @@ export interface BookingDraft {
    * Computes the command's transfers after the first (`head`) from the credit line's current state,
    * or returns a refusal.
    */
-  readonly sequel: (
+  readonly build: (
     state: LineState,
   ) => Promise<NewTransfer[] | BankError> | NewTransfer[] | BankError;
 }
@@ -113,14 +113,14 @@ export function headOf(loan: Loan, code: number, repayment: Repayment): NewTrans
   const { id, amount, paysIn = false } = repayment;
   const cash = loan.institution.own('cash');
   const payment = loan.transfer(code, cash, loan.account('current'), paysIn ? amount : 0n);
-  return numbered(loan, { ...payment, id, userData128: amount });
+  return withLineCode(loan, { ...payment, id, userData128: amount });
 }
 
 /**
  * Returns a command's first transfer (`head`) with the separate transfer code for a borrower's
  * further credit lines (number 1 and up). Unchanged for the default line, number 0.
  */
-export function numbered({ number }: Loan, head: NewTransfer): NewTransfer {
+export function withLineCode({ number }: Loan, head: NewTransfer): NewTransfer {
   if (number === 0) return head;
   return { ...head, code: head.code + NUMBERED_CODES };
 }
@@ -173,9 +173,9 @@ async function tryDraft(
   const { carried } = charges.at(-1)?.next ?? recent.charged;
   const exactUncharged = carried + correctedOn(terms, loan.contract, recent.principal, today);
   const chainFor = async (owed: LoanBalances) => {
-    const sequel = await draft.sequel({ ...present, owed, credit: recent.credit, exactUncharged });
-    if (sequel instanceof BankError) return sequel;
-    const all = [head, ...sequel];
+    const build = await draft.build({ ...present, owed, credit: recent.credit, exactUncharged });
+    if (build instanceof BankError) return build;
+    const all = [head, ...build];
     const block = blockOn(what, [...all, versionRecord(loan, version)], recent.accounts);
     return block ?? withinFunds(loan, owed.current, all);
   };

@@ -27,7 +27,7 @@ export async function repayLine(loan: Loan, repayment: Repayment): Promise<Recei
     head: headOf(loan, TransferCode.repayment, repayment),
     note: repayment.note,
     mayFollowWriteOff: true,
-    sequel: (state) =>
+    build: (state) =>
       state.credit.claim === null
         ? paymentsOf(loan, repayment, state)
         : transfersOfRecovery(loan, state.credit.claim, repayment),

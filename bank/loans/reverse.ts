@@ -4,17 +4,17 @@ import { BankError } from '../basics/error.ts';
 import { findRow } from '../basics/find-row.ts';
 import { dayOfBooking } from '../institution/calendar.ts';
 import { replayLine } from '../interest/line-replay.ts';
-import { recoveredAt, transfersOfBounce } from './claim.ts';
+import { recoveredAt, recoveryReversal } from './claim.ts';
 import { readCredit } from './credit.ts';
 import {
+  beginsOrder,
   type CreditLineEvent,
+  codeOffsetOf,
   creditLineEventsOf,
-  isHead,
-  offsetOf,
   orderEventIn,
 } from './credit-line-events.ts';
 import { differenceOf } from './difference.ts';
-import { bookDraft, type LineState, numbered } from './draft.ts';
+import { bookDraft, type LineState, withLineCode } from './draft.ts';
 import type { Loan } from './loan.ts';
 import type { AmountReceipt, OrderNote } from './order.ts';
 import { repriceLine } from './reprice.ts';
@@ -40,7 +40,7 @@ export async function reverseOnLine(
   const { contract } = loan;
   const [cash, current] = [loan.institution.own('cash'), loan.account('current')];
   const record = loan.transfer(TransferCode.reversal, cash, current, 0n);
-  const head = numbered(loan, { ...record, id, userData128: repaymentId });
+  const head = withLineCode(loan, { ...record, id, userData128: repaymentId });
   // Apply retroactive rates first. Applied afterwards, they would count this command a second time.
   await repriceLine(loan, await loan.institution.present());
   const sequel = async (state: LineState) => {
@@ -53,12 +53,12 @@ export async function reverseOnLine(
     return [
       ...(recovered === null
         ? differenceOf(loan, state, { id, day }, replay(events), replay(others))
-        : transfersOfBounce(loan, id, recovered)),
+        : recoveryReversal(loan, id, recovered)),
       ...(paidIn > 0n ? [{ ...returned, userData128: id }] : []),
     ];
   };
   const mayFollowWriteOff = recovered !== null;
-  const draft = { what: 'the reversal', head, note, day, mayFollowWriteOff, sequel };
+  const draft = { what: 'the reversal', head, note, day, mayFollowWriteOff, build: sequel };
   const { isNew } = await bookDraft(loan, draft);
   return { isNew, day, amount };
 }
@@ -71,9 +71,9 @@ async function findRepayment(
   const isMeant = (row: { readonly id: bigint }) => row.id === id;
   // Filter by code, because transfers with other codes may be archived.
   for (const code of [TransferCode.repayment, TransferCode.backdatedRepayment]) {
-    const query = { reversed: true, side: 'credits', code: code + offsetOf(loan) } as const;
+    const query = { reversed: true, side: 'credits', code: code + codeOffsetOf(loan) } as const;
     const row = await findRow(institution.client, loan.account('current'), query, isMeant);
-    if (row === undefined || !(await isHead(loan, row))) continue;
+    if (row === undefined || !(await beginsOrder(loan, row))) continue;
     const event = orderEventIn(loan, row, await dayOfBooking(institution, unit, row.timestamp));
     if (event?.kind === 'repayment')
       return { ...event, paidIn: row.amount, timestamp: row.timestamp };

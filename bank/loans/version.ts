@@ -83,7 +83,7 @@ export function sendRecord(
   transfers: readonly NewTransfer[],
   at: number,
 ): Promise<readonly TransferResult[]> {
-  return sendOnce(loan.institution, onceOf(loan, version), transfers, at);
+  return sendOnce(loan.institution, versionKeyOf(loan, version), transfers, at);
 }
 
 /**
@@ -92,7 +92,7 @@ export function sendRecord(
  * another program has taken it.
  */
 export function firstIdOfVersion(loan: Loan, version: LoanVersion): bigint {
-  const { day, name } = onceOf(loan, version);
+  const { day, name } = versionKeyOf(loan, version);
   return derivedId(day, name, 0);
 }
 
@@ -100,7 +100,7 @@ export function firstIdOfVersion(loan: Loan, version: LoanVersion): bigint {
  * Returns the idempotency key of the transfer that takes this version number of a loan. Stored ids
  * derive from it, so never change the name.
  */
-function onceOf(loan: Loan, { number, undrawn: { id: account } }: LoanVersion): OnceKey {
+function versionKeyOf(loan: Loan, { number, undrawn: { id: account } }: LoanVersion): OnceKey {
   return { day: loan.openedOn, name: `turn ${number} of account ${account}`, account };
 }
 

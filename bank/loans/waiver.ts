@@ -119,7 +119,7 @@ export async function waiveOnLine(loan: Loan, waiver: Waiver): Promise<AmountRec
     what: 'the waiver',
     head: headOfWaiver(loan, waiver),
     note,
-    sequel,
+    build: sequel,
   });
 }
 
@@ -143,7 +143,7 @@ export function refundOnLine(loan: Loan, refund: FeeRefund): Promise<AmountRecei
     return refundTransfers(loan, amount).map((one) => ({ ...one, userData128: refund.id }));
   };
   const head = headOfRefund(loan, refund);
-  return bookRelief(loan, 'fees', { what: 'the refund', head, note: refund.note, sequel });
+  return bookRelief(loan, 'fees', { what: 'the refund', head, note: refund.note, build: sequel });
 }
 
 /** Books a waiver or refund on a credit line, and reads back the amount that it has waived. */

@@ -49,7 +49,13 @@ export async function writeOffLine(
       ...creditTransfers(loan, credit, credit.overLimit - credit.undrawn),
     ];
   };
-  const draft = { what, head: headOfWriteOff(loan, id), note, mayFollowWriteOff: true, sequel };
+  const draft = {
+    what,
+    head: headOfWriteOff(loan, id),
+    note,
+    mayFollowWriteOff: true,
+    build: sequel,
+  };
   const { isNew, timestamp, today } = await bookDraft(loan, draft);
   return { isNew, timestamp, day: await dayOfBooking(institution, loan.unit, timestamp, today) };
 }
@@ -87,7 +93,7 @@ export async function undoWriteOffOfLine(loan: Loan, { id, note }: WriteOff): Pr
     ];
   };
   const head = recordOf(loan, TransferCode.undo, id, 0n);
-  const draft = { what: 'the undoing', head, note, mayFollowWriteOff: true, sequel };
+  const draft = { what: 'the undoing', head, note, mayFollowWriteOff: true, build: sequel };
   const { isNew, timestamp, today } = await bookDraft(loan, draft);
   return { isNew, day: await dayOfBooking(institution, loan.unit, timestamp, today) };
 }

@@ -16,7 +16,7 @@ import {
 import { changeRate, reschedule, resize } from './rescheduling.ts';
 import { type Instalment, isUnpaid, totalOf } from './rows.ts';
 import { type DayRules, type RuleDates, rulesOn, type V3Bookings } from './rule-versions.ts';
-import type { LoanCheckpoint, StartOptions, TakenOver } from './start-options.ts';
+import type { ImportedState, LoanCheckpoint, StartOptions } from './start-options.ts';
 
 /**
  * Computes an instalment loan, without I/O. The caller alternates `advanceTo` with the loan's
@@ -43,7 +43,13 @@ export class Amortization extends AmortizationState {
     rates: readonly DatedRate[],
     day: Day,
     principal: bigint,
-    { checkpoint, rulesV2From = 0, rulesV3From = 0, coming = [], takenOver }: StartOptions = {},
+    {
+      checkpoint,
+      rulesV2From = 0,
+      rulesV3From = 0,
+      futureTerms = [],
+      takenOver,
+    }: StartOptions = {},
   ) {
     super(agreement, day, principal, checkpoint?.carried ?? 0n);
     // Imports came with version 2 of the loan rules, so version 1 never applies to an imported
@@ -56,7 +62,7 @@ export class Amortization extends AmortizationState {
     this.interest.rate = first.rate;
     this.lateness.terms = first.late;
     this.#futureRates = rates.filter(({ from }) => from > last);
-    this.#futureTerms = [...coming];
+    this.#futureTerms = [...futureTerms];
     if (takenOver !== undefined) this.#takeOver(takenOver);
     else if (checkpoint === undefined) resize(this);
     else this.schedule.sizes = Array<bigint>(agreement.count).fill(checkpoint.size);
@@ -277,7 +283,7 @@ export class Amortization extends AmortizationState {
   }
 
   /** Sets up an imported loan's arrears, fees and instalment size. */
-  #takeOver({ day, arrears, fees, size }: TakenOver): void {
+  #takeOver({ day, arrears, fees, size }: ImportedState): void {
     this.lateness.firstDay = day;
     this.schedule.addArrears(arrears);
     this.owed.interest += sum(arrears.map(({ interest }) => interest));

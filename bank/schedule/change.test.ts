@@ -22,7 +22,9 @@ function loanOf(
     ...more,
   };
   return (...coming: Change[]) =>
-    new Amortization(agreement, [{ from: 0, rate }], agreement.start, principal, { coming });
+    new Amortization(agreement, [{ from: 0, rate }], agreement.start, principal, {
+      futureTerms: coming,
+    });
 }
 
 const hundred = loanOf('2024-01-01', 100_00n, 6, 70_000);

@@ -64,7 +64,7 @@ export class Fees {
 
   /** Unpaid late fees and penalty interest, in minor units. */
   get lateOwed(): bigint {
-    return sum(this.#of(LATE).map(HEADROOM.waived));
+    return sum(this.#of(LATE).map(RELIEF_MAX.waived));
   }
 
   /**
@@ -94,7 +94,7 @@ export class Fees {
   pay(amount: bigint, withLate: boolean): bigint {
     let left = amount;
     for (const item of this.#of(withLate ? KINDS : ['fee'])) {
-      const part = min(left, HEADROOM.waived(item));
+      const part = min(left, RELIEF_MAX.waived(item));
       item.paid += part;
       left -= part;
     }
@@ -129,7 +129,7 @@ export class Fees {
    * goes to that fee.
    */
   sharesOf(relief: FeeRelief, amount?: bigint, name?: string): FeeShare[] {
-    const open = HEADROOM[relief];
+    const open = RELIEF_MAX[relief];
     const items = KINDS.flatMap((kind) => this.#of([kind])).filter(
       (item) => name === undefined || nameOf(item) === name,
     );
@@ -152,7 +152,7 @@ export class Fees {
     if (item === undefined) return { given: 0n, freed: 0n };
     const given = min(amount, item.amount - item.waived - item.refunded);
     item[relief] += given;
-    const freed = max(0n, -HEADROOM.waived(item));
+    const freed = max(0n, -RELIEF_MAX.waived(item));
     item.paid -= freed;
     assert(given >= 0n && item.paid >= 0n, 'no more of a fee is given up than there is');
     return { given, freed };
@@ -170,13 +170,13 @@ const LATE = ['late', 'penalty'] as const;
  * is owed, or what is paid and not refunded. The latter is clamped at 0, because a refund stays
  * even if its payment is reversed.
  */
-const HEADROOM: Record<FeeRelief, (item: FeeItem) => bigint> = {
+const RELIEF_MAX: Record<FeeRelief, (item: FeeItem) => bigint> = {
   waived: ({ amount, paid, waived }) => amount - paid - waived,
   refunded: ({ paid, refunded }) => max(0n, paid - refunded),
 };
 
 function reclaimableOf(item: FeeItem): bigint {
-  return item.isFinal ? 0n : HEADROOM.refunded(item);
+  return item.isFinal ? 0n : RELIEF_MAX.refunded(item);
 }
 
 function nameOf({ kind, key }: FeeItem): string {

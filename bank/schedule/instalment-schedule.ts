@@ -5,7 +5,7 @@ import type { Agreement } from './agreement.ts';
 import type { InterestAccrual } from './interest-accrual.ts';
 import { type InstalmentRow, InstalmentRows, totalOf } from './rows.ts';
 import type { DayRules } from './rule-versions.ts';
-import type { TakenOver } from './start-options.ts';
+import type { ImportedState } from './start-options.ts';
 
 /**
  * A loan's instalments, indexed from 0: those that have fallen due, and the planned sizes of the
@@ -77,7 +77,7 @@ export class InstalmentSchedule {
   }
 
   /** Puts an imported loan's overdue instalments before the planned ones. They get no late fee. */
-  addArrears(arrears: TakenOver['arrears']): void {
+  addArrears(arrears: ImportedState['arrears']): void {
     for (const row of arrears) {
       this.rows.push({ ...row, hasLateFee: true, paid: { principal: 0n, interest: 0n } });
       this.notDue -= row.principal;

@@ -10,7 +10,7 @@ import type { ExactInterest } from './exact.ts';
  * Maximum number of iterations that adjust the annuity instalment, so that rounding leaves the last
  * instalment close to the others.
  */
-const MOVES_MAX = 3;
+const ADJUSTMENTS_MAX = 3;
 /**
  * Divisor for how far the last instalment may differ from the others: by 1/20 (5 %). Beyond that,
  * the schedule uses slightly rising instalments instead of equal ones.
@@ -92,11 +92,11 @@ export function keptSizesOf(
 function equalSizesOf(
   agreement: Agreement,
   exact: ExactInterest,
-  whole: OpenDebt,
+  debt: OpenDebt,
   costs: readonly bigint[],
   all: readonly bigint[],
 ): { each: bigint; last: bigint } {
-  const { principal } = whole;
+  const { principal } = debt;
   const { sizedOver, method } = agreement;
   const rounding = agreement.rounding === 'nearest' ? 'nearest' : 'even';
   const balloon = min(agreement.balloon, principal);
@@ -106,7 +106,7 @@ function equalSizesOf(
     return { each, last: principal - min(principal, each * BigInt(costs.length - 1)) };
   }
   const { growth, sum, scale } = annuityOf(all, exact.unit);
-  const balance = whole.isSpread ? whole : { principal, deferred: 0n, carried: 0n };
+  const balance = debt.isSpread ? debt : { principal, deferred: 0n, carried: 0n };
   // Interest that is already owed is treated as interest of the first period.
   const owed = (balance.deferred * exact.unit + balance.carried) * growth;
   const grown = principal * growth + owed / (exact.unit + all[0]!);
@@ -114,7 +114,7 @@ function equalSizesOf(
   const excessOf = (size: bigint) => lastOf(exact, balance, costs, size) - balloon - size;
   let excess = excessOf(each);
   if (sizedOver > 0) return { each, last: each + excess };
-  for (let moves = 0; moves < MOVES_MAX && abs(excess) > periods / 2n; moves += 1) {
+  for (let tries = 0; tries < ADJUSTMENTS_MAX && abs(excess) > periods / 2n; tries += 1) {
     const moved = each + divide(excess, periods, rounding);
     const next = moved < 0n ? excess : excessOf(moved);
     if (abs(next) >= abs(excess)) break;

@@ -18,7 +18,7 @@ export interface LoanCheckpoint {
 }
 
 /** The state, besides its principal, in which a running loan was imported from another system. */
-export interface TakenOver {
+export interface ImportedState {
   /** The day as of which the loan was imported. Earlier days cost no penalty interest. */
   readonly day: Day;
   /** The unpaid instalments, oldest first. Their principal is included in the loan's principal. */
@@ -45,6 +45,6 @@ export interface StartOptions extends Partial<RuleDates> {
    * Changes of the loan's terms that were agreed in advance, ascending by day. Each is applied at
    * the start of its day.
    */
-  readonly coming?: readonly Change[];
-  readonly takenOver?: TakenOver | undefined;
+  readonly futureTerms?: readonly Change[];
+  readonly takenOver?: ImportedState | undefined;
 }

@@ -8,7 +8,7 @@ import {
   parseDay,
   type Terms,
 } from '../../bank/index.ts';
-import { BACKDATED_DAYS_MAX, isRehearsed } from '../../bank/institution/calendar.ts';
+import { BACKDATED_DAYS_MAX, isSimulatedDay } from '../../bank/institution/calendar.ts';
 import type { EvenkeelClient } from '../../client/index.ts';
 import { ledgerProblem } from '../../server/core/registry/ledger-definition.ts';
 import { readJsonFile } from '../../server/system/text/text-file.ts';
@@ -122,7 +122,7 @@ async function open(
   const institution = await Institution.load(client, charter.ledger);
   const status = isNew ? 'created' : 'exists';
   const today = opened.institution!.openDay;
-  const isRehearsal = isRehearsed(institution, parseDay('day', today));
+  const isRehearsal = isSimulatedDay(institution, parseDay('day', today));
   // The JSON output shows terms in the bank library's form, not in the Bank service's.
   const shown = (named: typeof opened.lateTerms, all: readonly Terms[]) =>
     named.map(({ product, fromDay, rate }) => ({

@@ -29,27 +29,29 @@ export function effectOf(records: Uint32Array, at = 0): number {
   const kind = (records[at + AuditRecordWord.head]! >>> 8) & 0xff;
   if (kind !== RECORD_KIND.transfer && kind !== RECORD_KIND.remainder) return 0;
   const kindWord = records[at + AuditRecordWord.rowKind]!;
-  const leg = kindWord & 0xff;
+  const rowKind = kindWord & 0xff;
   const flags = flagsOf(records, at + AuditRecordWord.body);
   const startsAtCredit = (flags & F.balancingCredit) !== 0;
-  const clears = clearsOf(leg, startsAtCredit);
-  if (kind === RECORD_KIND.remainder || leg > RowKind.reservation) return clears | E.takesPending;
-  if (leg === RowKind.reservation) return clears | E.addsPending;
+  const clears = clearsOf(rowKind, startsAtCredit);
+  if (kind === RECORD_KIND.remainder || rowKind > RowKind.reservation)
+    return clears | E.takesPending;
+  if (rowKind === RowKind.reservation) return clears | E.addsPending;
   if ((flags & F.voidPendingTransfer) !== 0) return clears | E.takesPending;
   if ((flags & F.postPendingTransfer) !== 0) return clears | E.takesPending | E.addsPosted;
   const balancesBoth = startsAtCredit && (flags & F.balancingDebit) !== 0;
   const isEarmarked =
     balancesBoth || (flags & F.imported) !== 0 || (kindWord & RowKindFlag.chained) !== 0;
-  const holds = leg === (startsAtCredit ? RowKind.creditSide : RowKind.debitSide) && !isEarmarked;
+  const holds =
+    rowKind === (startsAtCredit ? RowKind.creditSide : RowKind.debitSide) && !isEarmarked;
   const adds = (flags & F.pending) !== 0 ? E.addsPending : E.addsPosted;
   return clears | adds | (holds ? E.takesPending : 0);
 }
 
-function clearsOf(leg: number, startsAtCredit: boolean): number {
-  if (leg === RowKind.both || leg === RowKind.expiry) return 0;
-  if (leg === RowKind.reservation || leg === RowKind.release)
+function clearsOf(rowKind: number, startsAtCredit: boolean): number {
+  if (rowKind === RowKind.both || rowKind === RowKind.expiry) return 0;
+  if (rowKind === RowKind.reservation || rowKind === RowKind.release)
     return startsAtCredit ? E.clearsDebit : E.clearsCredit;
-  return leg === RowKind.creditSide || leg === RowKind.creditSideExpiry
+  return rowKind === RowKind.creditSide || rowKind === RowKind.creditSideExpiry
     ? E.clearsDebit
     : E.clearsCredit;
 }

@@ -38,8 +38,8 @@ export class SealedStates {
    * `chunks` has the packed states of all accounts (SEALED_ACCOUNT_WORDS each), in order of
    * creation.
    */
-  constructor(parts: Iterable<Uint32Array>) {
-    for (const states of parts) {
+  constructor(chunks: Iterable<Uint32Array>) {
+    for (const states of chunks) {
       for (let at = 0; at < states.length; at += SEALED_ACCOUNT_WORDS) {
         this.#add(states.subarray(at, at + SEALED_ACCOUNT_WORDS));
       }

@@ -45,7 +45,7 @@ it('erases earlier notes only, and beyond the cut only those that a user has era
   const covered = (size: number, reason: number) => {
     const erasures = new BackupErasures(size);
     erasures.add(erasuresOf(erasure(1, reason), [], 10));
-    return [9, 11].map((leaf) => erasures.cover(booked, leaf));
+    return [9, 11].map((leaf) => erasures.erases(booked, leaf));
   };
   expect(covered(20, ErasureReason.notBooked)).toEqual([true, false]);
   expect(covered(10, ErasureReason.requested)).toEqual([true, false]);

@@ -14,8 +14,8 @@ import {
   ERASURE_REASON_WORD,
   ERASURE_WORDS,
   ErasureReason,
-  fitsHash,
   isErased,
+  matchesHash,
   NOTE_BODY_WORDS,
   NOTE_HEAD_WORDS,
   NoteForm,
@@ -72,7 +72,7 @@ export function notesOf(records: Uint32Array, contents: Uint32Array): Uint32Arra
     if (end > contents.length) return null;
     const isIntact = isErased(contents, next)
       ? isErasedInBackup(contents, next)
-      : fitsHash(contents, next);
+      : matchesHash(contents, next);
     if (!isIntact) return null;
     notes.push(contents.subarray(next, end));
     next = end;
@@ -180,7 +180,7 @@ export class BackupErasures {
    * Whether the remittance information (note) whose record has index `leaf` in the audit log is
    * erased by a later record.
    */
-  cover(note: Uint32Array, leaf: number): boolean {
+  erases(note: Uint32Array, leaf: number): boolean {
     return this.#leaves.size > 0 && (this.#leaves.get(noteKey(note, 0)) ?? 0) > leaf;
   }
 }

@@ -14,12 +14,12 @@ import {
 import { HotWord } from '../state/account-store.ts';
 import type { LedgerState } from '../state/state.ts';
 import {
-  addToColumn,
-  bookMovement,
+  addToBalance,
+  bookWithoutId,
   recordPending,
   recordResolved,
   setClosed,
-  takeFromColumn,
+  takeFromBalance,
 } from '../transfers/posting.ts';
 import { idKey } from '../u128.ts';
 
@@ -56,27 +56,27 @@ export class Rebooking {
     const state = this.#state;
     const body = at + BODY;
     const kindWord = records[at + AuditRecordWord.rowKind]!;
-    const leg = kindWord & 0xff;
+    const rowKind = kindWord & 0xff;
     const flags = flagsOf(records, body);
     const sides = this.#sidesOf(records, at);
-    const ending = endingOf(leg, flags);
+    const ending = endingOf(rowKind, flags);
     const idWord = ending === PendingState.expired ? TransferWord.id : TransferWord.pendingId;
     const pending = ending === null ? null : this.#takePending(records, body + idWord);
 
     // A post releases the whole pending amount before its row is booked, however much of it is
     // posted.
-    if (pending !== null) this.#move(takeFromColumn, sides, false, pending, 0);
+    if (pending !== null) this.#move(takeFromBalance, sides, false, pending, 0);
     else if (sides.effect & Effect.takesPending)
-      this.#move(takeFromColumn, sides, false, records, body);
-    if (sides.effect & Effect.addsPending) this.#move(addToColumn, sides, false, records, body);
-    if (sides.effect & Effect.addsPosted) this.#move(addToColumn, sides, true, records, body);
-    if (pending === null) this.#close(sides, flags, leg !== RowKind.release);
+      this.#move(takeFromBalance, sides, false, records, body);
+    if (sides.effect & Effect.addsPending) this.#move(addToBalance, sides, false, records, body);
+    if (sides.effect & Effect.addsPosted) this.#move(addToBalance, sides, true, records, body);
+    if (pending === null) this.#close(sides, flags, rowKind !== RowKind.release);
     else if (ending !== PendingState.posted) this.#close(sides, flagsOf(pending), false);
 
     state.time.set(records[at + AuditRecordWord.time]!, records[at + AuditRecordWord.time + 1]!);
     state.outcome.takeTimestamp(records, body + TransferWord.timestamp);
     const { debit, credit } = sides;
-    const serial = bookMovement(
+    const serial = bookWithoutId(
       state,
       records,
       body,
@@ -88,8 +88,8 @@ export class Rebooking {
     if (pending !== null) {
       this.#setDeadline(pending);
       recordResolved(state, pending, 0, ending!);
-    } else if (leg <= RowKind.creditSide && (flags & F.pending) !== 0)
-      this.#keepPending(serial, leg);
+    } else if (rowKind <= RowKind.creditSide && (flags & F.pending) !== 0)
+      this.#keepPending(serial, rowKind);
   }
 
   #sidesOf(records: Uint32Array, at: number): Sides {
@@ -108,7 +108,7 @@ export class Rebooking {
   }
 
   #move(
-    step: typeof addToColumn,
+    change: typeof addToBalance,
     { debit, credit }: Sides,
     isPosted: boolean,
     transfer: Uint32Array,
@@ -116,8 +116,8 @@ export class Rebooking {
   ): void {
     const state = this.#state;
     const amount = at + TransferWord.amount;
-    step(state, debit, isPosted ? HotWord.debitsPosted : HotWord.debitsPending, transfer, amount);
-    step(
+    change(state, debit, isPosted ? HotWord.debitsPosted : HotWord.debitsPending, transfer, amount);
+    change(
       state,
       credit,
       isPosted ? HotWord.creditsPosted : HotWord.creditsPending,
@@ -137,14 +137,14 @@ export class Rebooking {
       setClosed(this.#state, credit, isClosed);
   }
 
-  #keepPending(serial: number, leg: number): void {
+  #keepPending(serial: number, rowKind: number): void {
     const { rows } = this.#state.ids;
     const at = rows.offsetOf(serial);
     const row = rows.wordsOf(serial).slice(at, at + TRANSFER_ROW_WORDS);
     this.#pending.set(idKey(row, TransferWord.id), row);
     this.#setDeadline(row);
     // A cross-unit pending transfer times out only in its debit account's unit.
-    recordPending(this.#state, row[TransferWord.timeout] !== 0 && leg !== RowKind.creditSide);
+    recordPending(this.#state, row[TransferWord.timeout] !== 0 && rowKind !== RowKind.creditSide);
   }
 
   #takePending(words: Uint32Array, id: number): Uint32Array {
@@ -165,8 +165,8 @@ export class Rebooking {
  * Returns the state in which a booked transfer leaves the pending transfer that it refers to
  * (posted, voided or expired), or null if it ends none.
  */
-function endingOf(leg: number, flags: number): PendingState | null {
-  if (leg >= RowKind.expiry) return PendingState.expired;
+function endingOf(rowKind: number, flags: number): PendingState | null {
+  if (rowKind >= RowKind.expiry) return PendingState.expired;
   if (flags & F.postPendingTransfer) return PendingState.posted;
   return flags & F.voidPendingTransfer ? PendingState.voided : null;
 }

@@ -178,7 +178,7 @@ export class Rebuild {
   }
 
   #addNote(stored: Uint32Array): void {
-    const isGone = isErased(stored, 0) || this.#erasures.cover(stored, this.#leaf);
+    const isGone = isErased(stored, 0) || this.#erasures.erases(stored, this.#leaf);
     const note = isGone ? erasedNote(stored, 0) : stored;
     restoreNote(this.#state, note);
     if (isGone) this.#oweErasure(note);

@@ -48,9 +48,9 @@ export class ChannelProgress {
   visitOne(farUnit: number, sequence: number, visit: OpenVisitor): void {
     const { channels } = this.#state;
     const channel = channels.find(farUnit);
-    const place = channel === undefined ? null : channels.findOpen(channel, sequence);
-    if (place === null || place < 0) return;
-    visit(channels.pool.pageOf(place), channels.pool.offsetOf(place));
+    const slot = channel === undefined ? null : channels.findOpen(channel, sequence);
+    if (slot === null || slot < 0) return;
+    visit(channels.pool.pageOf(slot), channels.pool.offsetOf(slot));
   }
 
   /**

@@ -38,9 +38,9 @@ export function* crossingsUnderWay(
       // Deduplicate by id and timestamp, which all units share. A client may have reused the id
       // alone in one of them.
       const id = u128At(row, record + TransferWord.id);
-      const member = `${id}/${readU64(row, record + TransferWord.timestamp)}`;
-      if (seen.has(member)) continue;
-      seen.add(member);
+      const key = `${id}/${readU64(row, record + TransferWord.timestamp)}`;
+      if (seen.has(key)) continue;
+      seen.add(key);
     }
     yield { ledger: row[record + TransferWord.ledger]!, fromUnit, toUnit };
   }

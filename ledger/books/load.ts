@@ -40,9 +40,9 @@ export function loadState(state: LedgerState, image: BooksImage): void {
   if (image.horizon !== undefined) ids.horizon = new Horizon(image.horizon);
   channels.load(image.channels, image.opened, image.decisions);
   for (let at = 0; at < image.opened.length; at += OPEN_ROW_WORDS) {
-    const place = channels.loadOpen(image.opened, at);
-    if (crossingKindOf(image.opened, at) === CrossingKind.account) claimAccount(state, place);
-    else addEarmark(state, place);
+    const slot = channels.loadOpen(image.opened, at);
+    if (crossingKindOf(image.opened, at) === CrossingKind.account) claimAccount(state, slot);
+    else addEarmark(state, slot);
   }
   const hasIds = !isZero(image.maxTransferId, 0);
   if (hasIds || image.transferCount > 0) ids.evicted.load(image.maxTransferId);

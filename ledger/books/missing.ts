@@ -29,19 +29,24 @@ export function missingOf(state: LedgerState, entry: LedgerEntry, words: Uint32A
   if (ids.evicted.some) {
     let event = 0;
     for (const subBatch of entry.subBatches) {
-      askFor(state, subBatch, words, event);
+      listSubBatch(state, subBatch, words, event);
       event += subBatch.count;
     }
   }
   return ids.lookUps.close();
 }
 
-function askFor(state: LedgerState, subBatch: SubBatch, words: Uint32Array, first: number): void {
+function listSubBatch(
+  state: LedgerState,
+  subBatch: SubBatch,
+  words: Uint32Array,
+  first: number,
+): void {
   const { kind, count, bodyAt, flags } = subBatch;
   switch (kind) {
     case SubBatchKind.createTransfers:
       for (let i = 0; i < count; i += 1) {
-        askTransfer(state, first + i, words, bodyAt + i * RECORD_WORDS);
+        listTransfer(state, first + i, words, bodyAt + i * RECORD_WORDS);
       }
       break;
     case SubBatchKind.decide: {
@@ -52,7 +57,7 @@ function askFor(state: LedgerState, subBatch: SubBatch, words: Uint32Array, firs
         const kind = kindOfItem(words, at);
         if (kind === CrossingKind.account) continue;
         if (kind !== CrossingKind.resolution && kind !== CrossingKind.expiry) {
-          askTransfer(state, first + i, words, record);
+          listTransfer(state, first + i, words, record);
         } else askId(state, first + i, LookUpRole.pending, words, record + claimedWordOf(kind));
       }
       break;
@@ -60,7 +65,7 @@ function askFor(state: LedgerState, subBatch: SubBatch, words: Uint32Array, firs
     case SubBatchKind.complete:
       if (state.resolving.isEmpty) break;
       for (let i = 0; i < count; i += 1) {
-        askForMember(state, first + i, subBatch.unit, words, bodyAt + i * COMPLETE_ITEM_WORDS);
+        listCompleted(state, first + i, subBatch.unit, words, bodyAt + i * COMPLETE_ITEM_WORDS);
       }
       break;
     case SubBatchKind.createAccounts:
@@ -76,7 +81,7 @@ function askFor(state: LedgerState, subBatch: SubBatch, words: Uint32Array, firs
   }
 }
 
-function askTransfer(state: LedgerState, event: number, words: Uint32Array, at: number): void {
+function listTransfer(state: LedgerState, event: number, words: Uint32Array, at: number): void {
   askId(state, event, LookUpRole.own, words, at + TransferWord.id);
   if (!resolves(words, at)) return;
   askId(state, event, LookUpRole.pending, words, at + TransferWord.pendingId);
@@ -87,7 +92,7 @@ function askTransfer(state: LedgerState, event: number, words: Uint32Array, at: 
  * post or void within a linked chain, queues a disk lookup of its pending transfer: such a post or
  * void is booked only now, and needs the pending transfer again.
  */
-function askForMember(
+function listCompleted(
   state: LedgerState,
   event: number,
   unit: number,
@@ -97,10 +102,10 @@ function askForMember(
   const { channels } = state;
   const channel = channels.find(unit);
   if (channel === undefined) return;
-  const place = channels.findOpen(channel, readSafeU64(words, at));
-  if (place < 0) return;
-  const page = channels.pool.pageOf(place);
-  const row = channels.pool.offsetOf(place);
+  const slot = channels.findOpen(channel, readSafeU64(words, at));
+  if (slot < 0) return;
+  const page = channels.pool.pageOf(slot);
+  const row = channels.pool.offsetOf(slot);
   const record = row + OpenRowWord.record;
   const isChains = crossingKindOf(page, row) === CrossingKind.chain;
   if (!isChains || !resolves(page, record)) return;

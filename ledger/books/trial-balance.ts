@@ -87,7 +87,7 @@ interface Pair extends ClearingPair {
   readonly ahead: { pending: bigint; posted: bigint };
 }
 
-interface Book {
+interface LedgerTotals {
   readonly codes: Map<number, CodeBalance>;
   readonly pairs: Map<string, Pair>;
 }
@@ -105,14 +105,14 @@ export function trialBalance(
   unitOf: UnitOf,
 ): SealedBalance {
   const seals = units.map((words) => readSeal(words));
-  const books = new Map<number, Book>();
+  const books = new Map<number, LedgerTotals>();
   const wrong: string[] = [];
   for (const [i, seal] of seals.entries()) {
     addTotals(books, i + 1, seal);
     for (const text of unbalanced(seal.totals)) wrong.push(`unit ${i + 1}, ${text}`);
   }
   for (const { ledger, fromUnit, toUnit } of crossingsUnderWay(seals, unitOf)) {
-    pairOf(bookOf(books, ledger), fromUnit, toUnit).crossings += 1;
+    pairOf(totalsOf(books, ledger), fromUnit, toUnit).crossings += 1;
   }
   const settlements = settleCut(seals, unitOf);
   for (const settlement of settlements) addInFlight(books, settlement);
@@ -171,13 +171,13 @@ function addSums(sums: BalanceSums, totals: Uint32Array, at: number): void {
   sums.creditsPosted += toBigInt(totals, at + TotalRowWord.creditsPosted, SUM_WORDS);
 }
 
-function bookOf(books: Map<number, Book>, ledger: number): Book {
+function totalsOf(books: Map<number, LedgerTotals>, ledger: number): LedgerTotals {
   const book = books.get(ledger) ?? { codes: new Map(), pairs: new Map() };
   books.set(ledger, book);
   return book;
 }
 
-function pairOf({ pairs }: Book, fromUnit: number, toUnit: number): Pair {
+function pairOf({ pairs }: LedgerTotals, fromUnit: number, toUnit: number): Pair {
   const key = `${fromUnit}/${toUnit}`;
   const pair = pairs.get(key) ?? {
     fromUnit,
@@ -193,9 +193,9 @@ function pairOf({ pairs }: Book, fromUnit: number, toUnit: number): Pair {
   return pair;
 }
 
-function addTotals(books: Map<number, Book>, unit: number, { totals }: Seal): void {
+function addTotals(books: Map<number, LedgerTotals>, unit: number, { totals }: Seal): void {
   for (let at = 0; at < totals.length; at += TOTAL_ROW_WORDS) {
-    const book = bookOf(books, totals[at + TotalRowWord.ledger]!);
+    const book = totalsOf(books, totals[at + TotalRowWord.ledger]!);
     const otherUnit = highHalf(totals[at + TotalRowWord.codeAndUnit]!);
     const code = otherUnit === 0 ? lowHalf(totals[at + TotalRowWord.codeAndUnit]!) : CLEARING;
     const sums = book.codes.get(code) ?? { code, accounts: 0, ...NOTHING };
@@ -217,11 +217,11 @@ function addTotals(books: Map<number, Book>, unit: number, { totals }: Seal): vo
  * Accounts for one in-flight cross-unit transfer: adds its balance adjustment to the expected
  * difference between what one unit's clearing account has sent and the other's has received.
  */
-function addInFlight(books: Map<number, Book>, settlement: Settlement): void {
+function addInFlight(books: Map<number, LedgerTotals>, settlement: Settlement): void {
   const { unit, otherUnit, side } = settlement;
   if (unit === otherUnit) return;
   const [fromUnit, toUnit] = side === 'debit' ? [unit, otherUnit] : [otherUnit, unit];
-  const { ahead } = pairOf(bookOf(books, settlement.ledger), fromUnit, toUnit);
+  const { ahead } = pairOf(totalsOf(books, settlement.ledger), fromUnit, toUnit);
   ahead.pending += settlement.creditsPending - settlement.debitsPending;
   ahead.posted += settlement.creditsPosted - settlement.debitsPosted;
 }

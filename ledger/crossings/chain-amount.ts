@@ -37,12 +37,12 @@ export function fixAmount(
   member: number,
   isSecond: boolean,
 ): boolean {
-  const { accounts, amount: limit, wanted, stored } = state;
+  const { accounts, amount: limit, wanted, draft } = state;
   const { amounts, flags } = members;
   const at = member * 4;
   copy(members.requested, at, wanted, 0);
   copy(wanted, 0, limit, 0);
-  const [debit, credit] = [balancedOf(state, true), balancedOf(state, false)];
+  const [debit, credit] = [cappingAccount(state, true), cappingAccount(state, false)];
   if (debit !== NO_ACCOUNT) balanceDebit(limit, accounts.pageOf(debit), accounts.offsetOf(debit));
   if (credit !== NO_ACCOUNT) {
     balanceCredit(limit, accounts.pageOf(credit), accounts.offsetOf(credit));
@@ -50,11 +50,11 @@ export function fixAmount(
   const fits = !greater(amounts, at, limit, 0);
   const isGuessed = hasAny(flags[member]!, OpenFlag.guessed);
   const isRight = !isSecond || equal(amounts, at, limit, 0) || (fits && !isGuessed);
-  const isOursAlone =
+  const isLocalOnly =
     !isSecond && !balancesElsewhere(state, true) && !balancesElsewhere(state, false);
-  if (!fits || !isRight || isOursAlone) copy(limit, 0, amounts, at);
+  if (!fits || !isRight || isLocalOnly) copy(limit, 0, amounts, at);
   if (!isSecond && !equal(amounts, at, limit, 0)) flags[member]! |= OpenFlag.guessed;
-  copy(amounts, at, stored, W.amount);
+  copy(amounts, at, draft, W.amount);
   return isRight;
 }
 
@@ -63,7 +63,7 @@ export function fixAmount(
  * transfer in `state.draft`. Then they don't change before its retry with a corrected amount.
  */
 export function claimBalanced(state: LedgerState): void {
-  for (const handle of [balancedOf(state, true), balancedOf(state, false)]) {
+  for (const handle of [cappingAccount(state, true), cappingAccount(state, false)]) {
     if (handle !== NO_ACCOUNT) state.priorities.claim(handle, ticketOf(state) | EXCLUSIVE);
   }
 }
@@ -89,16 +89,16 @@ export function amountToReport(
  * Returns the debit or credit account of the transfer in `state.draft`, if its balance caps the
  * amount and it is in this unit. Otherwise NO_ACCOUNT.
  */
-function balancedOf(state: LedgerState, isDebit: boolean): AccountHandle {
+function cappingAccount(state: LedgerState, isDebit: boolean): AccountHandle {
   if (!isBalanced(state, isDebit)) return NO_ACCOUNT;
-  return state.accounts.find(state.stored, isDebit ? W.debitAccountId : W.creditAccountId);
+  return state.accounts.find(state.draft, isDebit ? W.debitAccountId : W.creditAccountId);
 }
 
 function balancesElsewhere(state: LedgerState, isDebit: boolean): boolean {
-  const unit = isDebit ? state.debitUnitOf(state.stored, 0) : state.creditUnitOf(state.stored, 0);
+  const unit = isDebit ? state.debitUnitOf(state.draft, 0) : state.creditUnitOf(state.draft, 0);
   return isBalanced(state, isDebit) && unit !== state.unit;
 }
 
-function isBalanced({ stored }: LedgerState, isDebit: boolean): boolean {
-  return hasFlag(stored, 0, isDebit ? TransferFlag.balancingDebit : TransferFlag.balancingCredit);
+function isBalanced({ draft }: LedgerState, isDebit: boolean): boolean {
+  return hasFlag(draft, 0, isDebit ? TransferFlag.balancingDebit : TransferFlag.balancingCredit);
 }

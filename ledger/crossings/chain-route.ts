@@ -103,14 +103,14 @@ export function isFirstFailure(
   status: number,
 ): boolean {
   const units = unitsBefore(members, member, status, state.unit, state);
-  return units.every((unit) => hasTested(state, members, unit));
+  return units.every((unit) => hasChecked(state, members, unit));
 }
 
 /**
  * Whether `unit` has already checked this linked chain, which visits its units in turn, or is this
  * unit.
  */
-export function hasTested(state: LedgerState, members: ChainMembers, unit: number): boolean {
+export function hasChecked(state: LedgerState, members: ChainMembers, unit: number): boolean {
   if (unit === state.unit) return true;
   if (members.provisional !== 0) {
     const last = refusingUnit(members.provisional);

@@ -21,13 +21,13 @@ import { CREATED, InternalStatus, isRefusal } from '../status.ts';
 import { markFailedIfTransient } from '../transfers/amount-rules.ts';
 import { accountOfSide, removeEarmark } from '../transfers/earmark.ts';
 import {
-  addToColumn,
-  bookMovement,
+  addToBalance,
   bookTransfer,
+  bookWithoutId,
   recordPendingSide,
   recordRequested,
   setClosed,
-  takeFromColumn,
+  takeFromBalance,
 } from '../transfers/posting.ts';
 import { copy, equal, greater } from '../u128.ts';
 import { copyRecord, readSafeU64 } from '../words.ts';
@@ -109,34 +109,24 @@ function settleTransfer(
 }
 
 function bookEarmarked(state: LedgerState, slot: OpenSlot, amount: Uint32Array | null): void {
-  const { stored, ids } = state;
+  const { draft, ids } = state;
   const { pool } = state.channels;
   const words = pool.pageOf(slot);
   const row = pool.offsetOf(slot);
   const record = row + OpenRowWord.record;
-  copyRecord(words, record, stored, 0);
-  if (balancesBoth(stored)) {
+  copyRecord(words, record, draft, 0);
+  if (balancesBoth(draft)) {
     invariant(amount !== null, 'nobody has told how much was booked');
-    invariant(!greater(amount, 0, stored, W.amount), 'more was booked than earmarked');
-    copy(amount, 0, stored, W.amount);
+    invariant(!greater(amount, 0, draft, W.amount), 'more was booked than earmarked');
+    copy(amount, 0, draft, W.amount);
   }
-  const isDebit = !startsAtCredit(stored);
+  const isDebit = !startsAtCredit(draft);
   const local = pool.accountOf(slot, isDebit);
   const clearing = pool.accountOf(slot, !isDebit);
   const farUnit = words[row + OpenRowWord.farUnit]!;
-  const kindFlags = isEarmarked(stored) ? 0 : RowKindFlag.chained;
-  bookSide(
-    state,
-    farUnit,
-    clearing,
-    stored,
-    0,
-    ids.hashOf(stored, W.id),
-    local,
-    isDebit,
-    kindFlags,
-  );
-  if (!equal(stored, W.amount, words, row + OpenRowWord.requested)) {
+  const kindFlags = isEarmarked(draft) ? 0 : RowKindFlag.chained;
+  bookSide(state, farUnit, clearing, draft, 0, ids.hashOf(draft, W.id), local, isDebit, kindFlags);
+  if (!equal(draft, W.amount, words, row + OpenRowWord.requested)) {
     recordRequested(state, words, row + OpenRowWord.requested);
   }
 }
@@ -162,19 +152,19 @@ function settleReservation(
   const flags = flagsOf(words, record);
   const isPending = decided === CREATED && hasAny(flags, F.pending);
   if (!isPending) {
-    takeFromColumn(state, debit, HotWord.debitsPending, words, amount);
-    takeFromColumn(state, credit, HotWord.creditsPending, words, amount);
+    takeFromBalance(state, debit, HotWord.debitsPending, words, amount);
+    takeFromBalance(state, credit, HotWord.creditsPending, words, amount);
   }
   if (decided !== CREATED) {
     const closes = hasAny(flags, isCredit ? F.closingCredit : F.closingDebit);
     if (closes) setClosed(state, isCredit ? credit : debit, false);
     const released = rowKindOn(RowKind.release, clearing);
-    bookMovement(state, words, record, debit, credit, released, otherUnit);
+    bookWithoutId(state, words, record, debit, credit, released, otherUnit);
     return;
   }
   if (!isPending) {
-    addToColumn(state, debit, HotWord.debitsPosted, words, amount);
-    addToColumn(state, credit, HotWord.creditsPosted, words, amount);
+    addToBalance(state, debit, HotWord.debitsPosted, words, amount);
+    addToBalance(state, credit, HotWord.creditsPosted, words, amount);
   }
   const hash = state.ids.hashOf(words, record + W.id);
   const kind = rowKindOn(isCredit ? RowKind.creditSide : RowKind.debitSide, clearing);

@@ -15,7 +15,7 @@ import { existingTransferStatus, statusWithoutRow } from '../transfers/exists-ru
 import { importedFarStatus } from '../transfers/import-rules.ts';
 import { applyToAccounts, bookTransfer, recordPendingSide, rowTime } from '../transfers/posting.ts';
 import { statusOfMissing } from '../transfers/undecided.ts';
-import { followHome } from './follow-home.ts';
+import { followDebitUnit } from './follow-home.ts';
 import { recordDecision } from './record-decision.ts';
 
 const W = TransferWord;
@@ -56,7 +56,7 @@ export function decideCrossing(
   state.prepares = false;
   const found = isNew
     ? outcomeOf(state, otherUnit, record, at, event)
-    : followHome(state, otherUnit, kind, record, at, event);
+    : followDebitUnit(state, otherUnit, kind, record, at, event);
   const status = found === InternalStatus.undecided ? InternalStatus.gives_way : found;
   const isBooked = status === S.created;
   outcome.reset(isBooked ? state.lastRowLo : time.lo, isBooked ? state.lastRowHi : time.hi);
@@ -70,7 +70,7 @@ export function decideCrossing(
   invariant(isBooked || isRefusal(status) || isGivenUp, 'a decision decides nothing');
   invariant(isBooked || isNew, 'the far unit refuses what home has decided');
   markFailedIfTransient(state, status, record, at);
-  if (isBooked) showLocal(state, record, at, isDebit);
+  if (isBooked) reportLocal(state, record, at, isDebit);
   if (isBooked && isNew && balancesBoth(record, at)) outcome.amount = state.amount.slice();
   recordDecision(state, channel, sequence, kind, status, outcome.amount);
   return status;
@@ -89,7 +89,7 @@ function repeatDecision(
   const status = words[decidedAt + DecidedWord.status]!;
   state.outcome.takeTimestamp(words, decidedAt + DecidedWord.timestamp);
   if (status !== S.created) return status;
-  showLocal(state, record, at, isDebit);
+  reportLocal(state, record, at, isDebit);
   if (isDebit && balancesBoth(record, at)) {
     state.outcome.amount = channel.amounts.get(sequence) ?? NOTHING;
   }
@@ -97,7 +97,7 @@ function repeatDecision(
 }
 
 /** Selects this unit's account of the transfer, so that the result can include its balances. */
-function showLocal(
+function reportLocal(
   { accounts, outcome }: LedgerState,
   record: Uint32Array,
   at: number,
@@ -145,7 +145,7 @@ function outcomeOf(
   const hi = record[at + W.timestamp + 1]!;
   const isBoth = balancesBoth(record, at);
   if (isBoth) limitToBalance(state, record, at, local, NO_ACCOUNT);
-  const [words, w] = isBoth ? [state.stored, 0] : [record, at];
+  const [words, w] = isBoth ? [state.draft, 0] : [record, at];
   const side = isDebit ? 'credit' : 'debit';
   const chosen = chooseClearing(state, ledger, otherUnit, side, words, w + W.amount);
   const status = isDebit

@@ -31,7 +31,7 @@ import { CREATED } from '../status.ts';
 import { creditLimitStatus, debitLimitStatus, OK } from '../transfers/amount-rules.ts';
 import { findClearing, isOnlyClearing } from '../transfers/clearing.ts';
 import { fitsFastPath } from '../transfers/fast-transfer.ts';
-import { addToColumn, bookRow } from '../transfers/posting.ts';
+import { addToBalance, bookRow } from '../transfers/posting.ts';
 import { mustWait } from '../transfers/undecided.ts';
 import { copy, isZero } from '../u128.ts';
 
@@ -114,8 +114,8 @@ export function tryFastDecide(
   const isBusy = (page[row + Hot.earmarks]! | state.dependencies) !== 0;
   if (isBusy && mustWait(state, 0, NO_ACCOUNT, credit, words, amount)) return false;
 
-  addToColumn(state, clearing, Hot.debitsPosted, words, amount);
-  addToColumn(state, credit, Hot.creditsPosted, words, amount);
+  addToBalance(state, clearing, Hot.debitsPosted, words, amount);
+  addToBalance(state, credit, Hot.creditsPosted, words, amount);
   outcome.takeTimestamp(words, at + W.timestamp);
   const serial = ids.addRow(hash);
   bookRow(state, serial, words, at, clearing, credit, RowKind.creditSide, channel.otherUnit, time);
@@ -152,8 +152,8 @@ export function tryFastComplete(
   const clearing = pool.accountOf(slot, false);
   const amount = record + W.amount;
   changeEarmarks(state, debit, clearing, -1, words, amount);
-  addToColumn(state, debit, Hot.debitsPosted, words, amount);
-  addToColumn(state, clearing, Hot.creditsPosted, words, amount);
+  addToBalance(state, debit, Hot.debitsPosted, words, amount);
+  addToBalance(state, clearing, Hot.creditsPosted, words, amount);
   outcome.crossing(channel.otherUnit, sequence);
   outcome.takeTimestamp(words, record + W.timestamp);
   const serial = state.ids.addRowOfOpen(hash, slot);

@@ -13,7 +13,7 @@ import type { LedgerState } from '../state/state.ts';
 import { CREATED, InternalStatus } from '../status.ts';
 import { needClearing } from '../transfers/clearing.ts';
 import { releasePending } from '../transfers/pending-sides.ts';
-import { addToColumn, bookMovement, recordResolved, rowTime } from '../transfers/posting.ts';
+import { addToBalance, bookWithoutId, recordResolved, rowTime } from '../transfers/posting.ts';
 import { isPinned } from '../transfers/undecided.ts';
 
 /**
@@ -21,7 +21,7 @@ import { isPinned } from '../transfers/undecided.ts';
  * account's unit (`homeUnit`) has done so. It can't be refused. Returns CREATED, or `in_flight` if
  * it must be retried later.
  */
-export function followHome(
+export function followDebitUnit(
   state: LedgerState,
   homeUnit: number,
   kind: number,
@@ -57,14 +57,14 @@ export function followHome(
   const posts = !isExpiry && isPost(record, at);
   releasePending(state, clearing, credit, pending, p, !posts);
   if (posts) {
-    addToColumn(state, clearing, HotWord.debitsPosted, record, at + TransferWord.amount);
-    addToColumn(state, credit, HotWord.creditsPosted, record, at + TransferWord.amount);
+    addToBalance(state, clearing, HotWord.debitsPosted, record, at + TransferWord.amount);
+    addToBalance(state, credit, HotWord.creditsPosted, record, at + TransferWord.amount);
   }
   const [booked, b] = isExpiry ? [pending, p] : [record, at];
   state.outcome.takeTimestamp(booked, b + TransferWord.timestamp);
   const rowKind = rowKindOn(isExpiry ? RowKind.creditSideExpiry : RowKind.creditSide, number);
   const time = rowTime(state, !isExpiry && isImported(record, at));
-  ids.resolved.add(bookMovement(state, booked, b, clearing, credit, rowKind, homeUnit, time));
+  ids.resolved.add(bookWithoutId(state, booked, b, clearing, credit, rowKind, homeUnit, time));
   if (posts) recordRemainder(state, pending, p);
   const ended = posts ? PendingState.posted : PendingState.voided;
   recordResolved(state, pending, p, isExpiry ? PendingState.expired : ended);

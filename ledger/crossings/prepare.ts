@@ -40,7 +40,7 @@ import { limitToBalance, OK } from '../transfers/amount-rules.ts';
 import { chooseClearing, clearingAt, needChosen } from '../transfers/clearing.ts';
 import { addEarmark, addEarmarkOn } from '../transfers/earmark.ts';
 import { importedTransferStatus } from '../transfers/import-rules.ts';
-import { addToColumn, bookMovement, recordRequested, setClosed } from '../transfers/posting.ts';
+import { addToBalance, bookWithoutId, recordRequested, setClosed } from '../transfers/posting.ts';
 import { copy, equal } from '../u128.ts';
 
 const F = TransferFlag;
@@ -71,7 +71,7 @@ export function prepareCrossing(
   const [localDebit, localCredit] = isCredit ? [NO_ACCOUNT, local] : [local, NO_ACCOUNT];
   const isCapped = isBalancing(event, eventAt);
   if (isCapped) limitToBalance(state, event, eventAt, localDebit, localCredit);
-  const words = isCapped ? state.stored : event;
+  const words = isCapped ? state.draft : event;
   const at = isCapped ? 0 : eventAt;
   const ledger = ledgerOf(words, at);
   if (state.accounts.ledgerOf(local) !== ledger) {
@@ -103,12 +103,12 @@ export function prepareCrossing(
     addEarmarkOn(state, slot, debit, credit);
     return InternalStatus.crossing_opened;
   }
-  addToColumn(state, debit, HotWord.debitsPending, words, amount);
-  addToColumn(state, credit, HotWord.creditsPending, words, amount);
+  addToBalance(state, debit, HotWord.debitsPending, words, amount);
+  addToBalance(state, credit, HotWord.creditsPending, words, amount);
   if (hasFlag(words, at, isCredit ? F.closingCredit : F.closingDebit))
     setClosed(state, local, true);
   const reservation = rowKindOn(RowKind.reservation, clearing);
-  bookMovement(state, words, at, debit, credit, reservation, otherUnit);
+  bookWithoutId(state, words, at, debit, credit, reservation, otherUnit);
   if (isCapped && !equal(words, amount, event, eventAt + TransferWord.amount)) {
     recordRequested(state, event, eventAt + TransferWord.amount);
   }

@@ -67,16 +67,16 @@ export function openResolution(
   event: number,
 ): number {
   const { foundWords: pending, foundAt: p } = state.ids;
-  const { stored } = state;
+  const { draft } = state;
   invariant(rowKindOf(pending, p) === RowKind.debitSide, 'a resolution starts away from home');
   invariant(!state.chain.open, 'a crossing opens where a chain could not undo it');
   const farUnit = otherUnitOf(pending, p);
   if (!mayOpen(state, farUnit)) return InternalStatus.in_flight;
-  copyRecord(words, at, stored, 0);
-  copy(pending, p + W.debitAccountId, stored, W.debitAccountId);
-  copy(pending, p + W.creditAccountId, stored, W.creditAccountId);
+  copyRecord(words, at, draft, 0);
+  copy(pending, p + W.debitAccountId, draft, W.debitAccountId);
+  copy(pending, p + W.creditAccountId, draft, W.creditAccountId);
   const flags = state.wantsBalances ? OpenFlag.balances : 0;
-  const slot = openCrossing(state, farUnit, CrossingKind.chain, flags, stored, 0, 0);
+  const slot = openCrossing(state, farUnit, CrossingKind.chain, flags, draft, 0, 0);
   describeResolution(state, slot, event);
   addEarmark(state, slot);
   return InternalStatus.crossing_opened;

@@ -121,7 +121,7 @@ export class EvictedIds {
     if (greater(id, at, this.#max, 0)) {
       if (isFarAbove(id, at, this.#max, 0)) this.#gaps.open(this.#max, 0, id, at);
       copy(id, at, this.#max, 0);
-    } else this.#gaps.cut(id, at);
+    } else this.#gaps.split(id, at);
     this.#some = true;
     if (this.#range !== null && isIn(this.#range, id, at)) this.#range.filter.add(id, at);
   }

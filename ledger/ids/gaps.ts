@@ -56,7 +56,7 @@ export class IdGaps {
    * Splits the unused id range (gap) that contains a newly evicted id. The part above the id is
    * kept. The part below is kept only if it is so wide that another client may be using it.
    */
-  cut(id: Uint32Array, at: number): void {
+  split(id: Uint32Array, at: number): void {
     const gap = this.#find(id, at);
     if (gap < 0) return;
     const before = isFarAbove(id, at, this.#words, gap) ? this.#words.slice(gap, gap + END) : null;

@@ -276,17 +276,17 @@ export class KnownIds {
     this.#index.add(this.#index.hashOf(id, at), indexValue(IdStatus.failed, serial));
   }
 
-  addOpen(hash: number, place: OpenSlot): void {
-    this.#index.add(hash, indexValue(IdStatus.open, place));
+  addOpen(hash: number, openSlot: OpenSlot): void {
+    this.#index.add(hash, indexValue(IdStatus.open, openSlot));
   }
 
   /**
    * Turns an in-flight cross-unit transfer into a booked one: appends a row, and points the id's
    * hash table entry at it. Returns the row's serial number.
    */
-  addRowOfOpen(hash: number, place: OpenSlot): number {
+  addRowOfOpen(hash: number, openSlot: OpenSlot): number {
     const serial = this.rows.append();
-    const slot = this.#index.slotWith(hash, indexValue(IdStatus.open, place));
+    const slot = this.#index.slotWith(hash, indexValue(IdStatus.open, openSlot));
     this.#index.replaceAt(slot, indexValue(IdStatus.row, serial));
     return serial;
   }
@@ -345,15 +345,15 @@ export class KnownIds {
    * in-flight transfer, or a failed id. All of them start with the id.
    */
   #resolve(value: number): void {
-    const place = value & POSITION_MASK;
+    const position = value & POSITION_MASK;
     const kind = value >>> KIND_SHIFT;
     if (kind === IdStatus.open) {
-      this.foundWords = this.#open.pageOf(place as OpenSlot);
-      this.foundAt = this.#open.offsetOf(place as OpenSlot) + OpenRowWord.record;
+      this.foundWords = this.#open.pageOf(position as OpenSlot);
+      this.foundAt = this.#open.offsetOf(position as OpenSlot) + OpenRowWord.record;
       return;
     }
     const ring = kind === IdStatus.row ? this.rows : this.failedIds;
-    const serial = ring.begin + ((place - ring.begin) & POSITION_MASK);
+    const serial = ring.begin + ((position - ring.begin) & POSITION_MASK);
     this.foundWords = ring.wordsOf(serial);
     this.foundAt = ring.offsetOf(serial);
   }
@@ -440,6 +440,6 @@ export class KnownIds {
   }
 }
 
-function indexValue(kind: IdStatus, place: number): number {
-  return (kind << KIND_SHIFT) | (place & POSITION_MASK);
+function indexValue(kind: IdStatus, position: number): number {
+  return (kind << KIND_SHIFT) | (position & POSITION_MASK);
 }

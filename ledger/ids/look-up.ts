@@ -76,10 +76,10 @@ class KeyLookUps<T> {
    * event of that entry has changed.
    */
   of(ordinal: number): T {
-    const asked = this.#requested;
-    while (this.#cursor > 0 && asked[this.#cursor - 1]! >= ordinal) this.#cursor -= 1;
-    while (this.#cursor < asked.length && asked[this.#cursor]! < ordinal) this.#cursor += 1;
-    if (asked[this.#cursor] !== ordinal) {
+    const ordinals = this.#requested;
+    while (this.#cursor > 0 && ordinals[this.#cursor - 1]! >= ordinal) this.#cursor -= 1;
+    while (this.#cursor < ordinals.length && ordinals[this.#cursor]! < ordinal) this.#cursor += 1;
+    if (ordinals[this.#cursor] !== ordinal) {
       throw new InvariantError('a key is neither resident, looked up nor excluded');
     }
     return this.#found[this.#cursor]!;

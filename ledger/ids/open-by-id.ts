@@ -22,36 +22,36 @@ export class OpenById {
     return this.#index.size === 0;
   }
 
-  add(place: OpenSlot): void {
-    this.#index.add(this.#hashOf(place), place + 1);
+  add(openSlot: OpenSlot): void {
+    this.#index.add(this.#hashOf(openSlot), openSlot + 1);
   }
 
-  remove(place: OpenSlot): void {
-    this.#index.removeAt(this.#index.slotWith(this.#hashOf(place), place + 1));
+  remove(openSlot: OpenSlot): void {
+    this.#index.removeAt(this.#index.slotWith(this.#hashOf(openSlot), openSlot + 1));
   }
 
   has(id: Uint32Array, at: number): boolean {
     return !this.isEmpty && this.#slotOf(id, at) !== NONE;
   }
 
-  #hashOf(place: OpenSlot): number {
-    return this.#index.hashOf(this.#open.pageOf(place), this.#idAt(place));
+  #hashOf(openSlot: OpenSlot): number {
+    return this.#index.hashOf(this.#open.pageOf(openSlot), this.#idAt(openSlot));
   }
 
   #slotOf(id: Uint32Array, at: number): number {
     const hash = this.#index.hashOf(id, at);
     let slot = this.#index.first(hash);
     while (slot !== NONE) {
-      const place = (this.#index.valueAt(slot) - 1) as OpenSlot;
-      if (equal(this.#open.pageOf(place), this.#idAt(place), id, at)) break;
+      const openSlot = (this.#index.valueAt(slot) - 1) as OpenSlot;
+      if (equal(this.#open.pageOf(openSlot), this.#idAt(openSlot), id, at)) break;
       slot = this.#index.next(hash, slot);
     }
     return slot;
   }
 
-  #idAt(place: OpenSlot): number {
-    const row = this.#open.offsetOf(place);
-    const kind = crossingKindOf(this.#open.pageOf(place), row);
+  #idAt(openSlot: OpenSlot): number {
+    const row = this.#open.offsetOf(openSlot);
+    const kind = crossingKindOf(this.#open.pageOf(openSlot), row);
     return row + OpenRowWord.record + claimedWordOf(kind);
   }
 }

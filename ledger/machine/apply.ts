@@ -28,7 +28,7 @@ import {
 } from '../layout.ts';
 import { ERASURE_WORDS } from '../note.ts';
 import { beginEvent, endEvent } from '../state/event.ts';
-import { recordRules, recordSlots, takeKey } from '../state/events.ts';
+import { recordRules, recordSlots, rotateKey } from '../state/events.ts';
 import { LOOK_AHEAD_EVENTS } from '../state/look-ahead.ts';
 import { eraseNote, storeNotes } from '../state/notes.ts';
 import type { ResultWriter } from '../state/results.ts';
@@ -118,7 +118,7 @@ function applySubBatch(
       break;
     case SubBatchKind.keys:
       beginEvent(state);
-      endEvent(state, takeKey(state, words, subBatch.bodyAt), results);
+      endEvent(state, rotateKey(state, words, subBatch.bodyAt), results);
       break;
     case SubBatchKind.horizon:
       adoptHorizon(state, new Horizon(words, subBatch.bodyAt));

@@ -562,7 +562,7 @@ export class Machine {
    * Adds the next stored transfer ids (u128 each, ascending) to the Bloom filter. An empty array
    * means that all were added.
    */
-  takeIds(ids: Uint32Array): void {
+  addIds(ids: Uint32Array): void {
     this.#state.ids.evicted.fill(ids);
   }
 

@@ -6,7 +6,7 @@ import {
   touchesUnit,
   tryMember,
 } from '../crossings/chain-member.ts';
-import { hasTested, isFirstFailure, NO_UNIT } from '../crossings/chain-route.ts';
+import { hasChecked, isFirstFailure, NO_UNIT } from '../crossings/chain-route.ts';
 import type { ChainMembers } from '../crossings/members.ts';
 import { tryResolve } from '../crossings/resolve-in-chain.ts';
 import { BALANCING, CLOSING, flagsOf, hasAny, isLinked } from '../fields.ts';
@@ -79,7 +79,7 @@ export function tryChain(
   isFirstUnit: boolean,
   next: number,
 ): ChainFailure | null {
-  const { outcome, stored, time } = state;
+  const { outcome, draft, time } = state;
   invariant(state.chain.open, 'a chain is tried where it cannot be undone');
   const { words, at, stride, provisional } = members;
   const { lo, hi } = time;
@@ -90,9 +90,9 @@ export function tryChain(
   let failure: ChainFailure | null = null;
   for (let i = 0; i < members.count && i <= refused; i += 1) {
     beginEvent(state);
-    copyRecord(words, at + i * stride, stored, 0);
-    if (members.requested.length > 0 && isBalancing(stored)) {
-      copy(members.requested, i * 4, stored, W.amount);
+    copyRecord(words, at + i * stride, draft, 0);
+    if (members.requested.length > 0 && isBalancing(draft)) {
+      copy(members.requested, i * 4, draft, W.amount);
     }
     state.dependencies = members.dependencies[i]!;
     const status = (i === refused ? tryRefused : tryOne)(state, members, i, isFirstUnit);
@@ -161,15 +161,15 @@ function tryOne(
   member: number,
   isFirstUnit: boolean,
 ): number {
-  const { stored } = state;
-  if (member === members.count - 1 && isLinked(stored, 0)) return LINKED_EVENT_CHAIN_OPEN;
+  const { draft } = state;
+  if (member === members.count - 1 && isLinked(draft, 0)) return LINKED_EVENT_CHAIN_OPEN;
   let status = isFirstUnit ? statusAtFirst(state, members, member) : OK;
   if (status !== OK) return status;
   if (members.kind === CrossingKind.account) {
-    return tryAccount(state, stored, 0, members.event + member);
+    return tryAccount(state, draft, 0, members.event + member);
   }
-  if (state.deferred.sharesId(stored, 0)) return InternalStatus.in_flight;
-  status = statusOfId(state, stored, 0, members.event + member);
+  if (state.deferred.sharesId(draft, 0)) return InternalStatus.in_flight;
+  status = statusOfId(state, draft, 0, members.event + member);
   if (status === OK && isFirstUnit) status = statusOfRecord(state);
   return status === OK ? tryHere(state, members, member, isFirstUnit) : status;
 }
@@ -185,16 +185,16 @@ function tryRefused(
   member: number,
   isFirstUnit: boolean,
 ): number {
-  const { stored } = state;
+  const { draft } = state;
   const expected = refusedStatus(members.provisional);
   const last = refusingUnit(members.provisional);
-  if (isSearch(expected, stored, 0)) return trySearch(state, members, member);
-  const home = state.debitUnitOf(stored, 0);
-  const rank = rankOf(expected, stored, 0, home === last);
+  if (isSearch(expected, draft, 0)) return trySearch(state, members, member);
+  const home = state.debitUnitOf(draft, 0);
+  const rank = rankOf(expected, draft, 0, home === last);
   // The refusal concerns the transfer's own fields or its id, so it can't go away with time.
   if (rank <= RuleRank.fields) {
     const idStatus =
-      rank <= RuleRank.head ? OK : statusOfId(state, stored, 0, members.event + member);
+      rank <= RuleRank.head ? OK : statusOfId(state, draft, 0, members.event + member);
     if (state.unit === last) return idStatus === OK ? expected : idStatus;
     members.flags[member]! |= OpenFlag.noMoney | OpenFlag.noId;
     return idStatus !== OK && rank > RuleRank.id ? idStatus : CREATED;
@@ -202,10 +202,10 @@ function tryRefused(
   const status = tryOne(state, members, member, isFirstUnit);
   if (status === CREATED) return state.unit === last ? InternalStatus.refusal_gone : CREATED;
   if (!isRefusal(status)) return status;
-  const found = rankOf(status, stored, 0, home === state.unit);
+  const found = rankOf(status, draft, 0, home === state.unit);
   if (state.unit === last) return found <= rank ? status : InternalStatus.refusal_gone;
   if (found < rank) return status;
-  if (resolves(stored) || found <= RuleRank.accounts) members.flags[member]! |= OpenFlag.noMoney;
+  if (resolves(draft) || found <= RuleRank.accounts) members.flags[member]! |= OpenFlag.noMoney;
   if (status === S.transfer_must_have_the_same_ledger_as_accounts) {
     members.flags[member]! |= OpenFlag.otherLedger;
   }
@@ -218,15 +218,15 @@ function tryRefused(
  * transfer, nor a transfer with the post's or void's id.
  */
 function trySearch(state: LedgerState, members: ChainMembers, member: number): number {
-  const { stored } = state;
+  const { draft } = state;
   const event = members.event + member;
-  if (state.deferred.sharesId(stored, 0)) return InternalStatus.in_flight;
-  const idStatus = statusOfId(state, stored, 0, event);
+  if (state.deferred.sharesId(draft, 0)) return InternalStatus.in_flight;
+  const idStatus = statusOfId(state, draft, 0, event);
   // Another attempt has booked this post or void. Its timestamp can't be returned from here, so the
   // sender must retry at the unit that has it.
   if (idStatus === S.exists) return InternalStatus.refusal_gone;
   if (idStatus !== OK) return idStatus;
-  const pending = state.ids.locatePending(stored, W.pendingId, event);
+  const pending = state.ids.locatePending(draft, W.pendingId, event);
   if (pending === IdStatus.row || pending === IdStatus.open) return InternalStatus.refusal_gone;
   if (pending === IdStatus.archived) return S.pending_transfer_archived;
   if (state.unit === refusingUnit(members.provisional)) return S.pending_transfer_not_found;
@@ -243,25 +243,25 @@ function statusAtFirst(
   { kind, provisional }: ChainMembers,
   member: number,
 ): number {
-  const { stored } = state;
+  const { draft } = state;
   const isAccount = kind === CrossingKind.account;
-  const status = isAccount ? statusOfNewAccount(state, stored, 0) : statusOfNewTransfer(state);
+  const status = isAccount ? statusOfNewAccount(state, draft, 0) : statusOfNewTransfer(state);
   if (status !== OK || member !== 0 || provisional !== 0) return status;
-  const home = isAccount ? AccountWord.id : debitHome(stored, 0);
-  return isReservedId(stored, home) || state.owns(stored, home) ? OK : InternalStatus.wrong_unit;
+  const home = isAccount ? AccountWord.id : debitHome(draft, 0);
+  return isReservedId(draft, home) || state.owns(draft, home) ? OK : InternalStatus.wrong_unit;
 }
 
 function statusOfNewTransfer(state: LedgerState): number {
-  const { stored, time } = state;
-  const flags = flagsOf(stored);
+  const { draft, time } = state;
+  const flags = flagsOf(draft);
   // An import must be newer than all transfers of a unit, which may no longer be true by the time
   // that the chain commits in all units.
   const unsupported = !state.isSerializable ? UNSUPPORTED_BEFORE : state.isImport ? F.imported : 0;
   if (hasAny(flags, unsupported)) return S.crossing_chain_unsupported;
-  const head = statusOfHead(state, stored, 0, flags);
+  const head = statusOfHead(state, draft, 0, flags);
   if (head !== OK) return head;
-  stored[W.timestamp] = time.lo;
-  stored[W.timestamp + 1] = time.hi;
+  draft[W.timestamp] = time.lo;
+  draft[W.timestamp + 1] = time.hi;
   return OK;
 }
 
@@ -269,15 +269,15 @@ function statusOfNewTransfer(state: LedgerState): number {
  * Checks the rules that depend only on the fields of the transfer, post or void being applied
  * (`state.draft`). Returns a refusal or OK.
  */
-function statusOfRecord({ stored, isSerializable }: LedgerState): number {
-  const flags = flagsOf(stored);
-  if (!resolves(stored)) return statusOfFields(stored, 0, flags);
-  const status = statusOfResolutionFields(stored, 0, flags);
+function statusOfRecord({ draft, isSerializable }: LedgerState): number {
+  const flags = flagsOf(draft);
+  if (!resolves(draft)) return statusOfFields(draft, 0, flags);
+  const status = statusOfResolutionFields(draft, 0, flags);
   if (status !== OK) return status;
   // The receiving server fills in both accounts of a post or void from its pending transfer, to
   // route it. If they are missing, no unit had that transfer.
   const isUnnamed =
-    lacksAccounts(stored, 0) || (!isSerializable && isReservedId(stored, W.creditAccountId));
+    lacksAccounts(draft, 0) || (!isSerializable && isReservedId(draft, W.creditAccountId));
   return isUnnamed ? S.pending_transfer_not_found : OK;
 }
 
@@ -291,19 +291,19 @@ function tryHere(
   member: number,
   isFirstUnit: boolean,
 ): number {
-  const { stored, ids } = state;
-  if (touchesUnit(state, stored, 0)) {
-    const status = resolves(stored, 0)
+  const { draft, ids } = state;
+  if (touchesUnit(state, draft, 0)) {
+    const status = resolves(draft, 0)
       ? tryResolveHere(state, members, member)
       : tryNewHere(state, members, member);
     if (status !== CREATED) return status;
   }
-  if (!isFirstUnit || ids.locateResident(stored, W.id) !== IdStatus.none) return CREATED;
+  if (!isFirstUnit || ids.locateResident(draft, W.id) !== IdStatus.none) return CREATED;
   // Store a placeholder, so that a later transfer of the chain with the same id is detected even if
   // no other unit sees both. It goes when the dry run is rolled back.
-  const serial = ids.addRow(ids.hashOf(stored, W.id));
+  const serial = ids.addRow(ids.hashOf(draft, W.id));
   const row = ids.rows.offsetOf(serial);
-  copyRecord(stored, 0, ids.rows.wordsOf(serial), row);
+  copyRecord(draft, 0, ids.rows.wordsOf(serial), row);
   const words = ids.rows.wordsOf(serial);
   words.fill(0, row + TransferRowWord.previousDebit, row + TransferRowWord.rowTimestamp);
   words[row + TransferRowWord.rowTimestamp] = state.time.lo;
@@ -312,19 +312,19 @@ function tryHere(
 }
 
 function tryNewHere(state: LedgerState, members: ChainMembers, member: number): number {
-  const { stored, unit } = state;
-  const debitUnit = state.debitUnitOf(stored, 0);
-  const otherUnit = debitUnit === unit ? state.creditUnitOf(stored, 0) : debitUnit;
-  const isTested = hasTested(state, members, otherUnit);
-  const isRight =
-    !isBalancing(stored) || fixAmount(state, members, member, isTested && otherUnit !== unit);
-  const clearing = chooseMemberClearing(state, stored, 0);
+  const { draft, unit } = state;
+  const debitUnit = state.debitUnitOf(draft, 0);
+  const otherUnit = debitUnit === unit ? state.creditUnitOf(draft, 0) : debitUnit;
+  const isTested = hasChecked(state, members, otherUnit);
+  const isAmountRight =
+    !isBalancing(draft) || fixAmount(state, members, member, isTested && otherUnit !== unit);
+  const clearing = chooseMemberClearing(state, draft, 0);
   members.clearings[member] = clearing;
   const hasOtherLedger = hasAny(members.flags[member]!, OpenFlag.otherLedger);
   const other = hasOtherLedger ? 'other ledger' : isTested ? 'tested' : 'untested';
-  const status = tryMember(state, stored, 0, clearing, other);
-  if (isRight || status === InternalStatus.undecided) return status;
-  if (status !== CREATED && rankOf(status, stored, 0, true) <= RuleRank.closed) return status;
+  const status = tryMember(state, draft, 0, clearing, other);
+  if (isAmountRight || status === InternalStatus.undecided) return status;
+  if (status !== CREATED && rankOf(status, draft, 0, true) <= RuleRank.closed) return status;
   claimBalanced(state);
   return InternalStatus.amount_differs;
 }
@@ -334,6 +334,6 @@ function tryResolveHere(
   { words, at, stride, event }: ChainMembers,
   member: number,
 ): number {
-  state.outcome.takeTimestamp(state.stored, W.timestamp);
+  state.outcome.takeTimestamp(state.draft, W.timestamp);
   return tryResolve(state, words, at + member * stride, event + member);
 }

@@ -27,16 +27,16 @@ export function mayBeArchived(
   reported: readonly number[],
   at: bigint,
 ): boolean {
-  const mark = ledger.mark();
+  const savepoint = ledger.mark();
   const results = ledger.createTransfers(events, at);
-  ledger.undo(mark);
-  const member = reported.findIndex((status) => status !== S.linked_event_failed);
+  ledger.undo(savepoint);
+  const failedAt = reported.findIndex((status) => status !== S.linked_event_failed);
   const isFailure = (status: number) => status !== S.created && status !== S.linked_event_failed;
-  if (results.slice(0, member).some(({ status }) => isFailure(status))) return false;
-  const { status } = results[member]!;
-  if (reported[member] === S.id_too_old) return true;
-  if (reported[member] === S.exists_archived) return EXISTS.includes(status);
-  const isOpen = ledger.pendings.get(events[member]!.pendingId)?.state === 'pending';
+  if (results.slice(0, failedAt).some(({ status }) => isFailure(status))) return false;
+  const { status } = results[failedAt]!;
+  if (reported[failedAt] === S.id_too_old) return true;
+  if (reported[failedAt] === S.exists_archived) return EXISTS.includes(status);
+  const isOpen = ledger.pendings.get(events[failedAt]!.pendingId)?.state === 'pending';
   const isKnown = EXISTS.includes(status) || status === S.id_already_failed;
   return isFailure(status) && !isKnown && (!isOpen || status === S.pending_transfer_expired);
 }

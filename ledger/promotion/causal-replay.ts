@@ -113,8 +113,8 @@ export class CausalReplay {
       if (sequence > home.lastSequence) return false;
       // A completed cross-unit transfer was committed, so no deposed leader can have a different
       // one with this sequence number.
-      const place = channels.findOpen(home, sequence);
-      if (place >= 0 && !isSameCrossing(rowOf(channels, place), decide, words, i)) return false;
+      const slot = channels.findOpen(home, sequence);
+      if (slot >= 0 && !isSameCrossing(rowOf(channels, slot), decide, words, i)) return false;
     }
     return true;
   }
@@ -126,8 +126,8 @@ export class CausalReplay {
     for (let i = 0, at = bodyAt; i < count; i += 1, at += COMPLETE_ITEM_WORDS) {
       const sequence = readSafeU64(words, at);
       const status = words[at + 2]!;
-      const place = own.findOpen(home, sequence);
-      if (place < 0) continue;
+      const slot = own.findOpen(home, sequence);
+      if (slot < 0) continue;
       const far = this.#channelsIn(complete.unit, words[at + COMPLETE_EPOCH_WORD]!).find(unit);
       if (far === undefined) return false;
       // The deciding unit's stored state may be so far ahead that it already reflects this entry.
@@ -135,7 +135,7 @@ export class CausalReplay {
       const decided = far.decided.find(sequence);
       if (decided < 0 || far.decided.words[decided + DecidedWord.status] !== status) return false;
       if (status !== CREATED || (flags & SubBatchFlag.amounts) === 0) continue;
-      const row = rowOf(own, place);
+      const row = rowOf(own, slot);
       if (!isNewTransfer(crossingKindOf(row)) || !balancesBoth(row, OpenRowWord.record)) continue;
       const [booked, reported] = [
         far.amounts.get(sequence),
@@ -160,8 +160,8 @@ export class CausalReplay {
   }
 }
 
-function rowOf({ pool }: ChannelsView, place: OpenSlot): Uint32Array {
-  return pool.pageOf(place).subarray(pool.offsetOf(place));
+function rowOf({ pool }: ChannelsView, slot: OpenSlot): Uint32Array {
+  return pool.pageOf(slot).subarray(pool.offsetOf(slot));
 }
 
 function itemAt({ bodyAt }: SubBatch, item: number): number {

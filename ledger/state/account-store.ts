@@ -223,7 +223,7 @@ export class AccountStore {
       const page = this.pageOf(handle);
       const row = this.offsetOf(handle);
       page[row + HotWord.changed] = 0;
-      this.totals.leave(page[row + HotWord.total]!);
+      this.totals.removeAccount(page[row + HotWord.total]!);
       const handles = this.#byLedger.get(page[row + HotWord.ledger]!)!;
       handles.truncate(handles.length - 1);
     }
@@ -428,7 +428,7 @@ export class AccountStore {
     if (!this.#byLedger.has(ledger)) this.#byLedger.set(ledger, new WordBuffer());
     this.#byLedger.get(ledger)!.push(handle);
     page[row + HotWord.codeAndFlags] = record[at + AccountWord.codeAndFlags]!;
-    page[row + HotWord.total] = this.totals.join(record, at);
+    page[row + HotWord.total] = this.totals.addAccount(record, at);
     this.#count = handle + 1;
     return handle;
   }

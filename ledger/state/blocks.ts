@@ -36,7 +36,7 @@ export class Blocks {
    * The freezes set or lifted by the current atomic chain of linked transfers, so that they can be
    * rolled back.
    */
-  readonly #journal: Change[] = [];
+  readonly #undoLog: Change[] = [];
 
   constructor(accounts: AccountStore) {
     this.#accounts = accounts;
@@ -60,12 +60,12 @@ export class Blocks {
     const handle = this.#accounts.find(row, TransferWord.debitAccountId);
     invariant(handle >= 0, 'a block has lost its account');
     this.#apply({ handle, row, sign });
-    if (isInChain) this.#journal.push({ handle, row, sign });
+    if (isInChain) this.#undoLog.push({ handle, row, sign });
     return handle;
   }
 
   undo(): void {
-    for (let last = this.#journal.pop(); last !== undefined; last = this.#journal.pop()) {
+    for (let last = this.#undoLog.pop(); last !== undefined; last = this.#undoLog.pop()) {
       this.#apply({ ...last, sign: last.sign === 1 ? -1 : 1 });
     }
   }
@@ -74,8 +74,8 @@ export class Blocks {
    * Clears the undo log when a new atomic chain of linked transfers begins, so that its rollback
    * leaves earlier freezes alone.
    */
-  keep(): void {
-    if (this.#journal.length > 0) this.#journal.length = 0;
+  clearUndo(): void {
+    if (this.#undoLog.length > 0) this.#undoLog.length = 0;
   }
 
   #apply({ handle, row, sign }: Change): void {

@@ -91,7 +91,7 @@ export class ChainUndoLog {
     this.#digestA = state.digest.a;
     this.#digestB = state.digest.b;
     this.#saved.truncate(0);
-    state.blocks.keep();
+    state.blocks.clearUndo();
   }
 
   /**

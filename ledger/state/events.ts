@@ -102,7 +102,7 @@ export function recordSeal(state: LedgerState, seal: Uint32Array): void {
  * Applies the log command at `at` that rotates the audit log's signing key, and returns its status.
  * Only the key's next generation is accepted, because two leaders may propose the same one.
  */
-export function takeKey(state: LedgerState, words: Uint32Array, at: number): number {
+export function rotateKey(state: LedgerState, words: Uint32Array, at: number): number {
   if (words[at] !== state.keyGeneration + 1) return InternalStatus.other_key_generation;
   state.keyGeneration += 1;
   const body = addEvent(state, RECORD_KIND.keys);

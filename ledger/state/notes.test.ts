@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { AUDIT_RECORD_WORDS, AuditRecordWord, RECORD_KIND } from '../audit-layout.ts';
 import { eraseNotesSubBatch } from '../entry-builder.ts';
 import { RuleVersion, TransferFlag, TransferWord } from '../layout.ts';
-import { contentOf, fitsHash, NoteForm, NoteWord, referenceOf } from '../note.ts';
+import { contentOf, matchesHash, NoteForm, NoteWord, referenceOf } from '../note.ts';
 import { CREATED, InternalStatus, TransferStatus as S } from '../status.ts';
 import { packCommand, unpackResults } from '../testing/commands.ts';
 import { packNote, unpackNotes, withNotes } from '../testing/notes.ts';
@@ -147,9 +147,9 @@ it('detects changed content by its hash, and reads references of any length', ()
     const prefix = length < 128 ? [length] : [length | 0x80, 1];
     const note = packNote(Uint8Array.of(0x0a, ...prefix, ...Buffer.alloc(length, 'r'), 0x12, 0));
     expect(Buffer.from(referenceOf(note, 0)).toString()).toBe('r'.repeat(length));
-    expect(fitsHash(note, 0)).toBe(true);
+    expect(matchesHash(note, 0)).toBe(true);
     contentOf(note, 0)[2]! ^= 1;
-    expect(fitsHash(note, 0)).toBe(false);
+    expect(matchesHash(note, 0)).toBe(false);
   }
   expect(referenceOf(packNote(Uint8Array.of(0x12, 1, 65)), 0)).toHaveLength(0);
 });

@@ -188,7 +188,7 @@ export class LedgerState {
    * A working copy of the current transfer or account, for when what is booked differs from what
    * was sent.
    */
-  readonly stored = new Uint32Array(RECORD_WORDS);
+  readonly draft = new Uint32Array(RECORD_WORDS);
   /** Scratch record for looking up or creating a clearing account. */
   readonly clearingRecord = new Uint32Array(ACCOUNT_ROW_WORDS);
   /**

@@ -69,7 +69,7 @@ export class Timeouts {
       this.#heapPages.push(new Uint32Array(PAGE_ROWS));
     }
     this.#count += 1;
-    this.#rise(this.#count - 1, timer);
+    this.#siftUp(this.#count - 1, timer);
   }
 
   /**
@@ -87,8 +87,8 @@ export class Timeouts {
     if (position === this.#count) return;
     const last = this.#at(this.#count);
     // The last timer fills the hole, and may belong above or below it.
-    this.#rise(position, last);
-    if (this.#at(position) === last) this.#sink(position, last);
+    this.#siftUp(position, last);
+    if (this.#at(position) === last) this.#siftDown(position, last);
   }
 
   /**
@@ -173,7 +173,7 @@ export class Timeouts {
     return position!;
   }
 
-  #rise(from: number, timer: number): void {
+  #siftUp(from: number, timer: number): void {
     let position = from;
     while (position > 0) {
       const parent = (position - 1) >>> 1;
@@ -185,7 +185,7 @@ export class Timeouts {
     this.#put(position, timer);
   }
 
-  #sink(from: number, timer: number): void {
+  #siftDown(from: number, timer: number): void {
     let position = from;
     for (;;) {
       let child = 2 * position + 1;

@@ -3,8 +3,8 @@ import { AccountWord, TOTAL_ROW_WORDS, TotalRowWord } from '../layout.ts';
 import { addToSum, isHighHalfMax, takeFromSum } from '../u128.ts';
 
 /** Number of balances of an account: debits and credits, each pending and posted. */
-const COLUMNS = 4;
-const COLUMN_WORDS = 4;
+const BALANCES = 4;
+const BALANCE_WORDS = 4;
 export const SUM_WORDS = 5;
 
 /**
@@ -29,7 +29,7 @@ export class Totals {
    * Counts the new account at `at` in the total for its ledger and code, and returns the offset of
    * that total's row. Adds no balances.
    */
-  join(record: Uint32Array, at: number): number {
+  addAccount(record: Uint32Array, at: number): number {
     const ledger = ledgerOf(record, at);
     const isClearing = isHighHalfMax(record, at + AccountWord.id);
     const unit = isClearing ? highHalf(record[at + AccountWord.id]!) : 0;
@@ -55,22 +55,22 @@ export class Totals {
   }
 
   /** Removes an account, whose balances must be 0, from the count of the total at `row`. */
-  leave(row: number): void {
+  removeAccount(row: number): void {
     this.words[row + TotalRowWord.accounts]! -= 1;
   }
 
   /** Adds an account's 4 balances, which start at `at`, to the total at `row`. */
   addBalances(row: number, balances: Uint32Array, at: number): void {
     const sum = row + TotalRowWord.debitsPending;
-    for (let i = 0; i < COLUMNS; i += 1) {
-      addToSum(this.words, sum + i * SUM_WORDS, balances, at + i * COLUMN_WORDS);
+    for (let i = 0; i < BALANCES; i += 1) {
+      addToSum(this.words, sum + i * SUM_WORDS, balances, at + i * BALANCE_WORDS);
     }
   }
 
   takeBalances(row: number, balances: Uint32Array, at: number): void {
     const sum = row + TotalRowWord.debitsPending;
-    for (let i = 0; i < COLUMNS; i += 1) {
-      takeFromSum(this.words, sum + i * SUM_WORDS, balances, at + i * COLUMN_WORDS);
+    for (let i = 0; i < BALANCES; i += 1) {
+      takeFromSum(this.words, sum + i * SUM_WORDS, balances, at + i * BALANCE_WORDS);
     }
   }
 

@@ -207,7 +207,7 @@ export class UnitUnderTest {
 
   #applyForgetful(index: number, payload: Uint32Array): EntryResults {
     const { forgetful, books } = this;
-    if (forgetful.wantsIds) forgetful.takeIds(books.idsAfter(forgetful.idsFilledTo, 5));
+    if (forgetful.wantsIds) forgetful.addIds(books.idsAfter(forgetful.idsFilledTo, 5));
     const { ids, timestamps } = forgetful.missing(payload);
     return forgetful.apply(index, 1, payload, books.lookUp(ids), books.rowsAt(timestamps));
   }

@@ -144,13 +144,13 @@ export function balanceCredit(amount: Uint32Array, page: Uint32Array, row: numbe
  * `state.wanted`.
  */
 export function limitToBalance(
-  { stored, amount, wanted, earmarks }: LedgerState,
+  { draft, amount, wanted, earmarks }: LedgerState,
   words: Uint32Array,
   at: number,
   debit: AccountHandle,
   credit: AccountHandle,
 ): void {
-  copyRecord(words, at, stored, 0);
+  copyRecord(words, at, draft, 0);
   copy(words, at + TransferWord.amount, amount, 0);
   copy(amount, 0, wanted, 0);
   if (debit !== NO_ACCOUNT && hasFlag(words, at, TransferFlag.balancingDebit)) {
@@ -159,7 +159,7 @@ export function limitToBalance(
   if (credit !== NO_ACCOUNT && hasFlag(words, at, TransferFlag.balancingCredit)) {
     balanceCredit(amount, earmarks.pageOf(credit, 'credit'), earmarks.offsetOf(credit));
   }
-  copy(amount, 0, stored, TransferWord.amount);
+  copy(amount, 0, draft, TransferWord.amount);
 }
 
 /**

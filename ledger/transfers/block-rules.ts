@@ -7,7 +7,7 @@ import type { LedgerState } from '../state/state.ts';
 import { TransferStatus } from '../status.ts';
 import { isZero } from '../u128.ts';
 import { closedStatus, OK } from './amount-rules.ts';
-import { wasClosedFirst } from './exists-rules.ts';
+import { isCreatedClosed } from './exists-rules.ts';
 
 const F = TransferFlag;
 const S = TransferStatus;
@@ -35,7 +35,7 @@ export function admissionStatus(
   if (hasAny(flags, BLOCKING)) {
     const isLimited = accountHas(debitPage, debit, AccountFlag.debitsMustNotExceedCredits);
     if (hasAny(flags, F.blockingAmount) && !isLimited) return S.amount_block_needs_debit_limit;
-    return wasClosedFirst(debitPage, debit) ? S.debit_account_already_closed : OK;
+    return isCreatedClosed(debitPage, debit) ? S.debit_account_already_closed : OK;
   }
   const closed = closedStatus(debitPage, debit, creditPage, credit);
   const ofBoth = accountFlagsAt(debitPage, debit) | accountFlagsAt(creditPage, credit);

@@ -136,7 +136,7 @@ export function existingAccountStatus(
   const differing = flagsOf(event, e) ^ accountFlagsAt(page, row);
   if (hasAny(differing, ~CHANGING_FLAGS)) return AccountStatus.exists_with_different_flags;
   const wantsClosed = hasFlag(event, e, AccountFlag.closed);
-  if (ruleVersion >= RuleVersion.closedFirst && wantsClosed !== wasClosedFirst(page, row)) {
+  if (ruleVersion >= RuleVersion.closedFirst && wantsClosed !== isCreatedClosed(page, row)) {
     return AccountStatus.exists_with_different_flags;
   }
   if (!accounts.hasUserData128(handle, event, e + W.userData128)) {
@@ -159,7 +159,7 @@ export function existingAccountStatus(
  * Whether the account was created closed. Only a transfer can close an account later, and none can
  * touch one created closed, so it is closed and has no transfers.
  */
-export function wasClosedFirst(page: Uint32Array, row: number): boolean {
+export function isCreatedClosed(page: Uint32Array, row: number): boolean {
   return accountHas(page, row, AccountFlag.closed) && isZeroU64(page, row + HotWord.latestTransfer);
 }
 

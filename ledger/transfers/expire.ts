@@ -6,7 +6,7 @@ import type { LedgerState } from '../state/state.ts';
 import { CREATED, InternalStatus } from '../status.ts';
 import { readU64 } from '../words.ts';
 import { creditAccountOf, debitAccountOf, notifyFarUnit, releasePending } from './pending-sides.ts';
-import { bookMovement, recordResolved } from './posting.ts';
+import { bookWithoutId, recordResolved } from './posting.ts';
 import { isPinned } from './undecided.ts';
 
 /**
@@ -55,7 +55,7 @@ export function expirePending(
     clearingOf(pending, p),
   );
   const farUnit = otherUnitOf(pending, p);
-  ids.resolved.add(bookMovement(state, pending, p, debit, credit, kind, farUnit));
+  ids.resolved.add(bookWithoutId(state, pending, p, debit, credit, kind, farUnit));
   recordResolved(state, pending, p, PendingState.expired);
   outcome.debit = debit;
   const flags = state.isSerializable ? OpenFlag.undelivered : 0;

@@ -92,8 +92,8 @@ export function tryFastBook(
   const creditSum = creditPage[c + Hot.total]! + TotalRowWord.creditsPosted;
   addWithSum(debitPage, d + debitsPosted, sums, debitSum, words, at + W.amount);
   addWithSum(creditPage, c + creditsPosted, sums, creditSum, words, at + W.amount);
-  digest.column(debitPage, d + debitsPosted);
-  digest.column(creditPage, c + creditsPosted);
+  digest.balance(debitPage, d + debitsPosted);
+  digest.balance(creditPage, c + creditsPosted);
   const serial = ids.addRow(hash);
   const rows = ids.rows.wordsOf(serial);
   const row = ids.rows.offsetOf(serial);

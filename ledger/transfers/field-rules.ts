@@ -35,8 +35,8 @@ export function statusOfHead(
   const timestamp = timestampStatus(state, words, at, hasAny(flags, F.imported), S);
   if (timestamp !== OK) return timestamp;
   const overdrawing = state.ruleVersion >= RuleVersion.overdrawing ? F.overdrawing : 0;
-  const known = KNOWN_FLAGS | state.notedFlag | blockingIn(state.ruleVersion) | overdrawing;
-  if (hasAny(flags, ~known)) return S.reserved_flag;
+  const allowed = KNOWN_FLAGS | state.notedFlag | blockingIn(state.ruleVersion) | overdrawing;
+  if (hasAny(flags, ~allowed)) return S.reserved_flag;
   if (isZero(words, at + W.id)) return S.id_must_not_be_zero;
   if (isMax(words, at + W.id)) return S.id_must_not_be_int_max;
   return OK;

@@ -53,7 +53,7 @@ export function bookHere(
 
   const isCapped = isBalancing(event, eventAt);
   if (isCapped) limitToBalance(state, event, eventAt, debit, credit);
-  const words = isCapped ? state.stored : event;
+  const words = isCapped ? state.draft : event;
   const at = isCapped ? 0 : eventAt;
   const status = statusOfAccounts(state, words, at, time.lo, time.hi, debit, credit);
   if (status !== OK) return status;

@@ -11,7 +11,7 @@ import { copy } from '../u128.ts';
 import { liftBlock } from './block-rules.ts';
 import { findClearing } from './clearing.ts';
 import { addEarmark } from './earmark.ts';
-import { setClosed, takeFromColumn } from './posting.ts';
+import { setClosed, takeFromBalance } from './posting.ts';
 
 const F = TransferFlag;
 
@@ -65,8 +65,8 @@ export function releasePending(
   reopens: boolean,
 ): void {
   const reserved = p + TransferWord.amount;
-  takeFromColumn(state, debit, HotWord.debitsPending, pending, reserved);
-  takeFromColumn(state, credit, HotWord.creditsPending, pending, reserved);
+  takeFromBalance(state, debit, HotWord.debitsPending, pending, reserved);
+  takeFromBalance(state, credit, HotWord.creditsPending, pending, reserved);
   if (!reopens) return;
   const flags = flagsOf(pending, p);
   if (hasAny(flags, F.closingDebit)) setClosed(state, debit, false);

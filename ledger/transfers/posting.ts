@@ -45,7 +45,7 @@ function sumOf(column: number): number {
  * Adds an amount to one of an account's 4 balances, whose word offset is `column`. Also updates the
  * trial balance's running total, and the hash that replicas compare.
  */
-export function addToColumn(
+export function addToBalance(
   state: LedgerState,
   handle: AccountHandle,
   column: number,
@@ -57,14 +57,14 @@ export function addToColumn(
   const at = row + column;
   const sum = page[row + Hot.total]! + sumOf(column);
   addWithSum(page, at, state.accounts.totals.words, sum, amount, amountAt);
-  state.digest.column(page, at);
+  state.digest.balance(page, at);
 }
 
 /**
  * Subtracts an amount from one of an account's 4 balances, whose word offset is `column`. Also
  * updates the trial balance's running total, and the hash that replicas compare.
  */
-export function takeFromColumn(
+export function takeFromBalance(
   state: LedgerState,
   handle: AccountHandle,
   column: number,
@@ -77,7 +77,7 @@ export function takeFromColumn(
   subtract(page, at, amount, amountAt);
   const sum = page[row + Hot.total]! + sumOf(column);
   takeFromSum(state.accounts.totals.words, sum, amount, amountAt);
-  state.digest.column(page, at);
+  state.digest.balance(page, at);
 }
 
 /**
@@ -95,8 +95,8 @@ export function applyToAccounts(
   const flags = flagsOf(record, at);
   const isPending = hasAny(flags, F.pending);
   const { debitsPending, debitsPosted, creditsPending, creditsPosted } = Hot;
-  addToColumn(state, debit, isPending ? debitsPending : debitsPosted, record, at + W.amount);
-  addToColumn(state, credit, isPending ? creditsPending : creditsPosted, record, at + W.amount);
+  addToBalance(state, debit, isPending ? debitsPending : debitsPosted, record, at + W.amount);
+  addToBalance(state, credit, isPending ? creditsPending : creditsPosted, record, at + W.amount);
   if (hasAny(flags, F.closingDebit) && !accounts.isClearing(debit)) setClosed(state, debit, true);
   if (hasAny(flags, F.closingCredit) && !accounts.isClearing(credit)) {
     setClosed(state, credit, true);
@@ -140,7 +140,7 @@ export function bookTransfer(
  * for an in-flight transfer, or the credit side of a cross-unit post or void. Returns the new row's
  * index in memory.
  */
-export function bookMovement(
+export function bookWithoutId(
   state: LedgerState,
   record: Uint32Array,
   recordAt: number,

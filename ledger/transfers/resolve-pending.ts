@@ -42,9 +42,9 @@ import { closedStatus, OK } from './amount-rules.ts';
 import { importedRegressStatus } from './import-rules.ts';
 import { creditAccountOf, debitAccountOf, notifyFarUnit, releasePending } from './pending-sides.ts';
 import {
-  addToColumn,
-  bookMovement,
+  addToBalance,
   bookTransfer,
+  bookWithoutId,
   recordRequested,
   recordResolved,
   rowTime,
@@ -101,7 +101,7 @@ export function resolvePending(
   if (rowKindOf(pending, p) === RowKind.debitSide) {
     const openFlags = state.wantsBalances ? OpenFlag.balances : 0;
     const farUnit = otherUnitOf(pending, p);
-    notifyFarUnit(state, farUnit, CrossingKind.resolution, openFlags, state.stored, 0, pending, p);
+    notifyFarUnit(state, farUnit, CrossingKind.resolution, openFlags, state.draft, 0, pending, p);
     return InternalStatus.crossing_opened;
   }
   outcome.credit = creditAccountOf(state, pending, p);
@@ -292,7 +292,7 @@ export function bookResolution(
   p: number,
   kindFlags: number,
 ): void {
-  const { amount, ids, stored } = state;
+  const { amount, ids, draft } = state;
   const posts = isPost(words, at);
   invariant(isPending(pending, p), 'a post or void resolves a transfer that was not pending');
   invariant(posts !== isVoid(words, at), 'a resolution is both a post and a void, or neither');
@@ -306,18 +306,18 @@ export function bookResolution(
   state.chain.save(state, credit);
   releasePending(state, debit, credit, pending, p, !posts);
   if (posts) {
-    addToColumn(state, debit, HotWord.debitsPosted, amount, 0);
-    addToColumn(state, credit, HotWord.creditsPosted, amount, 0);
+    addToBalance(state, debit, HotWord.debitsPosted, amount, 0);
+    addToBalance(state, credit, HotWord.creditsPosted, amount, 0);
   }
   const kind = rowKindOf(pending, p);
   const kindWord = rowKindOn(kind, clearingOf(pending, p)) | kindFlags;
   const other = otherUnitOf(pending, p);
   // The credit side of a cross-unit post or void is not indexed by id, and only the debit unit
   // records the requested amount.
-  if (kind === RowKind.creditSide) bookMovement(state, stored, 0, debit, credit, kindWord, other);
+  if (kind === RowKind.creditSide) bookWithoutId(state, draft, 0, debit, credit, kindWord, other);
   else {
-    const time = rowTime(state, isImported(stored));
-    bookTransfer(state, stored, 0, hash, debit, credit, kindWord, other, time);
+    const time = rowTime(state, isImported(draft));
+    bookTransfer(state, draft, 0, hash, debit, credit, kindWord, other, time);
     if (isOther) recordRequested(state, words, at + W.amount);
   }
   ids.resolved.add(ids.rows.end - 1);
@@ -330,19 +330,19 @@ export function bookResolution(
  * and omitted fields from the pending transfer.
  */
 function inherit(
-  { stored, amount }: LedgerState,
+  { draft, amount }: LedgerState,
   words: Uint32Array,
   at: number,
   pending: Uint32Array,
   p: number,
 ): void {
-  copyRecord(words, at, stored, 0);
-  copy(amount, 0, stored, W.amount);
-  copy(pending, p + W.debitAccountId, stored, W.debitAccountId);
-  copy(pending, p + W.creditAccountId, stored, W.creditAccountId);
-  if (isZero(stored, W.userData128)) copy(pending, p + W.userData128, stored, W.userData128);
-  if (isZeroU64(stored, W.userData64)) copyU64(pending, p + W.userData64, stored, W.userData64);
-  stored[W.userData32] ||= pending[p + W.userData32]!;
-  stored[W.ledger] = ledgerOf(pending, p);
-  setCode(stored, 0, codeOf(pending, p));
+  copyRecord(words, at, draft, 0);
+  copy(amount, 0, draft, W.amount);
+  copy(pending, p + W.debitAccountId, draft, W.debitAccountId);
+  copy(pending, p + W.creditAccountId, draft, W.creditAccountId);
+  if (isZero(draft, W.userData128)) copy(pending, p + W.userData128, draft, W.userData128);
+  if (isZeroU64(draft, W.userData64)) copyU64(pending, p + W.userData64, draft, W.userData64);
+  draft[W.userData32] ||= pending[p + W.userData32]!;
+  draft[W.ledger] = ledgerOf(pending, p);
+  setCode(draft, 0, codeOf(pending, p));
 }

@@ -255,7 +255,7 @@ function isUndecided(
   if (hint !== 0 && (used + amount) >> BigInt(ORDINARY_BITS_MAX) > 0n) return true;
   if (hasAny(flags, side.balancing)) {
     const wanted = toBigInt(state.wanted, 0);
-    if (within(least, wanted) !== within(most, wanted)) return true;
+    if (capped(least, wanted) !== capped(most, wanted)) return true;
   }
   if (amount === 0n || amount <= least) return false;
   if (limited !== side) return count(side.floors) > 0;
@@ -308,7 +308,7 @@ function limitedSide(accountFlags: number): Side | null {
  * Returns what a transfer that is capped at a balance books: `wanted`, but at most the available
  * amount (`headroom`), and at least 0.
  */
-function within(headroom: bigint, wanted: bigint): bigint {
+function capped(headroom: bigint, wanted: bigint): bigint {
   if (headroom < 0n) return 0n;
   return headroom < wanted ? headroom : wanted;
 }

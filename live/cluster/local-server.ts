@@ -41,7 +41,7 @@ export interface LocalServerEvents {
    * Emitted when a server's process has ended. `asked` is true if a call to kill, restart or stop
    * caused it.
    */
-  exit: [{ readonly id: number; readonly asked: boolean } & ChildExit];
+  exit: [{ readonly id: number; readonly isExpected: boolean } & ChildExit];
   /** Emitted when a server whose process had ended gets a new one, before it is ready. */
   restarted: [{ readonly id: number; readonly pid: number }];
   started: [pid: number];
@@ -303,15 +303,15 @@ export class LocalServer extends EventEmitter<LocalServerEvents> {
   }
 
   #exited(exit: ChildExit): void {
-    const asked = this.#isExitExpected;
-    const level = asked ? 'info' : 'error';
-    const fields = { server: this.id, zone: this.zone, asked };
+    const isExpected = this.#isExitExpected;
+    const level = isExpected ? 'info' : 'error';
+    const fields = { server: this.id, zone: this.zone, asked: isExpected };
     this.#options.log(level, `server ${describeExit(exit)}`, fields);
     if (this.#state === 'starting') this.#failures += 1;
     this.#child = null;
     this.#state = 'down';
     this.isSuperseded = exit.code === EXIT_SUPERSEDED;
-    this.emit('exit', { id: this.id, asked, ...exit });
+    this.emit('exit', { id: this.id, isExpected, ...exit });
     const willRestart = this.#restarts === 'after any end' || this.#wasKilled(exit);
     if (willRestart && !this.#isHeld) this.#restartSoon();
   }

@@ -122,9 +122,9 @@ export class DrillEngine {
       this.operator.close();
       this.load.close();
     });
-    cluster.on('exit', ({ id, asked, code, signal }) => {
+    cluster.on('exit', ({ id, isExpected, code, signal }) => {
       const how = signal ?? `code ${code}`;
-      if (asked || this.promotion.explainsExitOf(cluster.server(id))) return;
+      if (isExpected || this.promotion.explainsExitOf(cluster.server(id))) return;
       this.findings.push({ check: NO_SERVER_BREAKS, text: `server ${id}: ${how}` });
     });
   }

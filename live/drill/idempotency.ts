@@ -17,7 +17,7 @@ export function checkIdempotency(requests: RequestTable): CheckResult {
     const first = again[row]!;
     if (first === NO_ROW || !isServed(requests, row) || !isServed(requests, first)) continue;
     // A disaster promotion may have lost what the predecessor cluster acknowledged.
-    if ([first, row].some((one) => requests.succession?.countsWhole(one) === false)) continue;
+    if ([first, row].some((one) => requests.cutover?.countsWhole(one) === false)) continue;
     made += 1;
     const isSame =
       outcome[row] === outcome[first] &&

@@ -27,7 +27,7 @@ export class Resender {
     send: (request: NewRequest) => void,
   ) {
     const succession = new PromotionCutover(requests, promised);
-    requests.succession = succession;
+    requests.cutover = succession;
     this.#succession = succession;
     this.#send = send;
     this.#waiting = new Map(Array.from({ length: clients }, (_, i) => [i, succession.leave(i)]));
@@ -38,7 +38,7 @@ export class Resender {
   }
 
   onPredecessorAnswer(client: number, row: number): void {
-    this.#succession.formerRows.add(row);
+    this.#succession.oldRows.add(row);
     const waiting = this.#waiting.get(client);
     if (waiting === undefined) this.#repeat(row);
     else waiting.push(row);
@@ -55,8 +55,8 @@ export class Resender {
    * it at or after `resendFrom` and the promotion was lossy, because it may show lost transfers.
    */
   isCheckable({ row }: LoadReadResult, answeredNs: bigint): boolean {
-    const { promised, formerRows } = this.#succession;
-    return promised.isLossless || !formerRows.has(row) || answeredNs < promised.resendFrom;
+    const { promised, oldRows } = this.#succession;
+    return promised.isLossless || !oldRows.has(row) || answeredNs < promised.resendFrom;
   }
 
   #repeat(row: number): void {

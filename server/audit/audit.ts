@@ -145,7 +145,7 @@ export class Audit {
       checkpointMs: audit.checkpointMs,
       thread: this.thread,
       calls: this.#calls,
-      led: () => this.#led(),
+      led: () => this.#logsToSign(),
       others: this.#others,
       holds,
       isFarAndHeard: (id) => {
@@ -343,7 +343,7 @@ export class Audit {
    * Returns the logs that this server should sign: those that it leads, and those left unsigned for
    * too long. Two signers at once do no harm, because both sign the same tree.
    */
-  #led(): number[] {
+  #logsToSign(): number[] {
     const { registry, units } = this.#core;
     const led = units
       .filter(({ group, unit }) => group.serving || this.#unsignedMs(unit) > UNIT_STAND_IN_MS)
@@ -438,12 +438,12 @@ export class Audit {
     this.#syncHeld();
     const { topology } = this.#core.registry;
     if (topology !== null) this.#ledgers.keep(topology.ledgers);
-    const news = this.#core.units.filter(
+    const changed = this.#core.units.filter(
       ({ unit, books }) => books.index() !== this.#notified[unit],
     );
-    if (news.length === 0) return;
-    for (const { unit, books } of news) this.#notified[unit] = books.index();
-    this.thread.notify(news.map(({ unit }) => unit));
+    if (changed.length === 0) return;
+    for (const { unit, books } of changed) this.#notified[unit] = books.index();
+    this.thread.notify(changed.map(({ unit }) => unit));
   }
 
   #progressed(): void {

@@ -16,7 +16,7 @@ const TRANSIENT = [status.UNAVAILABLE, status.RESOURCE_EXHAUSTED];
  * Returns the server addresses to which a refusal redirects its caller, or null for any other
  * error. A redirected call has had no effect.
  */
-function sentTo(error: unknown): readonly string[] | null {
+function redirectsOf(error: unknown): readonly string[] | null {
   const { metadata, servers } = error as Partial<ServiceError & { servers: readonly string[] }>;
   const [value] = metadata?.get(Trailer.servers) ?? [];
   return value === undefined ? (servers ?? null) : parseServers(value.toString());
@@ -38,7 +38,7 @@ export async function withRedirects<T>(
       return await ask(next);
     } catch (error) {
       if (!TRANSIENT.includes((error as ServiceError).code)) throw error;
-      for (const other of sentTo(error) ?? []) tried.add(other);
+      for (const other of redirectsOf(error) ?? []) tried.add(other);
       last = error;
     }
   }
@@ -133,8 +133,10 @@ export class AuditCalls {
    * Streams another server's response to an encoded request about its replica of `unit`, for an
    * export that this server is making.
    */
-  exportUnit(address: string, unit: number, question: Uint8Array, signal: AbortSignal): Parts {
-    return partsOf(this.#calls.stream(address, method.exportUnit, { unit, question }, signal));
+  exportUnit(address: string, unit: number, request: Uint8Array, signal: AbortSignal): Parts {
+    return partsOf(
+      this.#calls.stream(address, method.exportUnit, { unit, question: request }, signal),
+    );
   }
 }
 

@@ -172,24 +172,24 @@ export class SigningRounds {
     const refusals = new Map<LogHead, number>();
     let left = heads;
     for (const { id, address } of others) {
-      const asked = left.filter((head) => holds(id, head.log));
-      if (asked.length === 0) continue;
+      const offered = left.filter((head) => holds(id, head.log));
+      if (offered.length === 0) continue;
       try {
-        const answers = await calls.cosign(
+        const responses = await calls.cosign(
           address,
-          asked,
+          offered,
           hasNear && isFar(id) ? FAR_CITY_MS : undefined,
         );
-        const unsigned = left.filter((head) => !asked.includes(head));
-        for (const [i, head] of asked.entries()) {
-          const answer = answers[i];
+        const unsigned = left.filter((head) => !offered.includes(head));
+        for (const [i, head] of offered.entries()) {
+          const response = responses[i];
           // Once a server has reported a larger signed tree, a lagging server must not sign this
           // one.
-          if (answer === undefined || (answer.line === '' && answer.signedSize === 0))
+          if (response === undefined || (response.line === '' && response.signedSize === 0))
             unsigned.push(head);
-          else if (answer.signedSize === 0) items.push({ head, cosignatures: [answer] });
-          if ((answer?.signedSize ?? 0) > 0) tooSmall.add(head);
-          if (answer?.differs === true) refusals.set(head, (refusals.get(head) ?? 0) + 1);
+          else if (response.signedSize === 0) items.push({ head, cosignatures: [response] });
+          if ((response?.signedSize ?? 0) > 0) tooSmall.add(head);
+          if (response?.differs === true) refusals.set(head, (refusals.get(head) ?? 0) + 1);
         }
         if (unsigned.length < left.length && !isEpochs) this.#cosigner = id;
         left = unsigned;

@@ -43,14 +43,14 @@ function scan(text: string, valuesMax: number): DuplicateKey | null {
   let duplicate: DuplicateKey | null = null;
   let values = 0;
   let previous = '';
-  const marks = /["{}[\],]/g;
-  for (let mark = marks.exec(text); mark !== null; mark = marks.exec(text)) {
-    const { 0: sign, index } = mark;
+  const tokens = /["{}[\],]/g;
+  for (let token = tokens.exec(text); token !== null; token = tokens.exec(text)) {
+    const { 0: sign, index } = token;
     if (sign === '"') {
-      marks.lastIndex = endOfString(text, index);
+      tokens.lastIndex = endOfString(text, index);
       const keys = open.at(-1);
       if (keys && duplicate === null && (previous === '{' || previous === ',')) {
-        const name = nameOf(text.slice(index, marks.lastIndex));
+        const name = nameOf(text.slice(index, tokens.lastIndex));
         const first = keys.get(name);
         if (first === undefined) keys.set(name, index);
         else duplicate = { name, first, second: index };

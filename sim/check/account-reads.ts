@@ -34,17 +34,17 @@ export const readsMatchBooks: Checker<CheckedHistory> = {
   appliesTo: (run) => analysisOf(run).search !== null,
   check(run) {
     const { history } = analysisOf(run);
-    const { requests, readings } = run.load;
+    const { requests, readResults } = run.load;
     const wrong: string[] = [];
     const ordinary: AccountRead[] = [];
-    for (const { row, accounts } of readings) {
+    for (const { row, accounts } of readResults) {
       const kind = requests.kind[row];
       if (kind !== RequestKind.getAccount && kind !== RequestKind.statement) continue;
       const read = {
         client: requests.client[row]!,
         fromMs: requests.dueMs[row]!,
         toMs: requests.answeredMs[row]!,
-        since: requests.asked.get(row)?.since ?? 0n,
+        since: requests.details.get(row)?.since ?? 0n,
         isTruncated: requests.archived.has(row),
       };
       if (accounts.length !== requests.accountsRead(row).length)

@@ -76,7 +76,7 @@ function lookUpAll({ world, load }: CheckedBooks): Tally {
     mistimed: [],
   };
   const shared = sharedIdsOf(load);
-  const byUnit = new Map(unitNumbers(world).map((unit) => [unit, [] as KnownTransfer[]]));
+  const byUnit = new Map(unitNumbers(world).map((unit) => [unit, [] as DecidedTransfer[]]));
   for (const sent of transactionsOf(load)) {
     const isBooked = sent.responses.some(saysBooked);
     // Skip ids that unrelated transfers share: it is unknown which of them is stored, or which
@@ -101,7 +101,7 @@ function lookUpAll({ world, load }: CheckedBooks): Tally {
 /**
  * A transfer whose client knows whether it was booked. `member` is its index in the chain `sent`.
  */
-interface KnownTransfer {
+interface DecidedTransfer {
   readonly sent: SentTransaction;
   readonly member: number;
   readonly isBooked: boolean;
@@ -110,7 +110,7 @@ interface KnownTransfer {
 function lookUpIn(
   replica: UnitReplica,
   { world, load: { wire } }: CheckedBooks,
-  transfers: readonly KnownTransfer[],
+  transfers: readonly DecidedTransfer[],
   tally: Tally,
 ): void {
   const where = `in unit ${replica.unit.unit} of server ${replica.server}`;

@@ -1,5 +1,5 @@
 import { CheckedFile } from '../../server/books/file/checked-file.ts';
-import { BooksDamage } from '../../server/books/file/checksums/corruption-error.ts';
+import { BooksCorruption } from '../../server/books/file/checksums/corruption-error.ts';
 import { tablesOf } from '../../server/books/file/checksums/tables.ts';
 import { readMeta } from '../../server/books/file/schema.ts';
 import { DifferenceError } from '../../server/books/verify/difference.ts';
@@ -36,7 +36,7 @@ export function verifyTables({ file, database }: BooksTables): string | null {
     tables.atomically(() => [...checkContents(opened, readMeta(database)), ...tables.check()]);
     return null;
   } catch (error) {
-    if (error instanceof BooksDamage) return `${error.table}: ${error.text}`;
+    if (error instanceof BooksCorruption) return `${error.table}: ${error.text}`;
     if (!(error instanceof DifferenceError)) throw error;
     const { table, row, expected, found } = error.difference;
     return `${table}: ${row}: ${found}, not ${expected}`;

@@ -16,11 +16,11 @@ export interface CheckedRun extends CheckedHistory {
   readonly watch: SafetyWatch;
   readonly balances: TrialBalances;
   /** Whether no faults were injected in the run. */
-  readonly isCalm: boolean;
+  readonly isFaultFree: boolean;
   /** Whether all planned faults are operator commands, so that nothing was made to fail. */
-  readonly hasOnlyOrders?: boolean;
+  readonly hasOnlyCommands?: boolean;
   /** One unit number for each time that a unit lost or gained a leader since the load began. */
-  readonly moved: readonly number[];
+  readonly leaderChanges: readonly number[];
 }
 
 /**
@@ -37,7 +37,7 @@ export interface CheckedBooks {
  * results, and when transfers were booked.
  */
 export interface CheckedHistory extends CheckedBooks {
-  readonly load: CheckedBooks['load'] & Pick<RunningLoad, 'readings'>;
+  readonly load: CheckedBooks['load'] & Pick<RunningLoad, 'readResults'>;
   readonly timing: RunTiming;
 }
 

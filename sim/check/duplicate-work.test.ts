@@ -28,8 +28,7 @@ it('transfers are in the log as often as clients have sent them, and no more', (
 
 it('is skipped in runs whose faults make clients and servers retry', () => {
   const run = loadedRun(testPlan({}, 50));
-  expect([true, false].map((isCalm) => workDoneOnce.appliesTo?.({ ...run, isCalm }))).toEqual([
-    true,
-    false,
-  ]);
+  expect(
+    [true, false].map((isCalm) => workDoneOnce.appliesTo?.({ ...run, isFaultFree: isCalm })),
+  ).toEqual([true, false]);
 });

@@ -26,14 +26,14 @@ const RATIO_MAX = 1.2;
  * single transfers within one unit are counted, because others take several steps. An attempt that
  * the unit told to wait is not counted, because the unit has asked for the retry.
  */
-export const workDoneOnce: Checker<Pick<CheckedRun, 'isCalm' | 'load' | 'watch'>> = {
+export const workDoneOnce: Checker<Pick<CheckedRun, 'isFaultFree' | 'load' | 'watch'>> = {
   name: 'work done once',
   /**
    * Skips runs with faults, after which work may have to be redone, and runs without a countable
    * transfer.
    */
-  appliesTo({ isCalm, load }) {
-    return isCalm && sendCounts(load).some((times) => times > 0);
+  appliesTo({ isFaultFree, load }) {
+    return isFaultFree && sendCounts(load).some((times) => times > 0);
   },
   check({ load, watch }) {
     const sends = sendCounts(load);

@@ -29,7 +29,7 @@ export const erasedEverywhere: Checker<CheckedRun> = {
  */
 export const archivedEverywhere: Checker<CheckedRun> = {
   name: 'archived notes in no file',
-  appliesTo: ({ world, load }) => world.backup.askedUs.size > 0 && load.notes.share > 0,
+  appliesTo: ({ world, load }) => world.backup.requestedUs.size > 0 && load.notes.share > 0,
   check({ world, watch }) {
     const gone = new Set<string>();
     const sentLater = new Set<string>();
@@ -79,9 +79,9 @@ function* filesOf({ disk, books }: Host): Generator<[name: string, bytes: Uint8A
  * contain any more.
  */
 function erasedNames(run: CheckedRun): ReadonlySet<string> {
-  const { requests, readings, wire, notes } = run.load;
+  const { requests, readResults, wire, notes } = run.load;
   const erased = erasedTimes(run);
-  const erasures = readings.filter(({ erasures }) => erasures?.some(isErasing));
+  const erasures = readResults.filter(({ erasures }) => erasures?.some(isErasing));
   const lastMs = Math.max(...erasures.map(({ row }) => requests.dueMs[row]!));
   const [names, late] = [new Set<string>(), new Set(notesCommittedFrom(run, lastMs))];
   for (let row = 0; row < requests.count; row += 1) {

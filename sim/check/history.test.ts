@@ -58,14 +58,14 @@ function withReading(
   isConsistent: boolean,
   change: (reading: LoadReadResult) => Partial<LoadReadResult>,
 ): CheckedRun {
-  const { readings, requests } = run.load;
-  const at = readings.findLastIndex(
+  const { readResults, requests } = run.load;
+  const at = readResults.findLastIndex(
     ({ row, accounts, transfers }) =>
       requests.kind[row] === kind &&
       requests.isConsistent(row) === isConsistent &&
       accounts.length + transfers.length > 0,
   );
-  const changed = readings.with(at, { ...readings[at]!, ...change(readings[at]!) });
+  const changed = readResults.with(at, { ...readResults[at]!, ...change(readResults[at]!) });
   return { ...run, load: withMembers(run.load, { readings: changed }) };
 }
 
@@ -79,7 +79,7 @@ describe('a contended run', () => {
   });
 
   it('meets the refusals that depend on order', () => {
-    const { status, statuses, count, asked } = run.load.requests;
+    const { status, statuses, count, details } = run.load.requests;
     const told = [...status.subarray(0, count), ...[...statuses.values()].flat()];
     const { exceeds_credits, exceeds_debits, debit_account_already_closed, exists } =
       TransferStatus;
@@ -91,7 +91,7 @@ describe('a contended run', () => {
         exists,
       ]),
     );
-    expect([...asked.values()].some(({ isAlone }) => isAlone)).toBe(true);
+    expect([...details.values()].some(({ isAlone }) => isAlone)).toBe(true);
   });
 });
 
@@ -177,7 +177,7 @@ describe('the checks of a history find', () => {
   });
 
   it('look-ups that miss what was acknowledged, or show another amount', () => {
-    const readings = run.load.readings.map((reading) => ({ ...reading, transfers: [] }));
+    const readings = run.load.readResults.map((reading) => ({ ...reading, transfers: [] }));
     expect(wrongIn({ ...run, load: withMembers(run.load, { readings }) })).toContain(
       'was acknowledged, and is not found',
     );

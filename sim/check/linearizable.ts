@@ -30,15 +30,15 @@ export const linearizable: Checker<CheckedHistory> = {
 export const consistentReads: Checker<CheckedHistory> = {
   name: 'consistent reads whole',
   appliesTo(run) {
-    const { requests, readings } = run.load;
-    const hasAny = readings.some(({ row }) => requests.isConsistent(row));
+    const { requests, readResults } = run.load;
+    const hasAny = readResults.some(({ row }) => requests.isConsistent(row));
     return hasAny && analysisOf(run).search?.verdict === 'explained';
   },
   check(run) {
     const { history, search } = analysisOf(run);
     if (search?.verdict !== 'explained') return checkResult(this.name, 0, []);
-    const { requests, readings, wire } = run.load;
-    const views = readings
+    const { requests, readResults, wire } = run.load;
+    const views = readResults
       .filter(({ row }) => requests.isConsistent(row))
       .map(({ row, accounts, transfers }): ConsistentReadResult => {
         const wanted = accounts.length > 0 ? [] : idsIn(wire.ids(requests.of[row]!));

@@ -18,18 +18,20 @@ import { acknowledgedMs, idsIn } from './transactions.ts';
 export const transfersFound: Checker<CheckedHistory> = {
   name: 'booked transfers found',
   appliesTo(run) {
-    const { readings, requests } = run.load;
+    const { readResults, requests } = run.load;
     return (
-      readings.some(({ row }) => requests.kind[row] === RequestKind.getTransfers) &&
+      readResults.some(({ row }) => requests.kind[row] === RequestKind.getTransfers) &&
       analysisOf(run).search !== null
     );
   },
   check(run) {
     const { history } = analysisOf(run);
-    const { requests, readings, wire } = run.load;
+    const { requests, readResults, wire } = run.load;
     const shownMs = firstShown(run, () => true);
     const endedMs = firstShown(run, ({ state }) => state > PendingState.pending);
-    const lookUps = readings.filter(({ row }) => requests.kind[row] === RequestKind.getTransfers);
+    const lookUps = readResults.filter(
+      ({ row }) => requests.kind[row] === RequestKind.getTransfers,
+    );
     const chosen = new Map<bigint, bigint>();
     const wrong: string[] = [];
     for (const { row, transfers } of lookUps) {
@@ -66,13 +68,13 @@ export const transfersFound: Checker<CheckedHistory> = {
  * satisfies `matches`.
  */
 function firstShown(
-  { load: { requests, readings } }: CheckedHistory,
+  { load: { requests, readResults } }: CheckedHistory,
   matches: (transfer: SeenTransfer) => boolean,
 ): ReadonlyMap<bigint, number> {
   const times = new Map<bigint, number>();
   const listed = ({ accounts }: LoadReadResult) =>
     accounts.flatMap(({ transfers }) => transfers ?? []);
-  for (const read of readings) {
+  for (const read of readResults) {
     const atMs = requests.answeredMs[read.row]!;
     const shown = [...read.transfers, ...listed(read)];
     for (const { id } of shown.filter(matches))
@@ -93,9 +95,9 @@ function ackTimes({ rowsById, senders }: RunHistory, id: bigint): number[] {
 }
 
 function isStored({ rowsById }: RunHistory, seen: SeenTransfer): boolean {
-  return (rowsById.get(seen.id) ?? []).some(({ leg, words }) => {
+  return (rowsById.get(seen.id) ?? []).some(({ kind, words }) => {
     const { debit, credit, amount, timestamp } = unpackTransfer(words, 0);
     const isSame = debit === seen.debit && credit === seen.credit && amount === seen.amount;
-    return leg < RowKind.creditSide && isSame && timestamp === seen.timestamp;
+    return kind < RowKind.creditSide && isSame && timestamp === seen.timestamp;
   });
 }

@@ -74,7 +74,7 @@ function creationsOf(requests: RequestTable): ReadonlyMap<number, Creation> {
     const origin = firstRequestOf(requests, row);
     const one = creations.get(origin) ?? { acked: [], mayBePartial: false };
     creations.set(origin, one);
-    const counts = requests.succession?.countsWhole(row) !== false;
+    const counts = requests.cutover?.countsWhole(row) !== false;
     const outcome = counts ? requests.outcome[row] : Outcome.failed;
     if (outcome === Outcome.ok) one.acked.push(row);
     else if (outcome !== Outcome.refused && isOneByOne(requests, row)) one.mayBePartial = true;

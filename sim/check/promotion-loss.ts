@@ -26,9 +26,7 @@ export interface PromotionLoss
 export function measureLoss({ world, load }: CheckedBooks, promotedMs: number): PromotionLoss {
   const { requests, accounts, wire } = load;
   const shared = sharedIdsOf(load);
-  const byOrigin = Map.groupBy(requests.succession?.formerRows ?? [], (row) =>
-    requests.origin(row),
-  );
+  const byOrigin = Map.groupBy(requests.cutover?.oldRows ?? [], (row) => requests.origin(row));
   const id = new Uint32Array(4);
   let [lost, refusedAgain, fromMs, toMs, lastMs] = [0, 0, Infinity, -Infinity, -Infinity];
   for (const sent of transactionsOf(load)) {

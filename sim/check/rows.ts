@@ -15,10 +15,10 @@ export interface BookedRow {
    * What the row stores, as a `RowKind`: such as a whole transfer, only its debit or credit side,
    * or an expiry.
    */
-  readonly leg: number;
+  readonly kind: number;
   readonly id: bigint;
   /** Estimated time of the booking, in ms from the start of the load. */
-  readonly hintMs: number;
+  readonly bookedMs: number;
   /** Position among the rows of all units, sorted by estimated booking time. */
   rank: number;
 }
@@ -33,13 +33,13 @@ export function bookedRowsOf({ world, timing }: CheckedHistory): BookedRow[] {
     const [replica] = replicasOf(world, unit);
     if (replica === undefined) continue;
     for (const words of scanAll(allRowsOf(world, replica))) {
-      const hintMs = timing.bookedMs(unit, rowTimestampOf(words));
-      if (hintMs === null) continue;
+      const bookedMs = timing.bookedMs(unit, rowTimestampOf(words));
+      if (bookedMs === null) continue;
       const id = getWords(words, TransferWord.id, 4);
-      rows.push({ words, unit, leg: rowKindOf(words), id, hintMs, rank: 0 });
+      rows.push({ words, unit, kind: rowKindOf(words), id, bookedMs, rank: 0 });
     }
   }
-  rows.sort((a, b) => a.hintMs - b.hintMs);
+  rows.sort((a, b) => a.bookedMs - b.bookedMs);
   for (const [rank, row] of rows.entries()) row.rank = rank;
   return rows;
 }

@@ -139,12 +139,12 @@ export class RunHistory implements ClientHistory {
       (row) => isTransfer(row.words) && !this.senders.has(row),
     );
     for (const debit of rows) {
-      if (debit.leg === RowKind.creditSide || !isBookedAs(event, unpackTransfer(debit.words, 0)))
+      if (debit.kind === RowKind.creditSide || !isBookedAs(event, unpackTransfer(debit.words, 0)))
         continue;
       const credit =
-        debit.leg === RowKind.both
+        debit.kind === RowKind.both
           ? debit
-          : rows.find((row) => row.leg === RowKind.creditSide && isSame(row, debit));
+          : rows.find((row) => row.kind === RowKind.creditSide && isSame(row, debit));
       if (credit !== undefined) return { debit, credit };
     }
     return null;
@@ -192,13 +192,13 @@ export class RunHistory implements ClientHistory {
       fail('is not one side of a whole transfer or chain that was asked for and booked once');
     if (!isExpiry(row.words)) return;
     const isOther = (other: BookedRow) =>
-      isExpiry(other.words) && other.leg !== row.leg && isSame(other, row);
-    const other = row.leg === RowKind.expiry ? row : rows.find(isOther);
+      isExpiry(other.words) && other.kind !== row.kind && isSame(other, row);
+    const other = row.kind === RowKind.expiry ? row : rows.find(isOther);
     const holdRow = this.holdRowOf(row.id, row);
     const sent = holdRow && this.senders.get(holdRow);
     if (other === undefined || sent === undefined)
       fail('has expired on one side only, or was never held');
-    else if (row.leg !== RowKind.creditSideExpiry) {
+    else if (row.kind !== RowKind.creditSideExpiry) {
       const hold = unpackTransfer(holdRow!.words, 0);
       if (rowTimestampOf(row.words) < deadlineOf(hold)) fail('has expired before its deadline');
       const waitMs = this.#timing.doClocksAgree ? hold.timeout * 1_000 - CLOCK_ERROR_MS : 0;

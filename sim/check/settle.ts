@@ -74,7 +74,7 @@ export function settle({ world, load, balances }: CheckedRun): SettleResult {
       explain: () => findMisplaced(world),
     },
     { what: 'all books repaired', seconds: SETTLED_SECONDS, done: () => allIntact(world) },
-    { what: 'all leaders home', seconds: homeSeconds, done: () => leadersAreHome(world) },
+    { what: 'all leaders home', seconds: homeSeconds, done: () => leadersArePreferred(world) },
     { what: 'all expired that was pending', seconds: expirySeconds, done: () => allExpired(world) },
     { what: 'all books equal', seconds: SETTLED_SECONDS, done: () => converged(world) },
     {
@@ -84,7 +84,7 @@ export function settle({ world, load, balances }: CheckedRun): SettleResult {
       done: () => allRun(world) && isFullyPlaced(world) && converged(world),
       explain: () => findMisplaced(world),
     },
-    ...(world.backup.askedUs.size > 0 ? [allArchived(world)] : []),
+    ...(world.backup.requestedUs.size > 0 ? [allArchived(world)] : []),
     ...(load.notes.share > 0 ? [erasuresDone(world)] : []),
     // Corruption of free pages is detected only when they are written.
     {
@@ -177,7 +177,7 @@ function noneInMemory({ hosts }: World): boolean {
 }
 
 /** Whether each unit is led by its preferred server, and by no other. */
-export function leadersAreHome(world: World): boolean {
+export function leadersArePreferred(world: World): boolean {
   return unitNumbers(world).every((unit) =>
     replicasOf(world, unit).every(
       (replica) =>

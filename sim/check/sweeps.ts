@@ -13,9 +13,9 @@ const SWEEPS = BALANCING | CLOSING;
  * Checks for starvation: in a run without faults, balancing transfers (sweeps) and closing
  * transfers finish soon, however busy their accounts are.
  */
-export const sweepsEnd: Checker<Pick<CheckedRun, 'isCalm' | 'load'>> = {
+export const sweepsEnd: Checker<Pick<CheckedRun, 'isFaultFree' | 'load'>> = {
   name: 'sweeps end',
-  appliesTo: ({ isCalm, load }) => isCalm && sweepsOf(load).length > 0,
+  appliesTo: ({ isFaultFree, load }) => isFaultFree && sweepsOf(load).length > 0,
   check({ load }) {
     const { dueMs, answeredMs } = load.requests;
     const rows = sweepsOf(load);
@@ -32,7 +32,7 @@ export const sweepsEnd: Checker<Pick<CheckedRun, 'isCalm' | 'load'>> = {
 };
 
 function sweepsOf({ requests }: CheckedRun['load']): number[] {
-  return [...requests.asked].flatMap(([row, { events = [] }]) =>
+  return [...requests.details].flatMap(([row, { events = [] }]) =>
     events.some(({ flags }) => (flags & SWEEPS) !== 0) ? [row] : [],
   );
 }

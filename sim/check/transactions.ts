@@ -65,10 +65,9 @@ function split({ requests, wire }: Omit<Load, 'accounts'>, row: number): SentTra
   );
   // Resending after a promotion ends a request's exclusive use of its accounts, also for the
   // requests around it.
-  const { succession } = requests;
-  const isUndisturbed =
-    succession === null || (succession.formerRows.has(row) && succession.countsWhole(row));
-  const isAlone = requests.asked.get(row)?.isAlone === true && isUndisturbed;
+  const { cutover } = requests;
+  const isUndisturbed = cutover === null || (cutover.oldRows.has(row) && cutover.countsWhole(row));
+  const isAlone = requests.details.get(row)?.isAlone === true && isUndisturbed;
   const all: SentTransaction[] = [];
   let first = 0;
   for (const [i, event] of events.entries()) {
@@ -94,7 +93,7 @@ function addOutcome(requests: Load['requests'], row: number, sent: SentTransacti
   sent.isUnknown ||= outcome === Outcome.open || outcome === Outcome.failed;
   if (outcome !== Outcome.ok && outcome !== Outcome.refused) return;
   const { first, events } = sent;
-  if (requests.succession?.counts(row, first) === false) {
+  if (requests.cutover?.counts(row, first) === false) {
     sent.isUnknown = true;
     return;
   }

@@ -30,13 +30,13 @@ export const termsMonotonic: Checker<Pick<CheckedRun, 'watch'>> = {
  * Checks that no leader changes in a run without faults, however high the load. A new leader would
  * face the same load, plus the work that was lost.
  */
-export const leadersStay: Checker<Pick<CheckedRun, 'isCalm' | 'moved' | 'world'>> = {
+export const leadersStay: Checker<Pick<CheckedRun, 'isFaultFree' | 'leaderChanges' | 'world'>> = {
   name: 'leaders stay',
-  appliesTo({ isCalm }) {
-    return isCalm;
+  appliesTo({ isFaultFree }) {
+    return isFaultFree;
   },
-  check({ moved, world }) {
-    const wrong = moved.map((unit) => `unit ${unit} lost its leader, or got one`);
+  check({ leaderChanges, world }) {
+    const wrong = leaderChanges.map((unit) => `unit ${unit} lost its leader, or got one`);
     return checkResult(this.name, world.topology.units, wrong);
   },
 };
@@ -59,8 +59,8 @@ export const sameLog: Checker = {
 export const promisesKept: Checker = {
   name: 'promises kept',
   appliesTo: hasPeers,
-  check({ watch: { promised } }) {
-    return checkResult(this.name, promised.made, promised.wrong);
+  check({ watch: { persistence } }) {
+    return checkResult(this.name, persistence.made, persistence.wrong);
   },
 };
 
@@ -70,8 +70,8 @@ export const promisesKept: Checker = {
  */
 export const commitsDurable: Checker = {
   name: 'commits rest on two zones or cities',
-  check({ watch: { footing } }) {
-    return checkResult(this.name, footing.commitsSeen, footing.wrongCommits);
+  check({ watch: { quorums } }) {
+    return checkResult(this.name, quorums.commitsSeen, quorums.wrongCommits);
   },
 };
 
@@ -81,9 +81,9 @@ export const commitsDurable: Checker = {
  */
 export const arbiterTruthful: Checker = {
   name: 'arbiter says both only if true',
-  appliesTo: ({ watch }) => watch.footing.bothSeen > 0,
-  check({ watch: { footing } }) {
-    return checkResult(this.name, footing.bothSeen, footing.wrongBoth);
+  appliesTo: ({ watch }) => watch.quorums.bothSeen > 0,
+  check({ watch: { quorums } }) {
+    return checkResult(this.name, quorums.bothSeen, quorums.wrongBoth);
   },
 };
 
@@ -93,9 +93,9 @@ export const arbiterTruthful: Checker = {
  */
 export const caughtUpFirst: Checker = {
   name: 'level before it counts',
-  appliesTo: ({ watch }) => watch.footing.changesSeen > 0,
-  check({ watch: { footing } }) {
-    return checkResult(this.name, footing.changesSeen, footing.wrongChanges);
+  appliesTo: ({ watch }) => watch.quorums.changesSeen > 0,
+  check({ watch: { quorums } }) {
+    return checkResult(this.name, quorums.changesSeen, quorums.wrongChanges);
   },
 };
 
@@ -105,9 +105,9 @@ export const caughtUpFirst: Checker = {
  */
 export const deletionsRemembered: Checker = {
   name: 'deleted copies remembered',
-  appliesTo: ({ watch }) => watch.returns.made > 0,
-  check({ watch: { returns } }) {
-    return checkResult(this.name, returns.made, returns.wrong);
+  appliesTo: ({ watch }) => watch.deletions.made > 0,
+  check({ watch: { deletions } }) {
+    return checkResult(this.name, deletions.made, deletions.wrong);
   },
 };
 
@@ -118,8 +118,8 @@ export const deletionsRemembered: Checker = {
 export const oneMoveAtATime: Checker = {
   name: 'one copy at a time',
   appliesTo: ({ watch }) => watch.moves.made > 0,
-  check({ watch: { moves }, hasOnlyOrders }) {
-    const wrong = [...moves.wrong, ...(hasOnlyOrders ? moves.leavingTogether : [])];
+  check({ watch: { moves }, hasOnlyCommands }) {
+    const wrong = [...moves.wrong, ...(hasOnlyCommands ? moves.leavingTogether : [])];
     return checkResult(this.name, moves.made, wrong);
   },
 };

@@ -85,9 +85,9 @@ describe('committed log never changes', () => {
 });
 
 it('leaders stay where there is no fault', () => {
-  const run = { isCalm: true, world: { topology: { units: 2 } } } as CheckedRun;
+  const run = { isFaultFree: true, world: { topology: { units: 2 } } } as CheckedRun;
   const texts = (moved: number[]) =>
-    leadersStay.check({ ...run, moved }).findings.map(({ text }) => text);
+    leadersStay.check({ ...run, leaderChanges: moved }).findings.map(({ text }) => text);
   expect(texts([])).toEqual([]);
   expect(texts([2])).toEqual(['unit 2 lost its leader, or got one']);
 });

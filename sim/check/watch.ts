@@ -24,10 +24,10 @@ export class SafetyWatch implements WorldWatcher {
   readonly wrongLeaders: string[] = [];
   readonly wrongTerms: string[] = [];
   readonly wrongEntries: string[] = [];
-  readonly promised = new PromiseWatch();
+  readonly persistence = new PromiseWatch();
   readonly #acks = new AppendAcks();
-  readonly footing = new QuorumWatch(this.#acks);
-  readonly returns = new DeletionWatch(this.#acks);
+  readonly quorums = new QuorumWatch(this.#acks);
+  readonly deletions = new DeletionWatch(this.#acks);
   readonly moves = new MoveWatch();
   readonly times = new BookingTimes();
   leadersSeen = 0;
@@ -50,8 +50,8 @@ export class SafetyWatch implements WorldWatcher {
    * All violations so far that concern leaders, terms, Raft's persistence rules or applied entries.
    */
   get wrong(): string[] {
-    const { wrongLeaders, wrongTerms, wrongEntries, promised } = this;
-    return [...wrongLeaders, ...wrongTerms, ...promised.wrong, ...wrongEntries];
+    const { wrongLeaders, wrongTerms, wrongEntries, persistence } = this;
+    return [...wrongLeaders, ...wrongTerms, ...persistence.wrong, ...wrongEntries];
   }
 
   /**
@@ -64,11 +64,11 @@ export class SafetyWatch implements WorldWatcher {
       const { unit, message: raft } = message;
       if (raft.type === 'append') this.leads(unit, raft.term, from);
       if (raft.type === 'append' && this.#world !== null)
-        this.footing.appended(this.#world, unit, raft);
+        this.quorums.appended(this.#world, unit, raft);
       if (raft.type === 'appendReply' && !raft.rejected)
         this.#acks.add(from, unit, raft.term, raft.index);
-      this.promised.sent(from, unit, raft);
-      this.returns.sent(from, unit, raft);
+      this.persistence.sent(from, unit, raft);
+      this.deletions.sent(from, unit, raft);
       if (raft.type === 'preVote' || raft.type === 'vote') this.onCampaign(unit, raft.term, from);
     }
   }
@@ -110,13 +110,13 @@ export class SafetyWatch implements WorldWatcher {
       this.times.applied(world, server, unit);
     if (server !== this.#successor && this.logs.get(unit)?.at(entry.index) === undefined) {
       const hasLed = (id: ServerId) => this.#hasLed(id, unit, entry.term);
-      this.footing.committed(world, server, unit, entry, hasLed);
+      this.quorums.committed(world, server, unit, entry, hasLed);
     }
     this.entry(server, unit, entry, results, world.scheduler.nowUs);
   }
 
   recorded(world: World, record: ArbiterRecord): void {
-    this.footing.recorded(world, record);
+    this.quorums.recorded(world, record);
   }
 
   promoted({ self, units }: Survivor, nowUs: number): void {
@@ -132,7 +132,7 @@ export class SafetyWatch implements WorldWatcher {
   }
 
   deleted(host: Host, unit: number): void {
-    this.returns.deleted(host, unit, this.logs.get(unit));
+    this.deletions.deleted(host, unit, this.logs.get(unit));
   }
 
   /**
@@ -144,7 +144,7 @@ export class SafetyWatch implements WorldWatcher {
     // A disk that fakes syncs, misplaces writes or corrupts data breaks promises through no fault
     // of the server.
     if (server === null || id === this.#successor || lies + lostWrites + damagedReads > 0) return;
-    for (const { group } of [server.registry, ...server.units]) this.promised.started(id, group);
+    for (const { group } of [server.registry, ...server.units]) this.persistence.started(id, group);
   }
 
   /**

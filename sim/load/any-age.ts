@@ -67,13 +67,13 @@ export class AnyAgeMix implements RequestSource {
    */
   #isAnsweredWrite(row: number): boolean {
     const { requests } = this.#load;
-    const isAlone = requests.asked.get(row)?.isAlone === true;
+    const isAlone = requests.details.get(row)?.isAlone === true;
     return isServed(requests, row) && requests.transfers[row]! > 0 && !isAlone;
   }
 
   #repeat(row: number): NewRequest {
     const { requests } = this.#load;
-    return { ...requests.repeatOf(row), ...requests.asked.get(row), again: row };
+    return { ...requests.repeatOf(row), ...requests.details.get(row), repeatOf: row };
   }
 
   /**
@@ -95,7 +95,7 @@ export class AnyAgeMix implements RequestSource {
       timeout: 0,
       ends: { row, member },
       flags: isPost ? Flag.postPendingTransfer : Flag.voidPendingTransfer,
-      isUnnamed: random.chance(0.5),
+      omitsAccounts: random.chance(0.5),
     };
     const payment = { debit: credit, credit: debit, amount: 1, flags: Flag.linked, timeout: 0 };
     return requestOf(random.chance(0.3) ? [payment, end] : [end]);
@@ -109,7 +109,8 @@ export class AnyAgeMix implements RequestSource {
     const { accounts, requests, wire } = this.#load;
     const debit = requests.debit[of]!;
     if (debit >= accounts.count) return null;
-    if (this.#random.chance(0.5)) return { ...requestAbout(RequestKind.getTransfers, debit), of };
+    if (this.#random.chance(0.5))
+      return { ...requestAbout(RequestKind.getTransfers, debit), target: of };
     const since = BigInt(wire.wallMsOf(of)) * NS_PER_MS;
     return { ...requestAbout(RequestKind.statement, debit), since };
   }

@@ -140,9 +140,9 @@ export class UnaryCalls {
     const { addresses, random, world } = this.#options;
     const { nowUs } = world.scheduler;
     const isOverloaded = error?.code === 'overloaded';
-    const isUnbegun = isOverloaded || error?.code === 'disk_full';
-    if (isUnbegun) this.#pace.refused(nowUs / 1_000);
-    this.#end(call, isUnbegun);
+    const isUnapplied = isOverloaded || error?.code === 'disk_full';
+    if (isUnapplied) this.#pace.refused(nowUs / 1_000);
+    this.#end(call, isUnapplied);
     call.failures += 1;
     const delayUs = isOverloaded
       ? overloadedDelayUs(call.failures, random)
@@ -151,15 +151,15 @@ export class UnaryCalls {
   }
 
   /**
-   * Ends and cancels the call's attempt in flight, if any. Unless `isUnbegun` is set, a write
+   * Ends and cancels the call's attempt in flight, if any. Unless `isUnapplied` is set, a write
    * counts as possibly applied from then on.
    */
-  #end(call: Call, isUnbegun: boolean): void {
+  #end(call: Call, isUnapplied: boolean): void {
     const { attempt, row } = call;
     if (attempt === null) return;
     call.attempt = null;
     this.#inFlight -= 1;
-    call.mayBeApplied ||= !isUnbegun && !this.#options.requests.isRead(row);
+    call.mayBeApplied ||= !isUnapplied && !this.#options.requests.isRead(row);
     const isThere = this.#options.world.host(attempt.to).server === attempt.process;
     if (isThere) attempt.handle?.cancel();
   }
@@ -262,7 +262,7 @@ export class UnaryCalls {
         return gateway.lookupAccounts(concat(accountIds), accountIds.length, shown, isConsistent);
       }
       case RequestKind.statement: {
-        const fromTimestamp = requests.asked.get(row)?.since ?? 0n;
+        const fromTimestamp = requests.details.get(row)?.since ?? 0n;
         const queries = accountIds.map((accountId) => ({
           accountId,
           ...NEWEST_ROWS,

@@ -25,7 +25,7 @@ const TIMEOUT_S = 1;
 const SIDES = [Flag.blockingDebit, Flag.blockingCredit, Flag.blockingDebit | Flag.blockingCredit];
 
 interface Block extends NewEvent {
-  readonly place: EventRef;
+  readonly ref: EventRef;
 }
 
 /**
@@ -56,7 +56,7 @@ export class ComplianceMix implements RequestSource {
 
   next(dueMs: number): NewRequest {
     const request = this.#drawExtra(dueMs) ?? this.#inner.next(dueMs);
-    if (request.transfers !== 0) this.#writes.push(request.again ?? this.#requests.count);
+    if (request.transfers !== 0) this.#writes.push(request.repeatOf ?? this.#requests.count);
     return request;
   }
 
@@ -86,7 +86,7 @@ export class ComplianceMix implements RequestSource {
   }
 
   #about(kind: RequestKind, of: number): NewRequest {
-    return { ...requestAbout(kind, this.#accountOf(of)), of };
+    return { ...requestAbout(kind, this.#accountOf(of)), target: of };
   }
 
   /**
@@ -109,13 +109,13 @@ export class ComplianceMix implements RequestSource {
     const blocks = this.#blocks;
     if (random.below(BLOCKS_MAX) >= blocks.length)
       return requestOf([this.#block(this.#accountOf(this.#pickWrite()), 0)]);
-    const { place, flags, ...block } = random.chance(0.15) ? blocks[0]! : blocks.shift()!;
+    const { ref, flags, ...block } = random.chance(0.15) ? blocks[0]! : blocks.shift()!;
     const lift = {
       ...block,
       flags: (flags & ~Flag.pending) | Flag.voidPendingTransfer,
       timeout: 0,
-      ends: place,
-      isUnnamed: random.chance(this.#plan.load.unnamed ?? 0),
+      ends: ref,
+      omitsAccounts: random.chance(this.#plan.load.unnamed ?? 0),
     };
     const [debit, credit] = [block.debit, this.#accountOf(this.#pickWrite())];
     if (debit === credit || random.chance(0.7)) return requestOf([lift]);
@@ -141,7 +141,7 @@ export class ComplianceMix implements RequestSource {
       timeout,
     };
     if (timeout === 0 || this.#random.chance(0.8))
-      this.#blocks.push({ ...block, place: { row: this.#requests.count, member } });
+      this.#blocks.push({ ...block, ref: { row: this.#requests.count, member } });
     return block;
   }
 }

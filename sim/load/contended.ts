@@ -34,7 +34,7 @@ const HOLDS_MAX = 8;
 const EVENTS_BEFORE_LAST_MAX = 4;
 
 interface Hold extends NewEvent {
-  readonly place: EventRef;
+  readonly ref: EventRef;
 }
 
 /**
@@ -50,7 +50,7 @@ export class ContendedMix {
   readonly #recent: number[] = [];
   readonly #holds: Hold[] = [];
   readonly #closings: Hold[] = [];
-  readonly #lastMoments: { readonly atMs: number; readonly hold: Hold }[] = [];
+  readonly #nearExpiry: { readonly atMs: number; readonly hold: Hold }[] = [];
   #shown: number | null = null;
   readonly #twinned = new Set<string>();
   /**
@@ -111,7 +111,7 @@ export class ContendedMix {
       if (closes(hold)) this.#closings.push(hold);
       else if (hold.timeout > 0 && this.#chance(0.4)) {
         const atMs = dueMs + TIMEOUT_S * 1_000 - this.#random.below(LAST_MOMENT_MS);
-        this.#lastMoments.push({ atMs, hold });
+        this.#nearExpiry.push({ atMs, hold });
       } else if (this.#holds.push(hold) > HOLDS_MAX) this.#holds.shift();
     }
   }
@@ -127,7 +127,7 @@ export class ContendedMix {
     return this.#events.flatMap((event, member) =>
       (event.flags & Flag.pending) === 0 || event.idOf !== undefined || isEnded(member)
         ? []
-        : [{ ...event, place: { row, member } }],
+        : [{ ...event, ref: { row, member } }],
     );
   }
 
@@ -136,8 +136,8 @@ export class ContendedMix {
    * transaction. Closing transfers are voided soon, because a closed account refuses everything.
    */
   #endOrTransaction(dueMs: number): void {
-    const isLastMoment = (this.#lastMoments[0]?.atMs ?? Infinity) <= dueMs;
-    if (isLastMoment) this.#resolveInChain(this.#lastMoments.shift()!.hold);
+    const isLastMoment = (this.#nearExpiry[0]?.atMs ?? Infinity) <= dueMs;
+    if (isLastMoment) this.#resolveInChain(this.#nearExpiry.shift()!.hold);
     else if (this.#closings.length > 0 && this.#chance(0.4))
       this.#resolveInChain(this.#closings.shift()!);
     else if (this.#holds.length > 0 && this.#chance(this.#plan.twoPhase)) {
@@ -202,7 +202,7 @@ export class ContendedMix {
       const place = { row: this.#requests.count, member: first };
       const isHold = (transfer.flags & Flag.pending) !== 0;
       events.push(this.#transfer());
-      if (isHold && this.#chance(0.4)) events.push(this.#resolve({ ...transfer, place }));
+      if (isHold && this.#chance(0.4)) events.push(this.#resolve({ ...transfer, ref: place }));
       else if (this.#chance(0.4)) events.push(this.#transfer());
     }
     this.#link(first);
@@ -263,13 +263,13 @@ export class ContendedMix {
    * would close the account for good.
    */
   #resolve(hold: Hold): NewEvent {
-    const { debit, credit, place: ends } = hold;
+    const { debit, credit, ref: ends } = hold;
     const end = {
       debit,
       credit,
       ends,
       timeout: 0,
-      isUnnamed: this.#chance(this.#plan.unnamed ?? 0),
+      omitsAccounts: this.#chance(this.#plan.unnamed ?? 0),
     };
     if (closes(hold) || this.#chance(0.4))
       return { ...end, amount: 0, flags: Flag.voidPendingTransfer };
@@ -280,7 +280,7 @@ export class ContendedMix {
   /** Repeats a recent request, possibly while the original is still unanswered. */
   #repeat(): NewRequest {
     const again = this.#random.pick(this.#recent);
-    return { ...this.#requests.asked.get(again)!, again };
+    return { ...this.#requests.details.get(again)!, repeatOf: again };
   }
 
   /**
@@ -289,7 +289,7 @@ export class ContendedMix {
    */
   #reuseId(): NewRequest {
     const row = this.#random.pick(this.#recent);
-    const events = this.#requests.asked.get(row)!.events!;
+    const events = this.#requests.details.get(row)!.events!;
     const { unitOf } = this.#accounts;
     const { debit, credit, ends } = events[0]!;
     const [from, to] = this.#among.filter(
@@ -343,10 +343,10 @@ export class ContendedMix {
       const chain = open.findLast((row) => transfers[row]! > 1);
       return this.#find(isConsistent ? (chain ?? of) : of, isConsistent);
     }
-    const event = this.#random.pick(this.#requests.asked.get(of)!.events!);
+    const event = this.#random.pick(this.#requests.details.get(of)!.events!);
     const sides = [event.credit, event.debit].filter((one) => this.#among.includes(one));
     const debit = (this.#chance(0.7) ? sides[0] : sides[1]) ?? this.#random.pick(this.#among);
-    const read = { ...requestAbout(kind, debit), of };
+    const read = { ...requestAbout(kind, debit), target: of };
     if (!isConsistent) return read;
     return {
       ...read,
@@ -357,7 +357,7 @@ export class ContendedMix {
 
   #find(of: number, isConsistent: boolean): NewRequest {
     const debit = this.#requests.debit[of]!;
-    return { ...requestAbout(RequestKind.getTransfers, debit), of, isConsistent };
+    return { ...requestAbout(RequestKind.getTransfers, debit), target: of, isConsistent };
   }
 
   #amount(): number {

@@ -55,9 +55,9 @@ describe('an open-loop load', () => {
     expect(new Set(zone)).toEqual(new Set([0, 1, 2]));
     expect(new Set(load.requests.kind.slice(0, count))).toEqual(new Set([0, 1, 2, 3, 4, 5, 6]));
     const reads = load.requests.transfers.slice(0, count).filter((transfers) => transfers === 0);
-    expect(load.readings).toHaveLength(reads.length);
-    expect(load.readings.every(({ accounts }) => accounts.length === 1)).toBe(true);
-    expect(load.readings.some(({ accounts }) => accounts[0]!.transfers?.length)).toBe(true);
+    expect(load.readResults).toHaveLength(reads.length);
+    expect(load.readResults.every(({ accounts }) => accounts.length === 1)).toBe(true);
+    expect(load.readResults.some(({ accounts }) => accounts[0]!.transfers?.length)).toBe(true);
   });
 
   it('goes on through other zones with the same ids when a zone is lost', () => {

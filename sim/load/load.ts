@@ -41,7 +41,7 @@ export interface RunningLoad {
   readonly wire: WireEncoder;
   readonly notes: LoadNotes;
   /** The results of the successful reads and erasures, in the order of their responses. */
-  readonly readings: readonly LoadReadResult[];
+  readonly readResults: readonly LoadReadResult[];
   /**
    * Due time of the next request, in ms from the start, or Infinity if there is none. An idle load
    * does nothing until then.
@@ -109,7 +109,7 @@ class Load implements RunningLoad {
   readonly accounts: LoadAccounts;
   readonly wire: WireEncoder;
   readonly notes: LoadNotes;
-  readonly readings: LoadReadResult[] = [];
+  readonly readResults: LoadReadResult[] = [];
   readonly #world: World;
   readonly #arrivals: Arrivals;
   /**
@@ -186,7 +186,7 @@ class Load implements RunningLoad {
         settle: (row, outcome, afterUs) => this.#settle(row, outcome, afterUs),
       };
       const stream = new TransferStream(options);
-      const calls = new UnaryCalls(options, this.readings, () => stream.preferred);
+      const calls = new UnaryCalls(options, this.readResults, () => stream.preferred);
       return { zone, city: zones[zone]!.city, stream, calls, addresses };
     });
   }
@@ -217,7 +217,7 @@ class Load implements RunningLoad {
   }
 
   promoted(server: ServerId, notice: PromotionNotice, lostMs: number): void {
-    this.requests.succession = new PromotionCutover(this.requests, notice);
+    this.requests.cutover = new PromotionCutover(this.requests, notice);
     this.#successor = { server, lostMs };
     const own = this.#world.cityOf(this.#world.host(server).zone);
     for (const [client, { city }] of this.#clients.entries())
@@ -232,17 +232,17 @@ class Load implements RunningLoad {
     if (this.#successor === null || this.#switched.has(client)) return;
     this.#switched.add(client);
     const { server, lostMs } = this.#successor;
-    const { client: clientOf, answeredMs, succession } = this.requests;
+    const { client: clientOf, answeredMs, cutover } = this.requests;
     this.#clients[client]!.addresses.splice(0, Infinity, server);
-    for (const row of succession!.leave(client)) {
-      const again = succession!.toSendAgain(row);
+    for (const row of cutover!.leave(client)) {
+      const again = cutover!.toSendAgain(row);
       if (again !== null) this.#resends.push(again);
     }
     let kept = 0;
-    for (const read of this.readings)
+    for (const read of this.readResults)
       if (clientOf[read.row] !== client || answeredMs[read.row]! < lostMs)
-        this.readings[kept++] = read;
-    this.readings.length = kept;
+        this.readResults[kept++] = read;
+    this.readResults.length = kept;
     this.#schedule();
   }
 

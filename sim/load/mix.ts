@@ -126,13 +126,13 @@ export class RequestMix {
     const { idClashes = 0 } = this.#plan;
     if (idClashes === 0 || !this.#random.chance(idClashes)) return request;
     const idOf = this.#requests.count - 1 - this.#random.below(CLASH_ROWS);
-    const isNew = request.again === undefined && request.transfers !== 0;
+    const isNew = request.repeatOf === undefined && request.transfers !== 0;
     return isNew && idOf >= 0 && this.#hasOwnId(idOf) ? { ...request, idOf } : request;
   }
 
   #hasOwnId(row: number): boolean {
-    const { again, asked, idOf, transfers } = this.#requests;
-    return !asked.has(row) && transfers[row]! > 0 && again[row] === NO_ROW && idOf[row] === row;
+    const { again, details, idOf, transfers } = this.#requests;
+    return !details.has(row) && transfers[row]! > 0 && again[row] === NO_ROW && idOf[row] === row;
   }
 
   #draw(dueMs: number): NewRequest {
@@ -182,7 +182,12 @@ export class RequestMix {
     const [next, other] = [1, 2].map((steps) => (client[row]! + steps) % CLIENTS);
     this.#readBacks.push(
       { ...read, kind: this.#kindOfRead(), client: next! },
-      { ...read, kind: RequestKind.getTransfers, of: this.#requests.origin(row), client: other! },
+      {
+        ...read,
+        kind: RequestKind.getTransfers,
+        target: this.#requests.origin(row),
+        client: other!,
+      },
     );
   }
 
@@ -196,7 +201,7 @@ export class RequestMix {
    */
   #import(): NewRequest {
     const requests = this.#requests;
-    requests.firstOfNow = requests.count + 1;
+    requests.importEnd = requests.count + 1;
     const random = this.#random;
     if (this.#pendings.count > 0 && random.chance(RESOLVING)) {
       return { ...this.#end(this.#pendings.takeAny()), client: IMPORTER };
@@ -282,7 +287,7 @@ export class RequestMix {
     const random = this.#random;
     const { unnamed = 0 } = this.#plan;
     const isUnnamed = unnamed > 0 && random.chance(unnamed);
-    const ends = { debit, credit, of, isUnnamed };
+    const ends = { debit, credit, target: of, omitsAccounts: isUnnamed };
     if (random.chance(VOIDS)) return { kind: RequestKind.void, ...ends, amount };
     const posted = random.chance(PARTIAL_POSTS) ? random.below(amount + 1) : amount;
     return { kind: RequestKind.post, ...ends, amount: posted };
@@ -364,7 +369,7 @@ export class RequestMix {
     const account = this.#drawDebit();
     const amount = 2 + this.#random.below(NEW_ACCOUNTS_MAX - 1);
     const chain = { ...requestAbout(RequestKind.accounts, account), amount };
-    if (this.#random.chance(RIVALS)) this.#rival = { ...chain, of: this.#requests.count };
+    if (this.#random.chance(RIVALS)) this.#rival = { ...chain, target: this.#requests.count };
     return chain;
   }
 

@@ -26,7 +26,7 @@ export class PromotionCutover {
    * Indexes of the requests that the old cluster answered, before their clients failed over to the
    * new one.
    */
-  readonly formerRows = new Set<number>();
+  readonly oldRows = new Set<number>();
   readonly #requests: RequestTable;
 
   constructor(requests: RequestTable, notice: PromotionNotice) {
@@ -42,7 +42,7 @@ export class PromotionCutover {
     const requests = this.#requests;
     const all = Array.from({ length: requests.count }, (_, row) => row);
     const rows = all.filter((row) => requests.client[row] === client && isServed(requests, row));
-    for (const row of rows) this.formerRows.add(row);
+    for (const row of rows) this.oldRows.add(row);
     return rows;
   }
 
@@ -51,7 +51,7 @@ export class PromotionCutover {
    * starts at index `first` of the request `row`.
    */
   counts(row: number, first: number): boolean {
-    if (this.promised.isLossless || !this.formerRows.has(row)) return true;
+    if (this.promised.isLossless || !this.oldRows.has(row)) return true;
     return this.#isKept(row, this.#requests.timestampsOf(row)[first]!);
   }
 
@@ -73,7 +73,7 @@ export class PromotionCutover {
     if (requests.timestampsOf(row).every((time) => this.#isKept(row, time))) return null;
     const first = requests.origin(row);
     return {
-      ...requests.asked.get(first),
+      ...requests.details.get(first),
       ...requests.repeatOf(first),
       client: requests.client[row]!,
     };
@@ -85,7 +85,7 @@ export class PromotionCutover {
    * timestamp.
    */
   #isKept(row: number, timestamp: bigint): boolean {
-    const isImport = this.#requests.origin(row) < this.#requests.firstOfNow;
+    const isImport = this.#requests.origin(row) < this.#requests.importEnd;
     return !isImport && timestamp > 0n && timestamp < this.promised.resendFrom;
   }
 }

@@ -73,7 +73,7 @@ export interface NewEvent {
   readonly timeout: number;
   /** For a post or void, the pending transfer that it resolves. */
   readonly ends?: EventRef;
-  readonly isUnnamed?: boolean;
+  readonly omitsAccounts?: boolean;
   /**
    * An earlier transfer whose id this one deliberately reuses. The two share the debit account or
    * both accounts.
@@ -98,13 +98,13 @@ export interface NewRequest {
    * Index of the earlier request that this one refers to: whose pending transfer it resolves, whose
    * accounts it also creates, or whose transfers it reads.
    */
-  readonly of?: number;
+  readonly target?: number;
   /** Whether a post or void omits its accounts, and so inherits them from its pending transfer. */
-  readonly isUnnamed?: boolean;
+  readonly omitsAccounts?: boolean;
   /** Index of an earlier request whose id this one reuses, to simulate a client's mistake. */
   readonly idOf?: number;
   /** Index of the earlier request that this one repeats, with the same ids and transfers. */
-  readonly again?: number;
+  readonly repeatOf?: number;
   /** Number of the client that must send the request. The default is a random one. */
   readonly client?: number;
   readonly events?: readonly NewEvent[];
@@ -156,7 +156,7 @@ export class RequestTable {
    * Index of the first request after the import phase. Earlier requests import historical
    * transfers.
    */
-  firstOfNow = 0;
+  importEnd = 0;
   dueMs = new Float64Array(INITIAL_ROWS);
   answeredMs = new Float64Array(INITIAL_ROWS);
   unit = new Uint16Array(INITIAL_ROWS);
@@ -179,7 +179,7 @@ export class RequestTable {
   of = new Int32Array(INITIAL_ROWS);
   /** Index of the original request that each request repeats, or NO_ROW. */
   again = new Int32Array(INITIAL_ROWS);
-  isUnnamed = new Uint8Array(INITIAL_ROWS);
+  omitsAccounts = new Uint8Array(INITIAL_ROWS);
   /**
    * Index of the request from which each request's ids are derived: its own, unless it deliberately
    * reuses an id.
@@ -213,12 +213,12 @@ export class RequestTable {
    * Decides which responses still count after a surviving server has founded a new cluster. Null
    * until that happens.
    */
-  succession: PromotionCutover | null = null;
+  cutover: PromotionCutover | null = null;
   /**
    * The full `NewRequest`, by request index, where the columns don't suffice: for explicitly listed
    * transfers, consistent reads and statements with a start time.
    */
-  readonly asked = new Map<number, NewRequest>();
+  readonly details = new Map<number, NewRequest>();
 
   add(request: NewRequest, dueMs: number, unit: number, client: number, zone: number): number {
     const row = this.count;
@@ -238,12 +238,12 @@ export class RequestTable {
     this.amount[row] = request.amount;
     this.timeout[row] = request.timeout ?? 0;
     this.longestTimeoutSeconds = Math.max(this.longestTimeoutSeconds, this.timeout[row]!);
-    this.of[row] = request.of ?? NO_ROW;
-    this.again[row] = request.again ?? NO_ROW;
-    this.isUnnamed[row] = Number(request.isUnnamed ?? false);
+    this.of[row] = request.target ?? NO_ROW;
+    this.again[row] = request.repeatOf ?? NO_ROW;
+    this.omitsAccounts[row] = Number(request.omitsAccounts ?? false);
     this.idOf[row] = request.idOf ?? row;
     if (request.idOf !== undefined) this.clashing.add(row).add(request.idOf);
-    if (request.events || request.isConsistent || request.since) this.asked.set(row, request);
+    if (request.events || request.isConsistent || request.since) this.details.set(row, request);
     return row;
   }
 
@@ -285,18 +285,18 @@ export class RequestTable {
       amount: this.amount[row]!,
       timeout: this.timeout[row]!,
       transfers: this.transfers[row]!,
-      of: this.of[row]!,
-      again: row,
+      target: this.of[row]!,
+      repeatOf: row,
     };
   }
 
   isConsistent(row: number): boolean {
-    return this.asked.get(row)?.isConsistent === true;
+    return this.details.get(row)?.isConsistent === true;
   }
 
   /** Returns the numbers of the accounts that a lookup or a statement reads. */
   accountsRead(row: number): readonly number[] {
-    return this.asked.get(row)?.accounts ?? [this.debit[row]!];
+    return this.details.get(row)?.accounts ?? [this.debit[row]!];
   }
 
   log(): RequestLog {
@@ -335,7 +335,7 @@ export class RequestTable {
     this.timeout = longer(this.timeout, new Uint8Array(rows));
     this.of = longer(this.of, new Int32Array(rows));
     this.again = longer(this.again, new Int32Array(rows));
-    this.isUnnamed = longer(this.isUnnamed, new Uint8Array(rows));
+    this.omitsAccounts = longer(this.omitsAccounts, new Uint8Array(rows));
     this.idOf = longer(this.idOf, new Int32Array(rows));
     this.status = longer(this.status, new Uint32Array(rows));
     this.timestampLo = longer(this.timestampLo, new Uint32Array(rows));

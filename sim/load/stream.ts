@@ -305,7 +305,7 @@ export class TransferStream {
       return;
     }
     const hasBalances = wantsBalances();
-    const byPairs = hasBalances || gateway.bundlesByDebitUnit !== true;
+    const byPairs = hasBalances || gateway.coalescesByDebitUnit !== true;
     const route = ({ row }: InFlight): number =>
       routeOf(wire.records(row), 0, coalesceSlots, byPairs) ?? -1 - row;
     for (const part of Map.groupBy(batch, route).values())
@@ -353,7 +353,7 @@ export class TransferStream {
    */
   #splitImports(batch: readonly InFlight[]): InFlight[][] {
     const { requests } = this.#options;
-    const isImport = ({ row }: InFlight) => requests.origin(row) < requests.firstOfNow;
+    const isImport = ({ row }: InFlight) => requests.origin(row) < requests.importEnd;
     const both = [batch.filter(isImport), batch.filter((sent) => !isImport(sent))];
     return both.filter(({ length }) => length > 0);
   }

@@ -66,7 +66,7 @@ export class WireEncoder {
    * Writes the id of transfer `member` (from 0) of the request `row` to `words[at]`, as 4 words.
    */
   putId(row: number, words: Uint32Array, at: number, member = 0): void {
-    const other = this.#requests.asked.get(row)?.events?.[member]?.idOf;
+    const other = this.#requests.details.get(row)?.events?.[member]?.idOf;
     if (other !== undefined) {
       this.putId(other.row, words, at, other.member);
       return;
@@ -116,12 +116,12 @@ export class WireEncoder {
     }
     const at = this.#used * RECORD_WORDS;
     this.#used += count;
-    const events = this.#requests.asked.get(this.#requests.origin(row))?.events;
+    const events = this.#requests.details.get(this.#requests.origin(row))?.events;
     for (let member = 0; member < count; member += 1) {
       if (events === undefined) this.put(row, this.#slab, at + member * RECORD_WORDS, member);
       else this.#putEvent(row, member, events[member]!, at + member * RECORD_WORDS);
     }
-    if (this.#requests.isUnnamed[this.#requests.origin(row)] === 1) {
+    if (this.#requests.omitsAccounts[this.#requests.origin(row)] === 1) {
       this.#leaveOut(row, at + this.paymentOf(row) * RECORD_WORDS);
     }
     return this.#slab.subarray(at, at + count * RECORD_WORDS);
@@ -135,7 +135,7 @@ export class WireEncoder {
     const words = this.#slab;
     const { amount, ends } = event;
     this.putId(row, words, at + TransferWord.id, member);
-    if (event.isUnnamed !== true) {
+    if (event.omitsAccounts !== true) {
       this.accounts.putId(event.debit, words, at + TransferWord.debitAccountId);
       this.accounts.putId(event.credit, words, at + TransferWord.creditAccountId);
     }
@@ -183,7 +183,7 @@ export class WireEncoder {
     words[at + TransferWord.ledger] = LEDGER;
     const isLinked = member < requests.transfers[origin]! - 1;
     const own = isPayment ? (FLAGS[kind] ?? 0) : postsOwn ? TransferFlag.postPendingTransfer : 0;
-    const isPast = origin < requests.firstOfNow;
+    const isPast = origin < requests.importEnd;
     if (isPast) putImportTime(this.accounts.count + origin, words, at + TransferWord.timestamp);
     const flags = own | (isLinked ? TransferFlag.linked : 0) | (isPast ? TransferFlag.imported : 0);
     words[at + TransferWord.codeAndFlags] = (flags << 16) | CODE;
@@ -211,7 +211,7 @@ export class WireEncoder {
   }
 
   debitOf(row: number, member: number): number {
-    const event = this.#requests.asked.get(row)?.events?.[member];
+    const event = this.#requests.details.get(row)?.events?.[member];
     if (event !== undefined) return event.debit;
     const isSecondFee = Math.abs(member - this.paymentOf(row)) === 2 && !this.postsOwn(row, member);
     return isSecondFee ? this.#requests.credit[row]! : this.#requests.debit[row]!;
@@ -223,7 +223,7 @@ export class WireEncoder {
    * credit account's.
    */
   creditOf(row: number, member: number): number {
-    const event = this.#requests.asked.get(row)?.events?.[member];
+    const event = this.#requests.details.get(row)?.events?.[member];
     if (event !== undefined) return event.credit;
     const [debit, credit] = [this.#requests.debit[row]!, this.#requests.credit[row]!];
     if (member === this.paymentOf(row) || this.postsOwn(row, member)) return credit;

@@ -41,7 +41,7 @@ const SPLIT_SHARE = 0.12;
  */
 const NOTES_SHARE = 0.5;
 /** Fraction of plans with faults and a steady load that also archive old transfers. */
-const HORIZONS_SHARE = 0.4;
+const ARCHIVING_SHARE = 0.4;
 const CORRUPTION_SHARE = 0.3;
 const SPARE_SHARE = 0.25;
 /**
@@ -56,7 +56,9 @@ const SURGE_MS = 700;
  * cluster must survive, so a failing run has found a bug.
  */
 export function drawPlan(seed: number): RunPlan {
-  return withCorruption(withHorizons(withNotes(withSpareUnits(drawAnyPlan(seed))), HORIZONS_SHARE));
+  return withCorruption(
+    withArchiving(withNotes(withSpareUnits(drawAnyPlan(seed))), ARCHIVING_SHARE),
+  );
 }
 
 function drawAnyPlan(seed: number): RunPlan {
@@ -83,9 +85,9 @@ export const SMALL_PLANS = {
   promotions: (seed: number) => withNotes(withSpareUnits(drawPromotionPlan(seed))),
   splits: (seed: number) => withCorruption(withNotes(withSpareUnits(drawSplitPlan(seed)))),
   horizons: (seed: number) =>
-    withCorruption(withHorizons(withNotes(withSpareUnits(drawArchivePlan(seed))), 1)),
+    withCorruption(withArchiving(withNotes(withSpareUnits(drawArchivePlan(seed))), 1)),
   disks: (seed: number) =>
-    withHorizons(withNotes(withSpareUnits(drawDiskPlan(seed))), HORIZONS_SHARE),
+    withArchiving(withNotes(withSpareUnits(drawDiskPlan(seed))), ARCHIVING_SHARE),
 } as const;
 export type SwarmMode = keyof typeof SMALL_PLANS;
 
@@ -148,7 +150,7 @@ function withCorruption(plan: RunPlan): RunPlan {
  * With probability `share`, adds 1 to 3 rounds of archiving, and requests about old transfers, to a
  * plan that has faults and a steady load.
  */
-function withHorizons(plan: RunPlan, share: number): RunPlan {
+function withArchiving(plan: RunPlan, share: number): RunPlan {
   const random = new Random(plan.seed, 'horizons');
   const { faults, load, durationMs } = plan;
   if (faults.length === 0 || load.shape !== 'steady' || !random.chance(share)) return plan;
@@ -165,7 +167,7 @@ function withHorizons(plan: RunPlan, share: number): RunPlan {
   return withFaults({ ...plan, load: { ...load, old: random.pick([0.15, 0.4]) } }, archives);
 }
 
-export function withoutHorizons(plan: RunPlan): RunPlan {
+export function withoutArchiving(plan: RunPlan): RunPlan {
   const faults = plan.faults.filter(({ what }) => what.kind !== 'archive');
   return { ...plan, load: { ...plan.load, old: 0 }, faults };
 }

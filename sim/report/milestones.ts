@@ -113,11 +113,11 @@ function firstError(log: RequestLog, { atMs, spanEndsMs }: Incident): Milestone 
  */
 function detected(record: RunRecord, leaders: LeaderHistory, incident: Incident): Milestone {
   const { atMs, spanEndsMs, unitsHit } = incident;
-  const asked = record.candidacies.filter(
+  const campaigns = record.candidacies.filter(
     (one) => one.atMs > atMs && one.atMs < spanEndsMs && unitsHit.includes(one.unit),
   );
   const led = unitsHit.flatMap((unit) => leaders.changes(unit, atMs, spanEndsMs));
-  const times = [...asked, ...led.filter(({ server }) => server !== 0)].map((one) => one.atMs);
+  const times = [...campaigns, ...led.filter(({ server }) => server !== 0)].map((one) => one.atMs);
   if (times.length > 0) return at(Math.min(...times));
   if (led.length > 0) return not('no server started an election', true);
   return not('no unit lost its leader');

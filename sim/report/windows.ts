@@ -38,13 +38,13 @@ export function countWindows(
   const weighted = new Float64Array(windows);
   // Entry 0 belongs to no unit.
   const rowsEach = byUnit.reduce((sum, rows) => sum + rows.length, 0) / (byUnit.length - 1);
-  const asked = new Uint8Array(windows);
+  const hasRequests = new Uint8Array(windows);
   const answered = new Uint8Array(windows);
   // Difference array: the change in the number of slow requests waiting, at each window.
   const late = new Int32Array(windows + 1);
   for (const [unit, rows] of byUnit.entries()) {
     const counts = unit < byUnit.length - spareUnits ? 1 : 0;
-    asked.fill(0);
+    hasRequests.fill(0);
     answered.fill(0);
     late.fill(0);
     for (const row of rows) {
@@ -52,7 +52,7 @@ export function countWindows(
       const doneMs = servedMs(log, row);
       const first = Math.floor(dueMs / WINDOW_MS);
       if (first >= windows) continue;
-      asked[first] = 1;
+      hasRequests[first] = 1;
       const last = Math.floor(doneMs / WINDOW_MS);
       if (last < windows) answered[last] = 1;
       if (doneMs - dueMs <= WINDOW_MS) continue;
@@ -62,7 +62,7 @@ export function countWindows(
     let waiting = 0;
     for (let window = 0; window < windows; window++) {
       waiting += late[window]!;
-      if (waiting === 0 && asked[window] === 0 && answered[window] === 0) continue;
+      if (waiting === 0 && hasRequests[window] === 0 && answered[window] === 0) continue;
       counted[window]! += counts;
       if (waiting === 0 || answered[window] === 1) continue;
       failed[window]! += counts;

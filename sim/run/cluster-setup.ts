@@ -1,7 +1,7 @@
 import { EvenkeelError } from '../../server/core/error.ts';
 import { MEMBERS_STEP_MS } from '../../server/core/limits.ts';
 import { isFullyPlaced } from '../check/members.ts';
-import { leadersAreHome } from '../check/settle.ts';
+import { leadersArePreferred } from '../check/settle.ts';
 import { AdminOps } from '../plan/apply/admin-ops.ts';
 import type { AdminOp } from '../plan/faults.ts';
 import type { TopologySpec } from '../world/topologies.ts';
@@ -26,7 +26,7 @@ export function runUntilPlaced(world: World, survives?: 'city', arbiter?: true):
   if (survives !== undefined) {
     new AdminOps(world, 'founding').issue(
       { kind: 'survive', survives, ...(arbiter && { arbiter }) },
-      { isWanted: () => true, taken: () => {} },
+      { isWanted: () => true, accepted: () => {} },
     );
     until(world, 'the commit rule taken', () => world.topology.layout?.survives === survives);
     // The registry starts the replica moves that the rule needs at its next step.
@@ -36,7 +36,7 @@ export function runUntilPlaced(world: World, survives?: 'city', arbiter?: true):
   if (arbiter)
     until(world, "the arbiter's first record", () => world.bucket.newest?.says === 'both');
   const isPlaced = () => world.topology.layout === undefined || isFullyPlaced(world);
-  until(world, 'all leaders home', () => isPlaced() && leadersAreHome(world));
+  until(world, 'all leaders home', () => isPlaced() && leadersArePreferred(world));
 }
 
 /**
@@ -70,7 +70,7 @@ export function dropFullReplica(world: World): void {
     const taken = (): void => {
       isTaken = true;
     };
-    orders.issue(order, { isWanted: () => true, taken });
+    orders.issue(order, { isWanted: () => true, accepted: taken });
     until(world, `the order '${order.kind}' taken`, () => isTaken);
   };
   for (const server of world.topology.layout?.keepers ?? []) issue({ kind: 'keeper', server });

@@ -291,9 +291,9 @@ class Run {
       watch: this.#watch,
       timing: this.#watch.times.timing(this.#plan, this.#load.startUs),
       balances: this.#balances,
-      isCalm: this.#plan.faults.length === 0,
-      hasOnlyOrders: this.#plan.faults.every(({ what }) => isAdminOp(what)),
-      moved: this.#recorder.leaders.filter(({ atMs }) => atMs > 0).map(({ unit }) => unit),
+      isFaultFree: this.#plan.faults.length === 0,
+      hasOnlyCommands: this.#plan.faults.every(({ what }) => isAdminOp(what)),
+      leaderChanges: this.#recorder.leaders.filter(({ atMs }) => atMs > 0).map(({ unit }) => unit),
     };
   }
 

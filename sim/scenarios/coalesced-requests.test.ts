@@ -55,14 +55,14 @@ const leaderOf = (units: LinkedUnits, unit: number) =>
   units.world.hosts.find(({ server }) => server === units.leaderServer(unit))!.id;
 
 it('coalesces by pairs of units alongside the previous release, and while much is unanswered', () => {
-  expect(gatewayOf(new LinkedUnits(SEED, 2, OLDER_RELEASE)).bundlesByDebitUnit).toBe(false);
+  expect(gatewayOf(new LinkedUnits(SEED, 2, OLDER_RELEASE)).coalescesByDebitUnit).toBe(false);
   const units = new LinkedUnits(SEED, 2);
   const gateway = gatewayOf(units);
   while (gateway.load.bytes < GATEWAY_MIXING_BYTES_MAX) {
-    expect(gateway.bundlesByDebitUnit).toBe(true);
+    expect(gateway.coalescesByDebitUnit).toBe(true);
     send(units, 1, [1, ...Array(8_000).fill(2)]);
   }
-  expect(gateway.bundlesByDebitUnit).toBe(false);
+  expect(gateway.coalescesByDebitUnit).toBe(false);
 });
 
 it('lets no transfer wait for the far unit of another', () => {

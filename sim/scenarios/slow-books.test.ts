@@ -163,7 +163,7 @@ it('an audit log that lags holds the writes up until it has caught up, and no lo
   load.send(1);
   load.run(20, 'an answer', () => load.answered > 0);
   load.unit.auditLags = true;
-  load.run(20, 'what was in the log is answered', () => load.unit.quiet);
+  load.run(20, 'what was in the log is answered', () => load.unit.isQuiet);
   const { answered, unit } = load;
   const { index } = unit.machine;
   expect(() => load.run(10, 'an entry', () => unit.machine.index > index)).toThrow('not within');

@@ -71,7 +71,7 @@ export function sameRun(seed: number) {
     runHash: scheduler.runHash,
     events: scheduler.eventsRun,
     answered: load.answered,
-    reads: load.readings.length,
+    reads: load.readResults.length,
     copies,
     crossings,
     idle: planned.records.filter(({ bit }) => !bit).map(({ text }) => text),

@@ -11,7 +11,7 @@ import {
   unpackAccount,
 } from '../../ledger/testing/records.ts';
 import type { Gateway, RequestHandle } from '../../server/core/gateway/api.ts';
-import { leadersAreHome } from '../check/settle.ts';
+import { leadersArePreferred } from '../check/settle.ts';
 import { World, type WorldOptions } from '../world/world.ts';
 import { runUntil } from './run-until.ts';
 
@@ -36,7 +36,7 @@ export class ThreeUnits {
     this.world.start();
     this.until(() => {
       if (options.copies !== undefined) this.world.followRegistry();
-      return this.#owners() !== null && leadersAreHome(this.world);
+      return this.#owners() !== null && leadersArePreferred(this.world);
     });
     this.customers = UNITS.map((unit) => this.accountIn(unit));
   }

@@ -72,8 +72,8 @@ export class ServedGateway implements Gateway {
     return this.#gateway.hasCapacity;
   }
 
-  get bundlesByDebitUnit(): boolean {
-    return this.#gateway.bundlesByDebitUnit === true;
+  get coalescesByDebitUnit(): boolean {
+    return this.#gateway.coalescesByDebitUnit === true;
   }
 
   onCapacity(callback: () => void): void {

@@ -385,11 +385,11 @@ describe('stop', () => {
     const cluster = await started();
     const pids = cluster.servers.map(({ pid }) => pid!);
     cluster.kill(1, 'SIGSTOP');
-    const exits: { asked: boolean; signal: string | null }[] = [];
+    const exits: { isExpected: boolean; signal: string | null }[] = [];
     cluster.on('exit', (event) => exits.push(event));
     await Promise.all([cluster.stop(), cluster.stop()]);
     expect(pids.some(isAlive)).toBe(false);
-    expect(exits.map(({ asked, signal }) => `${asked} ${signal}`)).toEqual(
+    expect(exits.map(({ isExpected, signal }) => `${isExpected} ${signal}`)).toEqual(
       Array(3).fill('true SIGTERM'),
     );
     await sleep(400);

@@ -205,7 +205,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       fault:
         'Of a transfer that balances both sides the first unit books what it has kept, though the other one had less.',
       in: 'bookEarmarked',
-      find: 'copy(amount, 0, stored, W.amount)',
+      find: 'copy(amount, 0, draft, W.amount)',
       quick: true,
     },
     {
@@ -304,7 +304,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       fault:
         'After a restart a unit knows neither the ids of its open chains over units nor what it keeps for them.',
       in: 'loadState',
-      find: 'addEarmark(state, place)',
+      find: 'addEarmark(state, slot)',
     },
     {
       name: 'chain-refused-in-part',
@@ -358,7 +358,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       name: 'sweep-does-not-wait',
       fault: 'A sweep takes its amount while an open crossing may still change the balance.',
       in: 'isUndecided',
-      find: 'if (within(least, wanted) !== within(most, wanted))',
+      find: 'if (capped(least, wanted) !== capped(most, wanted))',
       plans: 'contended',
     },
     {
@@ -464,9 +464,9 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       name: 'last-answer-wins',
       fault: 'Of two transfers with one id a look-up gives that of the unit which answers last.',
       in: 'findSides',
-      find: 'sidesIn(units, answers, ids, count)',
+      find: 'sidesIn(units, replies, ids, count)',
       replace:
-        'sidesIn(units, answers, ids, count).map((sides) => sides.some((side) => side.unit === unit && !isFar(side.row)) ? sides.filter((side) => side.unit === unit || isFar(side.row)) : sides)',
+        'sidesIn(units, replies, ids, count).map((sides) => sides.some((side) => side.unit === unit && !isFar(side.row)) ? sides.filter((side) => side.unit === unit || isFar(side.row)) : sides)',
       plans: 'contended',
     },
   ],
@@ -475,7 +475,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
       name: 'last-id-is-greatest',
       fault: 'The last id that left memory is taken for the greatest: older ones count as new.',
       in: 'EvictedIds.add',
-      find: 'else this.#gaps.cut(id, at)',
+      find: 'else this.#gaps.split(id, at)',
       replace: 'else copy(id, at, this.#max, 0)',
       quick: true,
     },
@@ -557,7 +557,7 @@ export const SWARM_BUGS = allOf<SwarmBug>({
     {
       name: 'remainder-untold',
       fault: 'What a post gives back is told in its home unit alone.',
-      in: 'followHome',
+      in: 'followDebitUnit',
       find: 'recordRemainder(',
       quick: true,
     },

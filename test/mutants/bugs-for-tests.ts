@@ -391,7 +391,7 @@ export const TEST_BUGS = allOf<TestBug>({
       fault:
         'Where the log starts after a compaction is not written down, and no restart finds it.',
       in: 'Log.compact',
-      find: 'this.#addMark(',
+      find: 'this.#addMeta(',
       test: 'starts after what was compacted and still knows its term and membership (C128)',
     },
     {
@@ -452,7 +452,7 @@ export const TEST_BUGS = allOf<TestBug>({
       name: 'held-runs-merged',
       fault: 'A source merges the sorted runs that it is sending.',
       in: 'RunWriter.add',
-      find: '&& run.number >= this.#heldBelow',
+      find: '&& run.number >= this.#pinnedBelow',
       replace: '',
       test: 'pinned runs stay unchanged while the source keeps committing, and are compacted afterwards',
     },

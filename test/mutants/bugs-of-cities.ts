@@ -114,7 +114,7 @@ export const CITY_TEST_BUGS: readonly TestBug[] = [
     name: 'sequences-without-records',
     fault: "The cut takes a deposed leader's crossing for the one that was decided.",
     in: 'CausalReplay.#isOpened',
-    find: 'if (place >= 0 &&',
+    find: 'if (slot >= 0 &&',
     test: "is not kept if a deposed leader's transfer has its sequence",
   },
   {

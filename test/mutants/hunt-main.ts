@@ -4,8 +4,8 @@ import {
   drawPlan,
   SMALL_PLANS,
   type SwarmMode,
+  withoutArchiving,
   withoutCoalescing,
-  withoutHorizons,
   withoutNotes,
   withoutSpareUnits,
 } from '../../sim/plan/draw.ts';
@@ -42,7 +42,7 @@ function hunt({ seed, calm, plans, notes }: HuntRun): Caught | null {
   const drawn = plans === null ? withoutCoalescing(drawPlan(seed)) : SMALL_PLANS[plans](seed);
   if (notes && drawn.load.notes === undefined) return null;
   const noted = notes ? drawn : withoutNotes(drawn);
-  const plan = withoutSpareUnits(plans === 'horizons' ? noted : withoutHorizons(noted));
+  const plan = withoutSpareUnits(plans === 'horizons' ? noted : withoutArchiving(noted));
   const archives = plan.faults.filter(({ what }) => what.kind === 'archive');
   const [first] = findingsOf(calm ? { ...plan, faults: archives } : plan);
   if (first === undefined) return null;

@@ -9,7 +9,7 @@
 import { hash } from 'node:crypto';
 import { z } from 'zod';
 import { withoutTexts } from '../../ledger/backup/notes.ts';
-import { fitsHash, isErased } from '../../ledger/note.ts';
+import { isErased, matchesHash } from '../../ledger/note.ts';
 import { bytesOf } from '../../ledger/words.ts';
 import { horizonSchema } from '../../server/audit/export/cut-about.ts';
 import {
@@ -173,7 +173,7 @@ export function chunksIn(file: BaseFile): BooksChunk[] {
  * stored beside it; one that does not match that hash is left in.
  */
 export function baseFileHash(chunks: readonly BooksChunk[]): string {
-  const isIntact = (note: Uint32Array): boolean => isErased(note, 0) || fitsHash(note, 0);
+  const isIntact = (note: Uint32Array): boolean => isErased(note, 0) || matchesHash(note, 0);
   return hash('sha256', encodeChunks(chunks.map((chunk) => eraseTexts(chunk, isIntact))));
 }
 

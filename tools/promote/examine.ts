@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { AuditKeys } from '../../server/audit/signing/keys.ts';
-import { BooksDamage } from '../../server/books/file/checksums/corruption-error.ts';
+import { BooksCorruption } from '../../server/books/file/checksums/corruption-error.ts';
 import { isCorruption } from '../../server/books/file/corruption.ts';
 import { EvenkeelError } from '../../server/core/error.ts';
 import { findCut } from '../../server/core/promotion/cut.ts';
@@ -107,7 +107,7 @@ export async function examineServer(
  */
 export function asRefusal(error: unknown): unknown {
   const { code, message } = error as { code?: unknown; message: string };
-  const isOfBooks = error instanceof BooksDamage || isCorruption(error as Error);
+  const isOfBooks = error instanceof BooksCorruption || isCorruption(error as Error);
   if (!isOfBooks && !LOG_ERROR_CODES.includes(String(code))) return error;
   const refusal = isOfBooks ? 'books_rotten' : 'log_damaged';
   const why = message.replace(`${String(code)}: `, '').split('; ')[0];

@@ -77,7 +77,7 @@ export class StoppedFolder {
       file,
       () => new BooksReader(file, converting(openUntouched)),
       {
-        roomForRows: (words) => new Uint32Array(words),
+        allocateRows: (words) => new Uint32Array(words),
         commit: refuseWrite,
         sync: refuseWrite,
         install: refuseWrite,

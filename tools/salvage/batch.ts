@@ -177,9 +177,9 @@ export async function lookUpAll<T extends LostEvent>(
 }
 
 export function differingFields<T, Field extends keyof T>(
-  asked: T,
+  wanted: T,
   found: T,
   fields: readonly Field[],
 ): Field[] {
-  return fields.filter((field) => asked[field] !== found[field]);
+  return fields.filter((field) => wanted[field] !== found[field]);
 }

@@ -9,6 +9,6 @@ export function setsOrLiftsBlock({ flags }: LostTransfer): boolean {
   return (flags & BLOCKING) !== 0;
 }
 
-export function isBlock(asked: LostTransfer): boolean {
-  return setsOrLiftsBlock(asked) && (asked.flags & TransferFlag.pending) !== 0;
+export function isBlock(transfer: LostTransfer): boolean {
+  return setsOrLiftsBlock(transfer) && (transfer.flags & TransferFlag.pending) !== 0;
 }

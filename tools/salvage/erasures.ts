@@ -38,10 +38,10 @@ export async function withOrderErased(
       if ((one.flags & TransferFlag.noted) !== 0) erased.add(one.id);
   }
   const members = chain.members.map((member) => {
-    const { note, ...asked } = member.event;
+    const { note, ...event } = member.event;
     if (note === undefined) return member;
     const left = note.valueDay === undefined ? {} : { note: { valueDay: note.valueDay } };
-    return { ...member, event: { ...asked, ...left }, lostNote: 'erased' as const };
+    return { ...member, event: { ...event, ...left }, lostNote: 'erased' as const };
   });
   return { ...chain, members };
 }

@@ -212,6 +212,15 @@ function memberOf(record: Uint32Array, hasTransfers: boolean): ChainMember<LostA
   const { id, ledger, code, userData128, userData64, userData32, timestamp } = account;
   const flags = account.flags & ~BLOCKED & ~(hasTransfers ? closed : 0);
   const given = (flags & imported) === 0 ? 0n : timestamp;
-  const asked = { id, ledger, code, flags, userData128, userData64, userData32, timestamp: given };
-  return { event: asked, timestamp };
+  const requested = {
+    id,
+    ledger,
+    code,
+    flags,
+    userData128,
+    userData64,
+    userData32,
+    timestamp: given,
+  };
+  return { event: requested, timestamp };
 }

@@ -263,15 +263,15 @@ function withNote(parts: readonly TransferPart[], notes: OldNotes): ChainMember<
   const member = memberOf(parts);
   const { words } = parts[0]!;
   if (!isNoted(words, 0)) return member;
-  const asked = { ...member.event, flags: member.event.flags & ~TransferFlag.noted };
+  const event = { ...member.event, flags: member.event.flags & ~TransferFlag.noted };
   const found = notes.of(words);
-  if (found === null) return { ...member, event: asked, lostNote: 'missing' };
+  if (found === null) return { ...member, event, lostNote: 'missing' };
   const { erased = false, ...note } = found;
-  if (!erased) return { ...member, event: { ...asked, note } };
-  const left = isBlock(asked) ? { ...note, text: ERASED_REASON } : note;
+  if (!erased) return { ...member, event: { ...event, note } };
+  const left = isBlock(event) ? { ...note, text: ERASED_REASON } : note;
   return {
     ...member,
-    event: { ...asked, ...(Object.keys(left).length > 0 && { note: left }) },
+    event: { ...event, ...(Object.keys(left).length > 0 && { note: left }) },
     lostNote: 'erased',
   };
 }
@@ -281,7 +281,7 @@ function memberOf(parts: readonly TransferPart[]): ChainMember<LostTransfer> {
   const { words } = row ?? parts[0]!;
   const { debit, credit, amount, timestamp, ...same } = unpackTransfer(words, 0);
   const requested = parts.find((part) => part.requested !== null)?.requested;
-  const asked = {
+  const event = {
     ...same,
     debitAccountId: debit,
     creditAccountId: credit,
@@ -289,7 +289,7 @@ function memberOf(parts: readonly TransferPart[]): ChainMember<LostTransfer> {
     timestamp: isImported(words) ? timestamp : 0n,
   };
   const isKnown = row !== undefined || !(isBalancing(words) || resolves(words));
-  return { event: asked, timestamp, ...(isKnown && { amount }) };
+  return { event, timestamp, ...(isKnown && { amount }) };
 }
 
 function isLocal(row: Uint32Array): boolean {

@@ -64,9 +64,9 @@ export class TransferSalvager {
     if (this.#shouldBook) await this.#book(batch, wanted);
     return batch.verdicts().map((line) => {
       // If the successor has erased the note, the report must not reveal it.
-      const { note: _, ...asked } = line.event;
-      const isHidden = line.state === 'replaced' || batch.found.get(asked.id)?.note?.erased;
-      return isHidden ? { ...line, event: asked } : line;
+      const { note: _, ...event } = line.event;
+      const isHidden = line.state === 'replaced' || batch.found.get(event.id)?.note?.erased;
+      return isHidden ? { ...line, event } : line;
     });
   }
 

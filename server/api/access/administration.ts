@@ -92,7 +92,7 @@ export class Administration {
     signal: AbortSignal,
     carryOut: (operation: GuardedOperation, signal: AbortSignal) => Promise<unknown>,
   ): Promise<RightsChange | GuardedOperation> {
-    const asked = await this.#requestToDecide(caller, number);
+    const operation = await this.#requestToDecide(caller, number);
     const outcome = await this.#send(caller, { change: 'approve', number });
     if (outcome.outcome === 'approved') {
       this.#assertUniqueCertName(outcome.operation);
@@ -107,14 +107,14 @@ export class Administration {
       // The response lists the units' target placements, read from this server's replica.
       if (isLayoutOperation(outcome.operation)) await this.#deps.authority.catchUp();
     }
-    return asked;
+    return operation;
   }
 
   /** Rejects the waiting four-eyes request with this number, and returns what it requested. */
   async reject(caller: Caller, number: number): Promise<RightsChange | GuardedOperation> {
-    const asked = await this.#requestToDecide(caller, number);
+    const operation = await this.#requestToDecide(caller, number);
     await this.#send(caller, { change: 'reject', number });
-    return asked;
+    return operation;
   }
 
   /**
@@ -137,10 +137,11 @@ export class Administration {
       throw new EvenkeelError('request_unknown', `request_unknown: ${noSuchRequest(number)}`);
     }
     const { roles, complies } = caller.rights();
-    const { asked } = approval;
+    const { asked: operation } = approval;
     const hasLedgers =
-      asked.change !== 'eraseNotes' || asked.ledgers.every((ledger) => complies.touches(ledger));
-    if (roles.has('administrator') || (roles.has(roleFor(asked)) && hasLedgers)) {
+      operation.change !== 'eraseNotes' ||
+      operation.ledgers.every((ledger) => complies.touches(ledger));
+    if (roles.has('administrator') || (roles.has(roleFor(operation)) && hasLedgers)) {
       caller.subject = `request ${number} of ${approval.askedBy}: ${describeRequest(approval.asked)}`;
       return approval.asked;
     }

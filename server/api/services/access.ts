@@ -56,9 +56,9 @@ export function accessHandlers(deps: ServiceDeps & ReadAllDeps) {
         fourEyesStrict: fourEyes && isStrict,
         grants: grants.map(grantMessage),
         configuredAdministrators: [...authority.administrators],
-        waiting: waiting.map(({ number, asked, askedBy, untilMs }) => ({
+        waiting: waiting.map(({ number, asked: operation, askedBy, untilMs }) => ({
           number,
-          text: describeRequest(asked),
+          text: describeRequest(operation),
           askedBy,
           expiresTimestamp: BigInt(untilMs) * 1_000_000n,
         })),
@@ -85,10 +85,10 @@ export function accessHandlers(deps: ServiceDeps & ReadAllDeps) {
       fourEyes,
     })),
     Approve: handle(method.approve, async ({ number }, caller, signal) => {
-      const asked = await administration.approve(caller, number, signal, (operation, ended) =>
+      const operation = await administration.approve(caller, number, signal, (operation, ended) =>
         carryOut(deps, caller, operation, number, ended),
       );
-      return { text: describeRequest(asked), ...changeMessage(asked, authority.topology) };
+      return { text: describeRequest(operation), ...changeMessage(operation, authority.topology) };
     }),
     Reject: handle(method.reject, async ({ number }, caller) => ({
       text: describeRequest(await administration.reject(caller, number)),
@@ -126,23 +126,23 @@ async function carryOut(
  * are read from the registry, not from the plan, so that a retried approval gets them too.
  */
 function changeMessage(
-  asked: RightsChange | GuardedOperation,
+  operation: RightsChange | GuardedOperation,
   topology: Topology | null,
 ): { change?: MessageInitShape<typeof ApprovedChangeSchema> } {
-  switch (asked.change) {
+  switch (operation.change) {
     case 'addServer':
-      return { change: { addedServerId: asked.server.id } };
+      return { change: { addedServerId: operation.server.id } };
     case 'removeServers':
-      return { change: { removedServerIds: [...asked.ids] } };
+      return { change: { removedServerIds: [...operation.ids] } };
     case 'setKeepers':
-      return { change: { keepers: [...asked.keepers] } };
+      return { change: { keepers: [...operation.keepers] } };
     case 'survive':
-      return { change: { survives: asked.survives } };
+      return { change: { survives: operation.survives } };
     case 'moveUnit':
     case 'placeUnit':
     case 'balance': {
       const moves = (topology?.layout?.placements ?? [])
-        .filter(({ unit }) => asked.change === 'balance' || unit === asked.unit)
+        .filter(({ unit }) => operation.change === 'balance' || unit === operation.unit)
         .map((placement) => ({ unitId: placement.unit, toServerIds: [...targetOf(placement)] }));
       return { change: { moves } };
     }

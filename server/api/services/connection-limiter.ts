@@ -68,16 +68,16 @@ const HEADER_PAIR_BYTES = 32;
 interface Connection {
   readonly session: ServerHttp2Session;
   readonly socket: Socket;
-  readonly line: ConnectionInfo;
+  readonly conn: ConnectionInfo;
   /**
    * The caller name under which the connection's first call was authorized, or null before that.
    */
   name: string | null;
   calls: number;
   /** Number of sweeps since the connection's certificate was refused. */
-  refusedLooks: number;
+  refusedSweeps: number;
   /** Number of sweeps since the server destroyed the session, while its socket is still open. */
-  looks: number;
+  sweeps: number;
 }
 
 /** The HTTP/2 side of a new call, which grpc-js doesn't expose. */
@@ -211,9 +211,9 @@ export class ConnectionLimiter {
     for (const connection of this.#connections.values()) {
       closeIfRefused(connection);
       if (!connection.session.destroyed) continue;
-      connection.looks += 1;
+      connection.sweeps += 1;
       // Node would wait for ever for the client to read what was already sent.
-      if (connection.looks > CLOSING_SWEEPS_MAX) connection.socket.destroy();
+      if (connection.sweeps > CLOSING_SWEEPS_MAX) connection.socket.destroy();
     }
   }
 
@@ -227,11 +227,11 @@ export class ConnectionLimiter {
     const connection: Connection = {
       session,
       socket,
-      line: conn,
+      conn,
       name: null,
       calls: 0,
-      refusedLooks: 0,
-      looks: 0,
+      refusedSweeps: 0,
+      sweeps: 0,
     };
     session.prependListener('stream', (stream: Http2Stream, headers: IncomingHttpHeaders) => {
       this.#arriving = { conn, stream, headers };
@@ -255,7 +255,7 @@ export class ConnectionLimiter {
     if (longest === connection && this.#evictOverQuota()) return;
     // More connections may arrive before this one is closed, and must not pick it again.
     this.#idle.delete(longest!);
-    this.#anonymous.delete(longest!.line);
+    this.#anonymous.delete(longest!.conn);
     // Discard what the new connection has sent, or Node would pass it to the destroyed session.
     if (longest === connection && socket.readableLength > 0) socket.read();
     longest!.session.destroy();
@@ -281,7 +281,7 @@ export class ConnectionLimiter {
   #evictAnonymous(mayGo: (one: Connection) => boolean): boolean {
     const victim = this.#anonymous.values().find(mayGo);
     if (victim === undefined) return false;
-    this.#anonymous.delete(victim.line);
+    this.#anonymous.delete(victim.conn);
     this.#idle.delete(victim);
     victim.session.destroy();
     return true;
@@ -292,7 +292,7 @@ export class ConnectionLimiter {
    * it could. If that is unauthenticated too, the victim must have at least as many calls.
    */
   #evictsFor(connection: Connection): boolean {
-    const callsMin = this.#anonymous.has(connection.line) ? connection.calls : 1;
+    const callsMin = this.#anonymous.has(connection.conn) ? connection.calls : 1;
     return this.#evictAnonymous((one) => one !== connection && one.calls >= callsMin);
   }
 
@@ -302,7 +302,7 @@ export class ConnectionLimiter {
     this.#arriving = null;
     const connection = this.#connections.get(stream.session as ServerHttp2Session);
     if (connection === undefined || stream.destroyed) return;
-    if (hasLapsed(connection.line)) connection.session.close();
+    if (hasLapsed(connection.conn)) connection.session.close();
     const left = this.#limits.calls - this.#calls;
     this.#count(connection, stream);
     if (connection.calls > left && !this.#evictsFor(connection)) {
@@ -344,10 +344,10 @@ export class ConnectionLimiter {
  * the client first gets time to learn why.
  */
 function closeIfRefused(connection: Connection): void {
-  const { line, session } = connection;
-  if (!line.isEncrypted || line.proof().kind !== 'refused') return;
-  connection.refusedLooks += 1;
-  if (hasLapsed(line) || connection.refusedLooks > REFUSED_SWEEPS_MAX) session.close();
+  const { conn, session } = connection;
+  if (!conn.isEncrypted || conn.proof().kind !== 'refused') return;
+  connection.refusedSweeps += 1;
+  if (hasLapsed(conn) || connection.refusedSweeps > REFUSED_SWEEPS_MAX) session.close();
 }
 
 function hasLapsed(conn: ConnectionInfo): boolean {

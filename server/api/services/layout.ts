@@ -26,9 +26,10 @@ export function layoutHandlers(deps: ServiceDeps) {
   const { method } = Cluster;
   const handle = asyncHandlers(deps.onDefect);
   const handleWithUrl = asyncHandlers(deps.onDefect, ARBITER_URL_CHARS_MAX);
-  const make = async (asked: LayoutChange, caller: Caller, signal: AbortSignal) => {
-    if (isLayoutOperation(asked)) await deps.access.administration.assertMayDoAlone(caller, asked);
-    return changeLayout(deps, asked, randomUUID(), signal);
+  const make = async (change: LayoutChange, caller: Caller, signal: AbortSignal) => {
+    if (isLayoutOperation(change))
+      await deps.access.administration.assertMayDoAlone(caller, change);
+    return changeLayout(deps, change, randomUUID(), signal);
   };
   const change = <Input extends DescMessage>(
     changed: { readonly input: Input; readonly output: DescMessage },

@@ -102,7 +102,7 @@ it.each([
 });
 
 it('coalesces by both units while the gateway asks for that', async () => {
-  server.gateway.bundlesByDebitUnit = false;
+  server.gateway.coalescesByDebitUnit = false;
   await finish(submit([message(1), message(2, { creditAccountId: [far] }), message(3)]));
   expect(server.gateway.transferRequests.map(String)).toEqual(['1,3', '2']);
 });

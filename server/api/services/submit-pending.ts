@@ -60,7 +60,7 @@ export interface StreamRequest {
   open: readonly number[];
   /** The results so far, if the request is coalesced. */
   results: Uint32Array;
-  place: AdmissionTicket | null;
+  ticket: AdmissionTicket | null;
   /** Cancels the request while it is in the gateway. Null before and afterwards. */
   handle: RequestHandle | null;
   begunMs: number | null;

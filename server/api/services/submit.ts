@@ -192,7 +192,7 @@ export class SubmitStream {
     // A rate limit is met more evenly if the client doesn't coalesce its transfers.
     this.#offersCoalescing = rateLimit === null;
     // Balances may have to be read from the credit account's unit afterwards.
-    const byPairs = balances || this.#caller.gateway().bundlesByDebitUnit !== true;
+    const byPairs = balances || this.#caller.gateway().coalescesByDebitUnit !== true;
     const route =
       count === 1 && rateLimit === null ? routeOf(records, 0, slotOwners, byPairs) : null;
     if (route !== null) {
@@ -279,14 +279,14 @@ export class SubmitStream {
       numbers: [],
       open: [],
       results: NO_WORDS,
-      place: null,
+      ticket: null,
       handle: null,
       begunMs: null,
     };
     for (const member of members) member.request = request;
     this.#moreWaiting += members.length - 1;
     const begin = (ticket: AdmissionTicket) => this.#begin(request, ticket);
-    request.place = this.#deps.queue.enter(this.#requester, cost, begin, null);
+    request.ticket = this.#deps.queue.enter(this.#requester, cost, begin, null);
   }
 
   #mayBegin({ numbers, begunBy }: PendingMessage): boolean {
@@ -294,7 +294,7 @@ export class SubmitStream {
   }
 
   #begin(request: StreamRequest, ticket: AdmissionTicket): void {
-    request.place = ticket;
+    request.ticket = ticket;
     request.begunMs = performance.now();
     this.#moreWaiting -= request.members.length - 1;
     if (this.#refusal !== null) {
@@ -342,7 +342,7 @@ export class SubmitStream {
     if (this.#closed) return;
     request.handle = null;
     this.#scheduleFlush();
-    const { members, place: ticket, open } = request;
+    const { members, ticket, open } = request;
     const first = members[0]!;
     if (isCoalesced(request) && (isAboutOne(error) || isAccessError(error))) {
       // One transfer made the whole request fail before it began. Resend them singly, so that it
@@ -372,7 +372,7 @@ export class SubmitStream {
   ): void {
     if (this.#closed) return;
     this.#scheduleFlush();
-    const { members, place: ticket, cost, numbers } = request;
+    const { members, ticket, cost, numbers } = request;
     request.results = words;
     const singles = this.#takeOut(request, events, words);
     for (const single of singles) single.begunBy = gateway;
@@ -495,7 +495,7 @@ export class SubmitStream {
     for (const pending of this.#waiting) {
       const { request } = pending;
       const isStopped = request?.members[0] === pending && !this.#mayBegin(pending);
-      if (isStopped && isUnbegun(pending)) request.place?.leave(false);
+      if (isStopped && isUnbegun(pending)) request.ticket?.leave(false);
     }
   }
 
@@ -603,7 +603,7 @@ export class SubmitStream {
       if (request === null) continue;
       request.handle?.cancel();
       request.handle = null;
-      request.place?.leave(false);
+      request.ticket?.leave(false);
     }
     this.#waiting.clear();
   }

@@ -50,36 +50,36 @@ export function* exportBundle(
   const { scope } = request;
   assertScope(logs, scope);
   const since = sinceOf(logs, request.since);
-  const asked = logs.unitsOf('account' in scope && !isSpread(scope) ? scope.account : null);
-  const period = periodOf(logs, asked, request, sealed);
+  const scopeUnits = logs.unitsOf('account' in scope && !isSpread(scope) ? scope.account : null);
+  const period = periodOf(logs, scopeUnits, request, sealed);
   const manifest = new Manifest();
   try {
-    yield* tapChunks(partsOf(logs, request, { since, asked, period }), (part) =>
+    yield* tapChunks(partsOf(logs, request, { since, scopeUnits, period }), (part) =>
       manifest.add(part),
     );
   } catch (error) {
     if ((error as EvenkeelError).code !== 'archived') throw error;
     // Replicas archive old records one by one. A request that is still valid after that must start
     // over.
-    const { horizons } = periodOf(logs, asked, request, sealed);
+    const { horizons } = periodOf(logs, scopeUnits, request, sealed);
     if (horizons.every((epoch, i) => epoch === period.horizons[i])) throw error;
     throw new EvenkeelError('unavailable', 'records were archived during the export');
   }
   yield { path: 'MANIFEST', bytes: Buffer.from(manifest.sign(logs.keyOf(period.generation))) };
 }
 
-interface Plan {
+interface BundlePlan {
   /** The auditor's older checkpoints, by the folder name of their log. */
   readonly since: ReadonlyMap<string, string[]>;
   /** The units that may have accounts or transfers which the export asks for. */
-  readonly asked: readonly number[];
+  readonly scopeUnits: readonly number[];
   readonly period: ExportPeriod;
 }
 
 function* partsOf(
   logs: ClusterLogs,
   request: BundleRequest,
-  { since, asked, period }: Plan,
+  { since, scopeUnits, period }: BundlePlan,
 ): Generator<BundlePart> {
   const { clusterId } = logs;
   const { scope } = request;
@@ -109,8 +109,8 @@ function* partsOf(
   const notes = request.notes === true ? new NotesExport() : null;
   let version = VERSION;
   let base: ArchiveReach | null = null;
-  const question = { epoch: newest, clusterId, scope, fromEpoch, toEpoch, bound: [...bound] };
-  for (const unit of asked) {
+  const common = { epoch: newest, clusterId, scope, fromEpoch, toEpoch, bound: [...bound] };
+  for (const unit of scopeUnits) {
     const given = request.archived?.find((one) => one.unit === unit);
     const own = {
       since: since.get(`unit-${unit}`) ?? [],
@@ -122,7 +122,7 @@ function* partsOf(
       },
     };
     const folder = yield* tapChunks(
-      logs.ask(unit, { kind: 'folder', ...question, ...own }),
+      logs.ask(unit, { kind: 'folder', ...common, ...own }),
       ({ path, bytes }) => path.endsWith('/records.bin') && notes?.add(unit, bytes),
     );
     if (folder === null) continue;
@@ -134,7 +134,7 @@ function* partsOf(
     notes?.add(unit, Buffer.from(folder.transfer, 'latin1'));
     units.push({ unit, fromTime: folder.fromTime, toTime: folder.toTime });
   }
-  if (units.length < (isSpread(scope) ? asked.length : 1)) {
+  if (units.length < (isSpread(scope) ? scopeUnits.length : 1)) {
     if (base !== null) throw archived(base, 'the transfer may be among them: give --backup PLACE');
     const what = scope.kind === 'transfer' ? 'transfer' : 'account';
     const code = `${what}_not_found`;
@@ -146,7 +146,7 @@ function* partsOf(
   const isLinked = linked.length > 0 || (continued.length > 0 && others.length > 0);
   for (const unit of isLinked ? others : []) {
     const own = { scope: { kind: 'consistency' }, since: since.get(`unit-${unit}`) ?? [] } as const;
-    yield* logs.ask(unit, { kind: 'folder', ...question, ...own });
+    yield* logs.ask(unit, { kind: 'folder', ...common, ...own });
   }
   const noted = notes === null ? undefined : yield* notes.parts(logs, epochs.size);
   const about = { scope, fromEpoch, toEpoch: lastEpoch, units, notes: noted };

@@ -67,8 +67,8 @@ function* filesOf(
   // Fetch these first: replicas know the in-flight transfers of only their newest snapshots, and an
   // increment may take hours.
   const units = logs.unitsOf(null).map((unit) => {
-    const [answer, crossings] = collect(logs.ask(unit, { kind: 'cutEnd', fromEpoch, epoch }));
-    return { unit, crossings, ...answer };
+    const [result, crossings] = collect(logs.ask(unit, { kind: 'cutEnd', fromEpoch, epoch }));
+    return { unit, crossings, ...result };
   });
   const about: CutAbout = {
     format: formatOf(units, task),

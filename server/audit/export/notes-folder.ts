@@ -127,8 +127,8 @@ export class NotesFolder {
       if (kind === RECORD_KIND.note) {
         return hashes.get(key) === records[at + body + NoteWord.hash] && hashes.delete(key);
       }
-      const isAsked = records[at + body + ERASURE_REASON_WORD] === ErasureReason.requested;
-      return isAsked && !hashes.has(key) && erased.delete(key);
+      const isRequested = records[at + body + ERASURE_REASON_WORD] === ErasureReason.requested;
+      return isRequested && !hashes.has(key) && erased.delete(key);
     };
     for (const { first, records } of this.#read(log.size)) {
       for (let at = 0, leaf = first; at < records.length; at += AUDIT_RECORD_WORDS, leaf += 1) {
@@ -252,16 +252,16 @@ function contentItem(note: Uint32Array): Uint8Array {
  */
 function cachingTile(tiles: HashStore, size: number): HashStore {
   let first = -1;
-  let kept: Uint8Array = NOTHING;
+  let cached: Uint8Array = NOTHING;
   return {
     write: (level, index, hashes) => tiles.write(level, index, hashes),
     read(level, index, count) {
       if (level > 0) return tiles.read(level, index, count);
       if (first !== index - (index % TILE_HASHES)) {
         first = index - (index % TILE_HASHES);
-        kept = tiles.read(0, first, Math.min(TILE_HASHES, size - first)).slice();
+        cached = tiles.read(0, first, Math.min(TILE_HASHES, size - first)).slice();
       }
-      return kept.subarray((index - first) * HASH_BYTES, (index - first + count) * HASH_BYTES);
+      return cached.subarray((index - first) * HASH_BYTES, (index - first + count) * HASH_BYTES);
     },
   };
 }

@@ -48,10 +48,10 @@ export type OpenLogs = Closing<ExportedLogs>;
  * checkpoints reach furthest. `connect` overrides how the SQLite files are opened. Throws
  * `no_audit_log` and `other_secret`.
  */
-export function openLogs(places: readonly LogsLocation[], connect?: Connect): OpenLogs {
+export function openLogs(locations: readonly LogsLocation[], connect?: Connect): OpenLogs {
   const logs = furthest(
-    places,
-    (place) => openEpochs(place, connect),
+    locations,
+    (location) => openEpochs(location, connect),
     ({ epochs }) => epochs,
   );
   const units: Closing<LoggedUnit>[] = [];
@@ -62,8 +62,8 @@ export function openLogs(places: readonly LogsLocation[], connect?: Connect): Op
     for (const unit of logs.unitsOf(null))
       units.push(
         furthest(
-          places,
-          (place) => openUnit(place, unit, connect, converting(connect ?? openToRead)),
+          locations,
+          (location) => openUnit(location, unit, connect, converting(connect ?? openToRead)),
           ({ store }) => store,
         ),
       );
@@ -79,15 +79,15 @@ export function openLogs(places: readonly LogsLocation[], connect?: Connect): Op
  * location can be opened.
  */
 function furthest<Log extends Closing<object>>(
-  places: readonly LogsLocation[],
-  open: (place: LogsLocation) => Log,
+  locations: readonly LogsLocation[],
+  open: (location: LogsLocation) => Log,
   storeOf: (log: Log) => AuditStore,
 ): Log {
   const found: Log[] = [];
   const errors: EvenkeelError[] = [];
-  for (const place of places) {
+  for (const location of locations) {
     try {
-      found.push(open(place));
+      found.push(open(location));
     } catch (error) {
       errors.push(error as EvenkeelError);
     }
@@ -105,13 +105,13 @@ function furthest<Log extends Closing<object>>(
  * whether or not the server is running.
  */
 export function openEpochs(
-  place: LogsLocation,
+  location: LogsLocation,
   connect?: Connect,
 ): Closing<Omit<ClusterLogs, 'ask'>> {
-  const { clusterId, units, spareUnits } = place;
-  const keys = AuditKeys.read(place.secretFile);
-  const ledgers = place.ledgers ?? readLedgers(place.dataDir);
-  const epochs = openStore(place, keys, EPOCHS_LOG, connect);
+  const { clusterId, units, spareUnits } = location;
+  const keys = AuditKeys.read(location.secretFile);
+  const ledgers = location.ledgers ?? readLedgers(location.dataDir);
+  const epochs = openStore(location, keys, EPOCHS_LOG, connect);
   const all = Array.from({ length: units }, (_, i) => i + 1);
   return {
     clusterId,
@@ -132,15 +132,15 @@ export function openEpochs(
  * running.
  */
 export function openUnit(
-  place: LogsLocation,
+  location: LogsLocation,
   unit: number,
   connect?: Connect,
   connectBooks: Connect | undefined = connect,
 ): Closing<LoggedUnit> {
-  const keys = AuditKeys.read(place.secretFile);
-  const saltKey = keys.saltKey(originOf(place.clusterId, unit));
-  const store = openStore(place, keys, unit, connect);
-  const file = booksFile(join(place.dataDir, 'books'), unit);
+  const keys = AuditKeys.read(location.secretFile);
+  const saltKey = keys.saltKey(originOf(location.clusterId, unit));
+  const store = openStore(location, keys, unit, connect);
+  const file = booksFile(join(location.dataDir, 'books'), unit);
   const source = blamingBooks(file, new AuditReader(file, connectBooks));
   attachBooks({ store, source, saltKey });
   store.provedSeal = (epoch) => provedSeal({ store, source, saltKey }, epoch);
@@ -172,16 +172,16 @@ export function openUnit(
 }
 
 function openStore(
-  place: LogsLocation,
+  location: LogsLocation,
   keys: AuditKeys,
   log: number,
   connect?: Connect,
 ): AuditStore {
-  const file = storeFile(place.dataDir, log);
+  const file = storeFile(location.dataDir, log);
   if (!existsSync(file)) {
     throw new EvenkeelError('no_audit_log', `no_audit_log: there is no audit log at ${file}`);
   }
-  const firstKey = formatVerifierKey(keys.logKey(originOf(place.clusterId, log), 0));
+  const firstKey = formatVerifierKey(keys.logKey(originOf(location.clusterId, log), 0));
   return AuditStore.openToRead(file, firstKey, connect);
 }
 

@@ -92,8 +92,8 @@ export function assertScope({ ledgers }: ClusterLogs, scope: BundleScope): void 
     throw new EvenkeelError('account_not_found', message);
   }
   if (scope.kind !== 'ledger' || ledgers.some(({ ledger }) => ledger === scope.ledger)) return;
-  const known = ledgers.map(({ ledger, currency }) => `${ledger} (${currency})`).join(', ');
-  const message = `ledger_not_found: there is no ledger ${scope.ledger}; known are ${known}`;
+  const names = ledgers.map(({ ledger, currency }) => `${ledger} (${currency})`).join(', ');
+  const message = `ledger_not_found: there is no ledger ${scope.ledger}; known are ${names}`;
   throw new EvenkeelError('ledger_not_found', message);
 }
 

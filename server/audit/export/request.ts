@@ -64,14 +64,14 @@ function pointMessage(point: BundlePoint): MessageInitShape<typeof ExportPointSc
  */
 export function requestOf(message: ExportRequest): BundleRequest {
   const { scope, from, to, since, notes, archived } = message;
-  const asked = scopeOf(scope);
-  if (notes && !['all', 'ledger', 'account', 'transfer'].includes(asked.kind)) {
-    throw invalid(`notes: a bundle of the scope ${asked.kind} has no transfers; leave it out`);
+  const requested = scopeOf(scope);
+  if (notes && !['all', 'ledger', 'account', 'transfer'].includes(requested.kind)) {
+    throw invalid(`notes: a bundle of the scope ${requested.kind} has no transfers; leave it out`);
   }
-  if (archived.length > (asked.kind === 'transfer' ? 2 : 0))
+  if (archived.length > (requested.kind === 'transfer' ? 2 : 0))
     throw invalid('archived: only the scope transfer takes entries, and at most 2');
   return {
-    scope: asked,
+    scope: requested,
     from: pointOf('from', from),
     to: pointOf('to', to),
     since,

@@ -128,8 +128,8 @@ export class AuditBase {
    * log's root at `size` leaves.
    */
   assertProves(size: number): void {
-    const known = (this.tile(0, Math.floor(size / TILE_HASHES))?.length ?? 0) / HASH_BYTES;
-    if (size > this.seal.leaf || size % TILE_HASHES <= known) return;
+    const kept = (this.tile(0, Math.floor(size / TILE_HASHES))?.length ?? 0) / HASH_BYTES;
+    if (size > this.seal.leaf || size % TILE_HASHES <= kept) return;
     throw archived(this.reach, "give --since a bundle's epochs/checkpoint, and not that of a unit");
   }
 

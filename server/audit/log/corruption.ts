@@ -1,5 +1,5 @@
 import { AuditError } from '../../../ledger/audit/error.ts';
-import { BooksDamage } from '../../books/file/checksums/corruption-error.ts';
+import { BooksCorruption } from '../../books/file/checksums/corruption-error.ts';
 import { isCorruption } from '../../books/file/corruption.ts';
 
 /**
@@ -48,7 +48,7 @@ export function isSame(a: Uint8Array, b: Uint8Array): boolean {
  * refusal.
  */
 export function blameOf(error: Error): CorruptionReport['what'] | null {
-  if (error instanceof BooksDamage) return isCorruption(error) ? 'books' : null;
+  if (error instanceof BooksCorruption) return isCorruption(error) ? 'books' : null;
   const { code = '' } = error as { code?: string };
   if (isCorruption(error) || /^audit_(damaged|differs)$/.test(code)) return 'store';
   if (/allocation failed|memory/i.test(error.message)) return null;
@@ -67,7 +67,7 @@ export function isStoreCorrupt(error: Error): boolean {
 }
 
 /**
- * Runs a read of the unit's database (books), and rethrows corruption errors as `BooksDamage`.
+ * Runs a read of the unit's database (books), and rethrows corruption errors as `BooksCorruption`.
  * Otherwise they would be blamed on the audit log's file, which raises the same SQLite errors.
  */
 export function inBooks<T>(file: string, read: () => T): T {
@@ -75,7 +75,7 @@ export function inBooks<T>(file: string, read: () => T): T {
     return read();
   } catch (error) {
     if (blameOf(error as Error) !== 'store') throw error;
-    throw new BooksDamage(file, 'unknown', (error as Error).message);
+    throw new BooksCorruption(file, 'unknown', (error as Error).message);
   }
 }
 

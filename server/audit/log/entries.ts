@@ -10,7 +10,7 @@ import {
   SALT_BYTES,
   SealBodyWord,
 } from '../../../ledger/audit-layout.ts';
-import { BooksDamage } from '../../books/file/checksums/corruption-error.ts';
+import { BooksCorruption } from '../../books/file/checksums/corruption-error.ts';
 import type { Books } from '../../core/books/books.ts';
 import { AuditBase, type BooksSource } from './base.ts';
 import { assertIntact, BooksBehind, blameOf, isSame } from './corruption.ts';
@@ -98,7 +98,7 @@ export function assertLeaf(log: LogWithBooks, leaf: number, record: Uint32Array)
  */
 export function assertMark(log: LogWithBooks, mark: ReadMark): void {
   if (mark.leaf === log.store.firstMark().leaf) return;
-  let { leaf, cursor } = readable(log, log.store.markBefore(mark.leaf - 1));
+  let { leaf, cursor } = checkedMark(log, log.store.markBefore(mark.leaf - 1));
   while (leaf < mark.leaf) {
     const batch = batchAt(log, { leaf, cursor }, mark.leaf);
     leaf += batch.records.length / AUDIT_RECORD_WORDS;
@@ -114,7 +114,7 @@ export function assertMark(log: LogWithBooks, mark: ReadMark): void {
  * look corrupt or archived. Checksum failures can't come from a position, and are blamed on the
  * database.
  */
-function readable({ store, source }: LogWithBooks, mark: ReadMark): ReadMark {
+function checkedMark({ store, source }: LogWithBooks, mark: ReadMark): ReadMark {
   const first = store.firstMark();
   if (mark.leaf <= first.leaf) return mark;
   const text = `the books can't be read from the place of leaf ${mark.leaf}`;
@@ -122,7 +122,7 @@ function readable({ store, source }: LogWithBooks, mark: ReadMark): ReadMark {
   try {
     source.read(mark.cursor, 1);
   } catch (error) {
-    if (error instanceof BooksDamage && /checksum|malformed/.test(error.text)) throw error;
+    if (error instanceof BooksCorruption && /checksum|malformed/.test(error.text)) throw error;
     assertIntact(blameOf(error as Error) === null, text);
   }
   return mark;
@@ -151,7 +151,7 @@ function* unprovedEntries(
       const words = (records: number) => records * AUDIT_RECORD_WORDS;
       const before = contentsIn(batch.records.subarray(0, words(Math.min(skipped, count))));
       const records = batch.records.slice(words(skipped), words(kept));
-      complete(log.store, records);
+      completeSeals(log.store, records);
       const contents = batch.contents.slice(before, before + contentsIn(records));
       yield { first: leaf + skipped, records, contents };
     }
@@ -187,7 +187,7 @@ export function saltedEntries(
  */
 function hashLeaves(log: LogWithBooks, from: number, to: number): Uint8Array {
   const hashes: Uint8Array[] = [];
-  const mark = readable(log, log.store.markBefore(from));
+  const mark = checkedMark(log, log.store.markBefore(from));
   for (const { first, records } of unprovedEntries(log, mark, from, to)) {
     const entries = saltedEntries(log, first, records);
     for (let at = 0; at < entries.length; at += ENTRY_BYTES)
@@ -201,7 +201,7 @@ function hashLeaves(log: LogWithBooks, from: number, to: number): Uint8Array {
  * they are missing the fields that the audit log computes, such as the Merkle roots, so they are
  * replaced by those in the log's file.
  */
-function complete(store: AuditStore, records: Uint32Array): void {
+function completeSeals(store: AuditStore, records: Uint32Array): void {
   for (let at = 0; at < records.length; at += AUDIT_RECORD_WORDS) {
     if (kindAt(records, at) !== RECORD_KIND.seal) continue;
     const epoch = records[at + body + SealBodyWord.epoch]!;

@@ -46,14 +46,14 @@ export function ownHeads(epoch: number, units: UnitStores): TreeHead[] {
  */
 export function agreedHeads(votes: readonly HeadsVote[]): TreeHead[] | null {
   const agreed = votes[0]!.heads.map((_, i) => {
-    const known = votes.filter(({ heads }) => heads[i]!.size > 0);
+    const reported = votes.filter(({ heads }) => heads[i]!.size > 0);
     const isAgreed = ({ size, root }: TreeHead): boolean => {
-      const same = known.filter(
+      const same = reported.filter(
         ({ heads }) => heads[i]!.size === size && Buffer.compare(heads[i]!.root, root) === 0,
       );
       return new Set(same.map(({ zone }) => zone)).size >= 2;
     };
-    return known.map(({ heads }) => heads[i]!).find(isAgreed);
+    return reported.map(({ heads }) => heads[i]!).find(isAgreed);
   });
   return agreed.every((head) => head !== undefined) ? agreed : null;
 }

@@ -31,8 +31,8 @@ export class ProvedTiles extends TileStore {
     const number = Math.floor(index / TILE_HASHES);
     const key = `${level}/${number}`;
     // The tiles kept for archived records are protected by the database's checksums.
-    const known = this.#proved.get(key) ?? this.baseTile(level, number);
-    const some = known && hashesIn(known, index, count);
+    const cached = this.#proved.get(key) ?? this.baseTile(level, number);
+    const some = cached && hashesIn(cached, index, count);
     if (some?.length === count * HASH_BYTES) return some;
     if (!this.#covers((index + count) * TILE_HASHES ** level))
       return super.read(level, index, count);

@@ -84,8 +84,8 @@ export class Notary {
   async cosign(heads: readonly LogHead[]): Promise<Cosignature[]> {
     const { openLog, signedSizes } = this.#options;
     const untilMs = performance.now() + COSIGN_WAIT_MS;
-    const isFar = ({ log, size }: LogHead) => (openLog(log)?.size ?? 0) >= size;
-    while (!heads.every(isFar) && performance.now() < untilMs) await sleep(POLL_MS);
+    const hasReached = ({ log, size }: LogHead) => (openLog(log)?.size ?? 0) >= size;
+    while (!heads.every(hasReached) && performance.now() < untilMs) await sleep(POLL_MS);
     const verdicts = heads.map((head) => this.#compare(head));
     signedSizes.raise(heads.filter((_, i) => verdicts[i] === 'same'));
     return heads.map((head, i) =>
@@ -122,11 +122,11 @@ export class Notary {
    */
   sign(items: readonly CosignedHead[]): string[] {
     const { signedSizes } = this.#options;
-    const right = items.filter(
+    const valid = items.filter(
       ({ head }) => head.size >= this.#largest(head.log) && this.#compare(head) === 'same',
     );
-    signedSizes.raise(right.map(({ head }) => head));
-    return right.map(({ head, cosignatures }) => {
+    signedSizes.raise(valid.map(({ head }) => head));
+    return valid.map(({ head, cosignatures }) => {
       const open = this.#options.openLog(head.log)!;
       const checkpoint = this.#checkpointOf(head);
       for (const { line, key } of cosignatures) assertSigned(checkpoint, line, key);

@@ -421,9 +421,9 @@ export class Auditor {
     }
     // The cluster-wide log has no key rotation records. It switches to the next key when the last
     // unit does.
-    const known = this.#generations.filter((count) => count > 0);
-    const open = known.length === 0 ? null : (this.#epochs?.open ?? null);
-    return open && openLog(open.store, open.log.size, Math.min(...known) - 1);
+    const counts = this.#generations.filter((count) => count > 0);
+    const open = counts.length === 0 ? null : (this.#epochs?.open ?? null);
+    return open && openLog(open.store, open.log.size, Math.min(...counts) - 1);
   }
 }
 

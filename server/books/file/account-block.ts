@@ -9,7 +9,7 @@ import { wordsOf } from '../../../ledger/words.ts';
 //
 //   4 bytes   widths: for each balance an ASCII digit, the number of its words that are stored
 //   entries   the 4 words before the balances, then the low words of each balance
-//   1 word    CRC-32 of all preceding bytes, seeded with the block's key (`place`)
+//   1 word    CRC-32 of all preceding bytes, seeded with the block's key (`position`)
 
 /**
  * Maximum size of a block of balances or transfers in 32-bit words, chosen so that 2 full blocks
@@ -70,7 +70,7 @@ export interface AccountBlock {
    * Position of the block's first entry in the append-only log of account balances, and the block's
    * key. Entries are numbered across blocks without gaps.
    */
-  readonly place: number;
+  readonly position: number;
   readonly count: number;
   readonly widths: number;
   /**
@@ -83,17 +83,17 @@ export interface AccountBlock {
 
 /**
  * Parses a stored block of balances. Returns null if it is corrupt, or was written under a key
- * other than `place`.
+ * other than `position`.
  */
-export function checkBlock(place: number, stored: unknown): AccountBlock | null {
+export function checkBlock(position: number, stored: unknown): AccountBlock | null {
   if (!(stored instanceof Uint8Array) || stored.length % WORD_BYTES !== 0) return null;
   const words = wordsOf(stored);
   const widths = words[0] ?? 0;
   const stride = entryWords(widths);
   const count = (words.length - FRAME_WORDS) / stride;
   if (count < 1 || !Number.isInteger(count)) return null;
-  if (crc32(stored.subarray(0, -WORD_BYTES), place >>> 0) !== words.at(-1)) return null;
-  return { place, count, widths, stride, entries: words.subarray(1, -1) };
+  if (crc32(stored.subarray(0, -WORD_BYTES), position >>> 0) !== words.at(-1)) return null;
+  return { position, count, widths, stride, entries: words.subarray(1, -1) };
 }
 
 /**
@@ -110,7 +110,7 @@ export class AccountPacker {
    * Packs as many rows as fit into one block, starting at word `at`. The result is valid until the
    * next call.
    */
-  pack(place: number, rows: Uint32Array, at: number): Uint8Array {
+  pack(position: number, rows: Uint32Array, at: number): Uint8Array {
     const widths = this.#measure(rows, at);
     const stride = entryWords(widths);
     const words = this.#words;
@@ -120,7 +120,7 @@ export class AccountPacker {
       if (isStored(widths, word)) this.#copyWord(rows, at + word, to++, stride);
     }
     const last = 1 + this.count * stride;
-    words[last] = crc32(this.#bytes.subarray(0, last * WORD_BYTES), place >>> 0);
+    words[last] = crc32(this.#bytes.subarray(0, last * WORD_BYTES), position >>> 0);
     return this.#bytes.subarray(0, (last + 1) * WORD_BYTES);
   }
 

@@ -1,6 +1,6 @@
 import type { Database } from 'better-sqlite3';
 import { type AccountBlock, checkBlock } from './account-block.ts';
-import { BooksDamage } from './checksums/corruption-error.ts';
+import { BooksCorruption } from './checksums/corruption-error.ts';
 import type { KeyRange } from './checksums/table.ts';
 import { tableOf } from './checksums/tables.ts';
 
@@ -27,7 +27,7 @@ export interface EntrySpan {
 export function readSpan(database: Database): EntrySpan {
   const [oldest] = blocksOf(database, {});
   const newest = newestBlock(database);
-  return { first: oldest?.place ?? 0, next: newest ? newest.place + newest.count : 0 };
+  return { first: oldest?.position ?? 0, next: newest ? newest.position + newest.count : 0 };
 }
 
 /**
@@ -40,7 +40,7 @@ export function* oldestFirst(
 ): Generator<AccountBlock> {
   let end = first;
   for (const block of blocksOf(database, { start: [first] })) {
-    if (block.place !== end) throw gap(database, end, block.place);
+    if (block.position !== end) throw gap(database, end, block.position);
     end += block.count;
     yield block;
   }
@@ -59,9 +59,9 @@ export function* newestFirst(
     const batch = [...blocksOf(database, { start, end: end === next ? undefined : [end - 1] })];
     if (batch.length === 0) break;
     for (const block of batch.reverse()) {
-      if (block.place + block.count !== begin)
-        throw gap(database, block.place + block.count, begin);
-      begin = block.place;
+      if (block.position + block.count !== begin)
+        throw gap(database, block.position + block.count, begin);
+      begin = block.position;
       yield block;
     }
   }
@@ -78,16 +78,16 @@ function* blocksOf(database: Database, range: KeyRange): Generator<AccountBlock>
   for (const [place, stored] of tableOf(database, BLOCKS_TABLE).each<[bigint, Buffer]>(range)) {
     const block = checkBlock(Number(place), stored);
     if (block === null) {
-      throw new BooksDamage(database.name, BLOCKS_TABLE, `block ${place} fails its CRC-32`);
+      throw new BooksCorruption(database.name, BLOCKS_TABLE, `block ${place} fails its CRC-32`);
     }
     yield block;
   }
 }
 
-function gap({ name }: Database, from: number, to: number): BooksDamage {
+function gap({ name }: Database, from: number, to: number): BooksCorruption {
   const text =
     from < to
       ? `the entries from place ${from} to ${to - 1} are missing`
       : `the entries from place ${to} to ${from - 1} are doubled`;
-  return new BooksDamage(name, BLOCKS_TABLE, text);
+  return new BooksCorruption(name, BLOCKS_TABLE, text);
 }

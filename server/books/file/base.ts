@@ -7,7 +7,7 @@ import { clearsCredit, clearsDebit } from '../../../ledger/row-kind.ts';
 import { bytesOf, wordsOf } from '../../../ledger/words.ts';
 import { type BooksBase, decodeBase, encodeBase } from '../../core/books/base.ts';
 import { u64At } from '../../core/words.ts';
-import { BooksDamage } from './checksums/corruption-error.ts';
+import { BooksCorruption } from './checksums/corruption-error.ts';
 import { tableOf } from './checksums/tables.ts';
 import { keyOf } from './columns.ts';
 import { appendCrc, stripCrc } from './with-crc.ts';
@@ -80,8 +80,8 @@ export class BaseReader {
     return words.length === 0 ? undefined : words;
   }
 
-  #damage(table: string, text: string): BooksDamage {
-    return new BooksDamage(this.#database.name, table, text);
+  #damage(table: string, text: string): BooksCorruption {
+    return new BooksCorruption(this.#database.name, table, text);
   }
 }
 

@@ -1,5 +1,5 @@
 import type { Database } from 'better-sqlite3';
-import { BooksDamage } from './checksums/corruption-error.ts';
+import { BooksCorruption } from './checksums/corruption-error.ts';
 import { openToRead } from './connection.ts';
 
 /**
@@ -28,7 +28,7 @@ export class CheckedFile {
     }
   }
 
-  corrupt(table: string, text: string, cause?: unknown): BooksDamage {
-    return new BooksDamage(this.file, table, text, cause);
+  corrupt(table: string, text: string, cause?: unknown): BooksCorruption {
+    return new BooksCorruption(this.file, table, text, cause);
   }
 }

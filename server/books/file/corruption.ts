@@ -11,7 +11,7 @@ const CORRUPT =
  * other causes, such as a lock or a lack of memory.
  */
 export function isCorruption(error: Error): boolean {
-  if (error.name === 'BooksDamage')
+  if (error.name === 'BooksCorruption')
     return error.cause === undefined || isCorruption(error.cause as Error);
   return CORRUPT.test(String((error as { code?: unknown }).code));
 }

@@ -11,13 +11,13 @@
 import { RECORD_KIND } from '../../../ledger/audit-layout.ts';
 import { EventRowWord, WORD_BYTES } from '../../../ledger/layout.ts';
 import { ERASURE_REASON_WORD, ErasureReason, NoteWord } from '../../../ledger/note.ts';
-import { IS_ASKED_ERASURE } from './checksums/layouts.ts';
+import { IS_USER_ERASURE } from './checksums/layouts.ts';
 
 /**
  * Whether the audit event at `events[at]` records that a user had a transfer's remittance
  * information (note) erased. The partial index event_erasure has exactly these events.
  */
-export function isAskedErasure(events: Uint32Array, at: number): boolean {
+export function isRequestedErasure(events: Uint32Array, at: number): boolean {
   return (
     (events[at + EventRowWord.kind]! & 0xff) === RECORD_KIND.erasure &&
     (events[at + EventRowWord.body + ERASURE_REASON_WORD]! & 0xff) === ErasureReason.requested
@@ -52,7 +52,7 @@ export const NOTE_TABLES = `
     id INTEGER PRIMARY KEY CHECK (id = 1),
     log_index INTEGER NOT NULL
   ) STRICT;
-  CREATE INDEX event_erasure ON event (sequence) WHERE ${IS_ASKED_ERASURE};
+  CREATE INDEX event_erasure ON event (sequence) WHERE ${IS_USER_ERASURE};
 `;
 
 /**

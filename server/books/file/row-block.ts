@@ -49,7 +49,7 @@ const crcs = new Uint32Array(BLOCK_ROWS_MAX);
 export class RowBlock {
   readonly count: number;
   readonly #width: number;
-  readonly #places: Uint8Array;
+  readonly #positions: Uint8Array;
   readonly #words: Uint32Array;
   /**
    * Offset to add to a 1-based word position from the block's header to get an index into `#words`.
@@ -70,13 +70,13 @@ export class RowBlock {
   }
 
   private constructor(
-    places: Uint8Array,
+    positions: Uint8Array,
     words: Uint32Array,
     origin: number,
     count: number,
     width: number,
   ) {
-    this.#places = places;
+    this.#positions = positions;
     this.#words = words;
     this.#origin = origin;
     this.count = count;
@@ -110,7 +110,7 @@ export class RowBlock {
     const end = at + count * ROW_WORDS;
     for (let word = 0; word < ROW_WORDS; word += 1) {
       const step = this.#stepOf(word);
-      let from = this.#origin + this.#places[word]! + begin * step;
+      let from = this.#origin + this.#positions[word]! + begin * step;
       for (let i = at + word; i < end; i += ROW_WORDS, from += step) to[i] = words[from]!;
     }
   }
@@ -134,7 +134,7 @@ export class RowBlock {
       const step = this.#stepOf(word);
       if (step === 0) continue;
       const first = firstRow[word]!;
-      let from = this.#origin + this.#places[word]!;
+      let from = this.#origin + this.#positions[word]!;
       for (let row = 0; row < count; row += 1, from += step) {
         crcs[row]! ^= crcChange(word, words[from]! ^ first);
       }
@@ -155,10 +155,10 @@ export class RowBlock {
    * stores it once for all rows, otherwise the number of words stored per row.
    */
   #stepOf(word: number): number {
-    return this.#places[word]! > ROW_WORDS - this.#width ? this.#width : 0;
+    return this.#positions[word]! > ROW_WORDS - this.#width ? this.#width : 0;
   }
 
   #word(row: number, word: number): number {
-    return this.#words[this.#origin + this.#places[word]! + row * this.#stepOf(word)]!;
+    return this.#words[this.#origin + this.#positions[word]! + row * this.#stepOf(word)]!;
   }
 }

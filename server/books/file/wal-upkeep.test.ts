@@ -3,7 +3,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { BooksDamage } from './checksums/corruption-error.ts';
+import { BooksCorruption } from './checksums/corruption-error.ts';
 import { openToRead, openToWrite } from './connection.ts';
 import {
   CHECKPOINT_BYTES_MAX,
@@ -78,5 +78,5 @@ test('a sync that fails is not swallowed', () => {
 test('a missing WAL counts as repairable corruption, and not as a failed disk', () => {
   const { file, upkeep } = newWriter();
   rmSync(`${file}-wal`);
-  expect(() => upkeep.empty()).toThrow(BooksDamage);
+  expect(() => upkeep.empty()).toThrow(BooksCorruption);
 });

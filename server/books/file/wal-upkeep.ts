@@ -2,7 +2,7 @@ import { randomInt } from 'node:crypto';
 import { existsSync, realpathSync } from 'node:fs';
 import type { Database } from 'better-sqlite3';
 import { syncPath } from '../../system/files/sync-path.ts';
-import { BooksDamage } from './checksums/corruption-error.ts';
+import { BooksCorruption } from './checksums/corruption-error.ts';
 import { PAGE_BYTES } from './connection.ts';
 
 /**
@@ -87,7 +87,7 @@ export class WalUpkeep {
    */
   #sync(): void {
     if (!existsSync(this.#wal))
-      throw new BooksDamage(this.#database.name, 'file', 'its WAL is gone');
+      throw new BooksCorruption(this.#database.name, 'file', 'its WAL is gone');
     syncPath(this.#wal);
   }
 

@@ -15,7 +15,7 @@ import { NoteWord, noteEnd, referenceOf } from '../../../ledger/note.ts';
 import { copyWords } from '../../../ledger/words.ts';
 import { sequenceOfNote } from '../../core/books/notes.ts';
 import { concat } from '../../core/words.ts';
-import { BooksDamage } from '../file/checksums/corruption-error.ts';
+import { BooksCorruption } from '../file/checksums/corruption-error.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 import { u64Of } from '../file/columns.ts';
 import { crc32OfBytes } from '../file/crc32.ts';
@@ -105,10 +105,10 @@ export function addPart(
  * the index by payment reference. The partition must be stored, and keeps its size.
  */
 export function removeEntries(database: Database, number: number, sequences: number[]): void {
-  const places = new Set(sequences.map((sequence) => sequence % PART_SEQUENCES));
+  const positions = new Set(sequences.map((sequence) => sequence % PART_SEQUENCES));
   const before = readEntries(database, number);
   const entries = new Uint32Array(before.length).fill(NO_ENTRY);
-  entries.set(before.filter((entry) => !places.has(entry & POSITION_MASK)));
+  entries.set(before.filter((entry) => !positions.has(entry & POSITION_MASK)));
   const parts = tableOf(database, 'note_part');
   parts.put(...parts.get(number)!.with(-1, fencesOf(entries)));
   putChunks(database, number, entries);
@@ -152,7 +152,7 @@ export function readEntries(
   const range = { start: [first + from], end: [first + (to ?? PART_CHUNKS - 1)] };
   const chunks = tableOf(database, 'note_reference').rows<[bigint, Buffer]>(range);
   if (to !== null && chunks.length !== to - from + 1) {
-    throw new BooksDamage(database.name, 'note_reference', `a piece of part ${number} is lost`);
+    throw new BooksCorruption(database.name, 'note_reference', `a piece of part ${number} is lost`);
   }
   return concat(chunks.map(([, chunk]) => checkedWords(database, 'note_reference', chunk)));
 }
@@ -179,7 +179,7 @@ function putChunks(database: Database, number: number, entries: Uint32Array): vo
 
 function checkedWords(database: Database, table: string, blob: Uint8Array): Uint32Array {
   const words = stripCrc(blob, Math.floor(blob.byteLength / WORD_BYTES) - 1);
-  if (words === null) throw new BooksDamage(database.name, table, 'a row fails its CRC-32');
+  if (words === null) throw new BooksCorruption(database.name, table, 'a row fails its CRC-32');
   return words;
 }
 

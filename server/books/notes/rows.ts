@@ -3,7 +3,7 @@ import { NoteWord } from '../../../ledger/note.ts';
 import { equal } from '../../../ledger/u128.ts';
 import { TIMESTAMP_MAX } from '../../core/reads/source.ts';
 import { concat, u64At } from '../../core/words.ts';
-import { BooksDamage } from '../file/checksums/corruption-error.ts';
+import { BooksCorruption } from '../file/checksums/corruption-error.ts';
 import type { KeyRange } from '../file/checksums/table.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 import { TRAILER_WORDS } from '../file/note-tables.ts';
@@ -134,6 +134,6 @@ function readBlocks(database: Database, range: KeyRange): NoteBlock[] {
   return blocks;
 }
 
-function damage(database: Database, text: string): BooksDamage {
-  return new BooksDamage(database.name, 'note_row', text);
+function damage(database: Database, text: string): BooksCorruption {
+  return new BooksCorruption(database.name, 'note_row', text);
 }

@@ -3,7 +3,7 @@ import { copyWords } from '../../../ledger/words.ts';
 import { sequenceOfNote } from '../../core/books/notes.ts';
 import { safeIntegerAt } from '../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
-import type { BooksDamage } from '../file/checksums/corruption-error.ts';
+import type { BooksCorruption } from '../file/checksums/corruption-error.ts';
 import { tableOf, tablesOf } from '../file/checksums/tables.ts';
 import { crc32OfWords } from '../file/crc32.ts';
 import { blocksBetween } from '../notes/rows.ts';
@@ -89,6 +89,6 @@ function sequenceAt(rows: Uint32Array, at: number): number {
   return safeIntegerAt(rows, at + EventRowWord.sequence);
 }
 
-function lost(file: CheckedFile, sequence: number): BooksDamage {
+function lost(file: CheckedFile, sequence: number): BooksCorruption {
   return file.corrupt('event', `row ${sequence} is lost, or fails its CRC-32`);
 }

@@ -72,7 +72,7 @@ export class NewestBalances {
     for (let at = entries.length - stride; at >= 0; at -= stride) {
       const handle = entries[at]!;
       if (handle >= accounts) {
-        const text = `block ${block.place} names row ${handle + 1}, which account_row lacks`;
+        const text = `block ${block.position} names row ${handle + 1}, which account_row lacks`;
         throw this.#file.corrupt(BLOCKS_TABLE, text);
       }
       const bit = 1 << (handle & 31);

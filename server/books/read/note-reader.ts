@@ -10,7 +10,7 @@ import {
 import { TIMESTAMP_MAX } from '../../core/reads/source.ts';
 import { concat, u64At } from '../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
-import { BooksDamage } from '../file/checksums/corruption-error.ts';
+import { BooksCorruption } from '../file/checksums/corruption-error.ts';
 import { tableOf, tablesOf } from '../file/checksums/tables.ts';
 import { stripCrc } from '../file/with-crc.ts';
 import { candidatesIn, PART_SEQUENCES, partOf } from '../notes/references.ts';
@@ -64,7 +64,7 @@ export class NoteReader {
     const checked = ([, blob]: unknown[]): Uint32Array => {
       const row = stripCrc(blob as Uint8Array, EVENT_ROW_WORDS);
       if (row === null)
-        throw new BooksDamage(this.#file.database.name, 'event', 'a row fails its CRC-32');
+        throw new BooksCorruption(this.#file.database.name, 'event', 'a row fails its CRC-32');
       return row;
     };
     const read = () =>

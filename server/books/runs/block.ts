@@ -23,7 +23,7 @@ const packedView = new DataView(packed.buffer);
 export function packBlock(
   { entryWords }: LsmIndex,
   entries: Uint32Array,
-  place: number,
+  blockId: number,
 ): Uint8Array {
   const end = entries.length;
   let to = entryWords * HEAD_BYTES;
@@ -44,7 +44,7 @@ export function packBlock(
       packedView.setInt32(to, (entries[at]! - least) | 0, true);
     }
   }
-  packedView.setUint32(to, crc32(packed.subarray(0, to), place >>> 0), true);
+  packedView.setUint32(to, crc32(packed.subarray(0, to), blockId >>> 0), true);
   return packed.subarray(0, to + CRC_BYTES);
 }
 

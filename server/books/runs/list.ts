@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib';
 import type { Database } from 'better-sqlite3';
-import { BooksDamage } from '../file/checksums/corruption-error.ts';
+import { BooksCorruption } from '../file/checksums/corruption-error.ts';
 import { prepared } from '../file/checksums/prepared.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 import { keyAfter, type RunKey } from './entries.ts';
@@ -61,7 +61,7 @@ const COUNT = 'SELECT transfer_count FROM meta';
 
 export function readList(database: Database): RunList {
   const [, transferCount, list, crc] = tableOf(database, 'run_list').only();
-  const damage = (text: string) => new BooksDamage(database.name, 'run_list', text);
+  const damage = (text: string) => new BooksCorruption(database.name, 'run_list', text);
   if (typeof list !== 'string' || crc32(list) !== Number(crc))
     throw damage('its row fails its CRC-32');
   if (Number(transferCount) !== prepared(database, COUNT).pluck().get())
@@ -86,8 +86,8 @@ export function spansOf(runs: readonly Run[]): RunSpan[] {
   ]);
 }
 
-export function inputSpans({ inputs, last: own, through }: Run): RunSpan[] {
-  const last = through ?? own;
+export function inputSpans({ inputs, last: runLast, through }: Run): RunSpan[] {
+  const last = through ?? runLast;
   return inputs.map((input) => spanOf(input, last.length === 0 ? input.first : keyAfter(last)));
 }
 

@@ -57,7 +57,7 @@ export class RunReader {
   readonly #store: RunStore;
   readonly #cache: SegmentCache;
   /** Cache of the block read last. Keys that are requested together are often in one block. */
-  #lastBlock: { readonly place: number; readonly block: RunBlock } | null = null;
+  #lastBlock: { readonly blockId: number; readonly block: RunBlock } | null = null;
 
   constructor(database: Database) {
     this.#database = database;
@@ -169,9 +169,9 @@ export class RunReader {
   }
 
   #block(index: LsmIndex, fence: Fence): RunBlock {
-    const { place } = fence;
-    if (this.#lastBlock?.place !== place) {
-      this.#lastBlock = { place, block: this.#store.block(index, fence) };
+    const { blockId } = fence;
+    if (this.#lastBlock?.blockId !== blockId) {
+      this.#lastBlock = { blockId, block: this.#store.block(index, fence) };
     }
     return this.#lastBlock.block;
   }

@@ -22,15 +22,15 @@ export function fenceWords({ keyWords }: LsmIndex): number {
   return 2 * keyWords + 3 + FILTER_WORDS;
 }
 
-export function fenceOf(index: LsmIndex, entries: Uint32Array, place: number): Fence {
+export function fenceOf(index: LsmIndex, entries: Uint32Array, blockId: number): Fence {
   const { keyWords, entryWords } = index;
   const words = new Uint32Array(fenceWords(index));
   for (let i = 0; i < keyWords; i++) {
     words[i] = entries[entries.length - entryWords + i]!;
     words[keyWords + i] = entries[i]!;
   }
-  words[2 * keyWords] = place / 2 ** 32;
-  words[2 * keyWords + 1] = place;
+  words[2 * keyWords] = blockId / 2 ** 32;
+  words[2 * keyWords + 1] = blockId;
   words[2 * keyWords + 2] = entries.length / entryWords;
   const filter = 2 * keyWords + 3;
   for (let at = 0; at < entries.length; at += entryWords) {
@@ -64,13 +64,13 @@ export class Fence {
   readonly lastAt: number;
   /** Offset in `words` of the block's first key. */
   readonly firstAt: number;
-  readonly #placeAt: number;
+  readonly #idAt: number;
 
   constructor({ keyWords }: LsmIndex, words: Uint32Array, at: number) {
     this.words = words;
     this.lastAt = at;
     this.firstAt = at + keyWords;
-    this.#placeAt = at + 2 * keyWords;
+    this.#idAt = at + 2 * keyWords;
   }
 
   get last(): Uint32Array {
@@ -78,19 +78,19 @@ export class Fence {
   }
 
   get first(): Uint32Array {
-    return this.words.subarray(this.firstAt, this.#placeAt);
+    return this.words.subarray(this.firstAt, this.#idAt);
   }
 
-  get place(): number {
-    return this.words[this.#placeAt]! * 2 ** 32 + this.words[this.#placeAt + 1]!;
+  get blockId(): number {
+    return this.words[this.#idAt]! * 2 ** 32 + this.words[this.#idAt + 1]!;
   }
 
   get count(): number {
-    return this.words[this.#placeAt + 2]!;
+    return this.words[this.#idAt + 2]!;
   }
 
   mayHave(valueHash: number): boolean {
-    const filter = this.#placeAt + 3;
+    const filter = this.#idAt + 3;
     for (let i = 0, hash = valueHash; i < FILTER_PROBES; i++) {
       if ((this.words[filter + (hash >>> 27)]! & (1 << (hash >>> 22))) === 0) return false;
       hash = Math.imul(hash, PROBE_FACTOR);

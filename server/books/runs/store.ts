@@ -1,6 +1,6 @@
 import type { Database } from 'better-sqlite3';
 import { wordsOf } from '../../../ledger/words.ts';
-import { BooksDamage } from '../file/checksums/corruption-error.ts';
+import { BooksCorruption } from '../file/checksums/corruption-error.ts';
 import type { CheckedTable } from '../file/checksums/table.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 import { fitsCrc, RunBlock } from './block.ts';
@@ -59,14 +59,19 @@ export class RunStore {
     if (segment?.covers(key)) return segment;
     const fault = bytes === undefined || isIntact ? 'is missing' : 'fails its CRC-32';
     const name = `the segment of run ${number} for ${index.name} ${keyBytes(key).toString('hex')}`;
-    throw new BooksDamage(this.#file, 'run_segment', `${name} ${fault}`);
+    throw new BooksCorruption(this.#file, 'run_segment', `${name} ${fault}`);
   }
 
-  block(index: LsmIndex, { place, count }: Fence): RunBlock {
-    const bytes = this.#blocks.get(place)?.[1];
-    if (bytes instanceof Buffer && fitsCrc(bytes, place)) return new RunBlock(index, bytes, count);
+  block(index: LsmIndex, { blockId, count }: Fence): RunBlock {
+    const bytes = this.#blocks.get(blockId)?.[1];
+    if (bytes instanceof Buffer && fitsCrc(bytes, blockId))
+      return new RunBlock(index, bytes, count);
     const fault = bytes === undefined ? 'is missing' : 'fails its CRC-32';
-    throw new BooksDamage(this.#file, 'run_block', `block ${place} of ${index.name} ${fault}`);
+    throw new BooksCorruption(
+      this.#file,
+      'run_block',
+      `block ${blockId} of ${index.name} ${fault}`,
+    );
   }
 
   *segments(index: LsmIndex, { run, start, last }: RunSpan): Generator<Segment> {
@@ -77,7 +82,11 @@ export class RunStore {
     }
   }
 
-  *parts(index: LsmIndex, span: RunSpan, next: NextKey = keyAfter): Generator<BlockRef, undefined> {
+  *blockRefs(
+    index: LsmIndex,
+    span: RunSpan,
+    next: NextKey = keyAfter,
+  ): Generator<BlockRef, undefined> {
     const { run, start, last } = span;
     let segment: Segment | null = null;
     for (let key = start; compare(key, 0, last, 0, index.keyWords) <= 0; ) {
@@ -99,7 +108,7 @@ export class RunStore {
     next?: NextKey,
   ): RunSlice | null {
     const { keyWords } = index;
-    const sources = spans.map((span) => this.parts(index, span, next));
+    const sources = spans.map((span) => this.blockRefs(index, span, next));
     const heads = sources.map((source) => source.next().value);
     const ending: BlockRef[] = [];
     while (ending.length < blocks) {
@@ -114,19 +123,19 @@ export class RunStore {
     const last = ending.at(-1)?.fence.last;
     if (last === undefined) return null;
     const left = heads.filter((head) => head !== undefined);
-    const crossing = left.filter(({ fence }) => compare(fence.first, 0, last, 0, keyWords) <= 0);
-    return { ending, partial: crossing, last, isLast: left.length === 0 };
+    const straddling = left.filter(({ fence }) => compare(fence.first, 0, last, 0, keyWords) <= 0);
+    return { ending, partial: straddling, last, isLast: left.length === 0 };
   }
 
   /**
    * Returns the entries of these LSM blocks with keys through `last`, sorted. The result may be in
    * a shared buffer that the next sort overwrites.
    */
-  entries(index: LsmIndex, parts: readonly BlockRef[], last: RunKey): Uint32Array {
-    const count = parts.reduce((sum, { fence }) => sum + fence.count, 0);
+  entries(index: LsmIndex, blockRefs: readonly BlockRef[], last: RunKey): Uint32Array {
+    const count = blockRefs.reduce((sum, { fence }) => sum + fence.count, 0);
     const entries = new Uint32Array(count * index.entryWords);
     let to = 0;
-    for (const { fence, start } of parts) {
+    for (const { fence, start } of blockRefs) {
       const block = this.block(index, fence);
       const from = block.countBelow(start, false);
       to = block.unpack(from, Math.max(from, block.countBelow(last, true)), entries, to);

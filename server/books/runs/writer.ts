@@ -29,18 +29,18 @@ const WORD_MAX = 0xffff_ffff;
 export class RunWriter {
   readonly #database: Database;
   readonly #sizes: WriteSizes;
-  readonly #heldBelow: number;
+  readonly #pinnedBelow: number;
   readonly #list: RunList;
   readonly #store: RunStore;
   readonly #blocks: CheckedTable;
   readonly #segments: CheckedTable;
 
   /**
-   * Opens the LSM indexes for writing. Runs numbered below `heldBelow` are exempt from compaction,
+   * Opens the LSM indexes for writing. Runs numbered below `pinnedBelow` are exempt from compaction,
    * because a snapshot is reading them.
    */
-  constructor(database: Database, sizes: WriteSizes = WRITE_SIZES, heldBelow = 0) {
-    this.#heldBelow = heldBelow;
+  constructor(database: Database, sizes: WriteSizes = WRITE_SIZES, pinnedBelow = 0) {
+    this.#pinnedBelow = pinnedBelow;
     this.#sizes = sizes;
     this.#database = database;
     this.#list = readList(database);
@@ -69,7 +69,7 @@ export class RunWriter {
     const { sliceBlocksMin, mergePace, blockEntries } = this.#sizes;
     const blocks = Math.max(sliceBlocksMin, (mergePace * added.count) / blockEntries);
     for (const run of runs) {
-      if (run.inputs.length > 1 && run.number >= this.#heldBelow) this.#merge(index, run, blocks);
+      if (run.inputs.length > 1 && run.number >= this.#pinnedBelow) this.#merge(index, run, blocks);
     }
   }
 
@@ -124,7 +124,7 @@ export class RunWriter {
     const entries = filterRows(all, index.entryWords, (at) => stays(all, at));
     let fences = ending.map(({ fence }) => fence);
     if (entries.length < all.length) {
-      for (const { place } of fences) this.#drop(place);
+      for (const { blockId } of fences) this.#drop(blockId);
       fences = this.#writeBlocks(index, entries);
     }
     this.#dropSegments(run.inputs[0]!, last);
@@ -187,9 +187,9 @@ export class RunWriter {
    */
   #beginMerges(runs: Run[]): void {
     for (let at = runs.length - 1, level = 0, count = 0; at >= 0; at--) {
-      if (runs[at]!.number < this.#heldBelow) return;
-      const own = levelOf(runs[at]!, this.#sizes);
-      if (own > level) [level, count] = [own, 0];
+      if (runs[at]!.number < this.#pinnedBelow) return;
+      const runLevel = levelOf(runs[at]!, this.#sizes);
+      if (runLevel > level) [level, count] = [runLevel, 0];
       count = runs[at]!.inputs.length > 0 ? 0 : count + 1;
       if (count < this.#sizes.mergedRuns) continue;
       const inputs = runs.slice(at, at + count);
@@ -209,8 +209,10 @@ export class RunWriter {
     const { kept, entries } = this.#take(index, next);
     // Delete first, so that the new blocks reuse the freed pages and each page is written once.
     const keeps = new Set(kept);
-    const places = next.ending.filter((part) => !keeps.has(part)).map(({ fence }) => fence.place);
-    for (const place of places.sort((a, b) => a - b)) this.#drop(place);
+    const blockIds = next.ending
+      .filter((part) => !keeps.has(part))
+      .map(({ fence }) => fence.blockId);
+    for (const place of blockIds.sort((a, b) => a - b)) this.#drop(place);
     for (const input of run.inputs) this.#dropSegments(input, next.last);
     const fences: Fence[] = [];
     let from = 0;

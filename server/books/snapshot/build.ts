@@ -4,7 +4,7 @@ import { removeGeneration } from '../file/generation.ts';
 import type { SnapshotTask, ToSnapshot } from './messages.ts';
 import { SnapshotThread } from './thread.ts';
 
-type OnHas = (error: Error | null, has: BooksState | null) => void;
+type OnStored = (error: Error | null, has: BooksState | null) => void;
 
 export interface BuildPlan {
   readonly task: SnapshotTask & { readonly kind: 'build' };
@@ -38,11 +38,11 @@ export class SqliteBuild implements BooksBuild {
     this.closed = plan.free;
   }
 
-  open(done: OnHas): void {
+  open(done: OnStored): void {
     void this.#plan.free.then(() => {
       if (this.#isOver) return;
       this.#thread = new SnapshotThread(this.#plan.task);
-      this.#requestHas({ kind: 'open' }, done);
+      this.#requestStored({ kind: 'open' }, done);
     });
   }
 
@@ -57,8 +57,8 @@ export class SqliteBuild implements BooksBuild {
     ]);
   }
 
-  keep(state: BooksState, done: OnHas): void {
-    this.#requestHas({ kind: 'keep', state }, done);
+  keep(state: BooksState, done: OnStored): void {
+    this.#requestStored({ kind: 'keep', state }, done);
   }
 
   finish(state: BooksState, done: (error: Error | null) => void): void {
@@ -92,7 +92,7 @@ export class SqliteBuild implements BooksBuild {
    * Sends a request to the worker thread, whose reply says which rows the snapshot file has stored
    * so far. Also updates `bytes`.
    */
-  #requestHas(message: ToSnapshot, done: OnHas): void {
+  #requestStored(message: ToSnapshot, done: OnStored): void {
     this.#open.send(message, (error, { has = null }) => {
       this.bytes = statSync(this.#plan.task.file, { throwIfNoEntry: false })?.size ?? 0;
       done(error, has);

@@ -1,6 +1,6 @@
 import Sqlite from 'better-sqlite3';
 import { expect, test } from 'vitest';
-import { BooksDamage } from '../file/checksums/corruption-error.ts';
+import { BooksCorruption } from '../file/checksums/corruption-error.ts';
 import { isCorruption } from '../file/corruption.ts';
 import { packBlock } from '../runs/block.ts';
 import { IDS } from '../runs/entries.ts';
@@ -64,13 +64,13 @@ test('an index that fits its checksums but not the rows is found, and verify-boo
   const database = new Sqlite(file);
   const store = new RunStore(database);
   const span = spansOf(readList(database).runs[IDS.name]!)[0]!;
-  const part = store.parts(IDS, span).next().value!;
+  const part = store.blockRefs(IDS, span).next().value!;
   const entries = store.entries(IDS, [part], span.last).slice();
   entries[4 * IDS.entryWords - 1]! += 1;
-  const { place } = part.fence;
+  const { blockId } = part.fence;
   database
     .prepare('UPDATE run_block SET entries = ? WHERE place = ?')
-    .run(packBlock(IDS, entries, place), place);
+    .run(packBlock(IDS, entries, blockId), blockId);
   bless(database).close();
   expect(corruptionOf(file)).toMatch(/table transfer_id: its entries are not those of the rows/);
   expect(verifyBooks(file, () => {}).difference).toMatchObject({
@@ -92,5 +92,5 @@ test('a lock or a lack of memory is no corruption', () => {
     expect(isCorruption(Object.assign(new Error('failed'), { code }))).toBe(false);
   }
   const cause = new RangeError('Array buffer allocation failed');
-  expect(isCorruption(new BooksDamage('file', 'event', cause.message, cause))).toBe(false);
+  expect(isCorruption(new BooksCorruption('file', 'event', cause.message, cause))).toBe(false);
 });

@@ -204,11 +204,11 @@ export class SnapshotReader {
     if (rows.length > 0) yield { table, rows: concat(rows) };
   }
 
-  #failedIdRow([id, timestamp, burnt]: FailedIdColumns): Uint32Array {
+  #failedIdRow([id, timestamp, crc]: FailedIdColumns): Uint32Array {
     const row = new Uint32Array(FAILED_ID_ROW_WORDS);
     row.set(idWords(id), FailedIdRowWord.id);
     writeU64(row, FailedIdRowWord.timestamp, timestamp);
-    if (failedIdCrc(row, 0) === Number(burnt)) return row;
+    if (failedIdCrc(row, 0) === Number(crc)) return row;
     throw this.#file.corrupt('transfer_id', `the burnt id of ${timestamp} fails its CRC-32`);
   }
 }

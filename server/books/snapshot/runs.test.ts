@@ -75,16 +75,16 @@ test('pinned runs stay unchanged while the source keeps committing, and are comp
   const copy = await begin(file);
   copyNext(books.file, copy, {
     *change(chunks, { runsBelow }) {
-      books.writer.runsHeldBelow = runsBelow!;
+      books.writer.runsPinnedBelow = runsBelow!;
       for (const chunk of chunks) {
         for (let i = 0; i < 3; i += 1) books.book(300);
         yield chunk;
       }
     },
   });
-  const held = `SELECT count(*) FROM run_segment WHERE run < ${books.writer.runsHeldBelow}`;
+  const held = `SELECT count(*) FROM run_segment WHERE run < ${books.writer.runsPinnedBelow}`;
   const before = Number(rowsIn(books.file, held));
-  books.writer.runsHeldBelow = 0;
+  books.writer.runsPinnedBelow = 0;
   books.book(300);
   expect(Number(rowsIn(books.file, held))).toBeLessThan(before);
   expect(copyNext(books.file, copy)).toContain(SnapshotTable.history);

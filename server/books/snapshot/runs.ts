@@ -12,7 +12,7 @@ import { type BooksChunk, SnapshotTable } from '../../core/books/snapshot.ts';
 import { snapshotDiffers } from '../../core/books/snapshot-totals.ts';
 import { addSums, historySum } from '../../core/books/sum.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
-import { BooksDamage } from '../file/checksums/corruption-error.ts';
+import { BooksCorruption } from '../file/checksums/corruption-error.ts';
 import type { TableKey } from '../file/checksums/table.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 import { fitsCrc } from '../runs/block.ts';
@@ -86,11 +86,11 @@ export class CopiedRuns {
 
   addBlocks(chunk: Uint32Array): void {
     const table = tableOf(this.#database, 'run_block');
-    for (const [place, bytes] of valuesIn(chunk)) {
-      if (!fitsCrc(bytes, Number(place)))
-        throw snapshotDiffers(`block ${place} of a run is corrupt`);
-      table.insert(place, bytes);
-      this.#countBlock(Number(place), 1);
+    for (const [blockId, bytes] of valuesIn(chunk)) {
+      if (!fitsCrc(bytes, Number(blockId)))
+        throw snapshotDiffers(`block ${blockId} of a run is corrupt`);
+      table.insert(blockId, bytes);
+      this.#countBlock(Number(blockId), 1);
     }
   }
 
@@ -102,7 +102,7 @@ export class CopiedRuns {
     try {
       return this.#walk(after);
     } catch (error) {
-      throw error instanceof BooksDamage ? snapshotDiffers(error.text) : error;
+      throw error instanceof BooksCorruption ? snapshotDiffers(error.text) : error;
     }
   }
 
@@ -112,8 +112,8 @@ export class CopiedRuns {
     for (const index of INDEXES) {
       for (const span of this.#spans(index)) {
         for (const _ of store.segments(index, span)) this.#unused.segments -= 1;
-        for (const part of store.parts(index, span)) {
-          this.#countBlock(part.fence.place, -1);
+        for (const part of store.blockRefs(index, span)) {
+          this.#countBlock(part.fence.blockId, -1);
           if (index !== HISTORY) continue;
           const all = store.entries(index, [part], span.last);
           const later = filterRows(
@@ -134,9 +134,9 @@ export class CopiedRuns {
     writeList(this.#database, this.#list, transferCount);
   }
 
-  #countBlock(place: number, sign: 1 | -1): void {
+  #countBlock(blockId: number, sign: 1 | -1): void {
     this.#unused.blocks += sign;
-    this.#unused.places = (this.#unused.places + sign * place) | 0;
+    this.#unused.places = (this.#unused.places + sign * blockId) | 0;
   }
 
   #spans({ name }: LsmIndex) {

@@ -66,7 +66,7 @@ export type ReadTask = Exclude<SnapshotTask, { readonly kind: 'build' }>;
  * Reads chunks from a unit's SQLite file in a worker thread: for a snapshot, a corruption check, or
  * the summary that replaces archived rows.
  */
-export class SqliteReading implements SnapshotCursor {
+export class SqliteCursor implements SnapshotCursor {
   readonly #thread: SnapshotThread;
   readonly #onCorrupt: (corruption: string) => void;
   /** After `close`, resolves once the worker thread has exited. */

@@ -89,16 +89,16 @@ export class Archiver {
 export async function archive(books: SqliteBooks, saltKey: Uint8Array): Promise<void> {
   const { generation } = books;
   if (books.lacksBase) {
-    const reading = books.read({ kind: 'base', file: books.file, saltKey });
-    const next = promisify(reading.next.bind(reading));
+    const cursor = books.read({ kind: 'base', file: books.file, saltKey });
+    const next = promisify(cursor.next.bind(cursor));
     try {
-      await promisify(reading.open.bind(reading))();
+      await promisify(cursor.open.bind(cursor))();
       for (let chunk = await next(); chunk !== null; chunk = await next()) {
         await books.addToBase(generation, chunk);
       }
     } finally {
-      reading.close();
-      await reading.closed;
+      cursor.close();
+      await cursor.closed;
     }
   }
   // Pause as long as each step took, so that commits get at least half of the storage thread's

@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import Sqlite, { type Database } from 'better-sqlite3';
 import { isCorruptBooks } from '../../core/books/corruption.ts';
 import { EvenkeelError } from '../../core/error.ts';
 import type { LogLine } from '../../core/log-line.ts';
-import { BooksDamage } from '../file/checksums/corruption-error.ts';
+import { BooksCorruption } from '../file/checksums/corruption-error.ts';
 import { isLocked, openingError } from '../file/connection.ts';
 import { isCorruption } from '../file/corruption.ts';
 import { nextGeneration, removeGeneration } from '../file/generation.ts';
@@ -40,7 +40,7 @@ export async function convertAtStart(
   const onError = (file: string, error: unknown): void => {
     const isRepairable = hasPeers && isCorruptBooks(error) && !(error.cause instanceof AddedObject);
     if (!isRepairable) throw error;
-    corrupt.set(file, (error.cause instanceof BooksDamage ? error.cause : error).message);
+    corrupt.set(file, (error.cause instanceof BooksCorruption ? error.cause : error).message);
   };
   const plan = planConversion([...recovered], openDefault, onError);
   for (const { file, meta } of plan.books) {
@@ -70,7 +70,7 @@ export async function convertAtStart(
     try {
       for (const { step, done, total } of onceUnlocked(file, log)) {
         // Yield to the event loop, so that a signal can stop the server.
-        await nextTurn();
+        await nextIteration();
         // A step without a total reports only its start.
         if (performance.now() - loggedMs < PROGRESS_MS && !(areLong && total === 0)) continue;
         loggedMs = performance.now();
@@ -130,12 +130,12 @@ function removeOldSnapshot(generation: string): void {
 
 function failure(file: string, server: number, error: unknown): EvenkeelError {
   const { code, message } = error as { code?: unknown; message: string };
-  const [own, remedy] =
+  const [errorCode, remedy] =
     code === 'SQLITE_FULL'
       ? ['disk_full', 'free some space, or ']
       : isCorruption(error as Error)
         ? ['books_rotten', '']
         : ['disk_failed', 'check the disk and start again, or '];
-  const text = `${own}: ${file} can't be converted: ${message.replace(`${file}: `, '')}; ${remedy}${replaceHint(server)}`;
-  return new EvenkeelError(own, text, { cause: error });
+  const text = `${errorCode}: ${file} can't be converted: ${message.replace(`${file}: `, '')}; ${remedy}${replaceHint(server)}`;
+  return new EvenkeelError(errorCode, text, { cause: error });
 }

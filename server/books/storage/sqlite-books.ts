@@ -19,11 +19,11 @@ import type { PageUsage } from '../file/pages.ts';
 import { BooksReads } from '../read/books-reads.ts';
 import { BooksReader } from '../read/reader.ts';
 import { SqliteBuild } from '../snapshot/build.ts';
-import { type ReadTask, SqliteReading } from '../snapshot/thread.ts';
+import { type ReadTask, SqliteCursor } from '../snapshot/thread.ts';
 
 /** The operations that the storage thread, which writes all SQLite files, offers to one unit. */
 export interface UnitStorage {
-  roomForRows(words: number): Uint32Array;
+  allocateRows(words: number): Uint32Array;
   commit(batch: WriteBatch, done: (error: Error | null) => void): void;
   /** Makes all commits durable. */
   sync(done: (error: Error | null) => void): void;
@@ -81,7 +81,7 @@ export class SqliteBooks extends BooksReads implements Books {
    * Cursor of the latest snapshot sent to another replica, or null. It is kept so that `close` can
    * close it.
    */
-  #reading: SqliteReading | null = null;
+  #cursor: SqliteCursor | null = null;
   #build: SqliteBuild | null = null;
   /**
    * The Raft log index that the file has committed. It is cached because servers query hundreds of
@@ -157,11 +157,11 @@ export class SqliteBooks extends BooksReads implements Books {
 
   /** Resolves after `close`, when the file can be opened again or replaced. */
   get closed(): Promise<void> {
-    return this.#storage.closed.then(() => this.#build?.closed).then(() => this.#reading?.closed);
+    return this.#storage.closed.then(() => this.#build?.closed).then(() => this.#cursor?.closed);
   }
 
   allocateRows(words: number): Uint32Array {
-    return this.#storage.roomForRows(words);
+    return this.#storage.allocateRows(words);
   }
 
   commit(batch: WriteBatch, done: (error: Error | null) => void): void {
@@ -254,9 +254,9 @@ export class SqliteBooks extends BooksReads implements Books {
     partRows: number | null,
     form: SnapshotForm = 'rows',
   ): SnapshotCursor {
-    this.#reading?.close();
-    this.#reading = this.read({ kind: 'read', file: this.file, have, partRows, form });
-    return this.#reading;
+    this.#cursor?.close();
+    this.#cursor = this.read({ kind: 'read', file: this.file, have, partRows, form });
+    return this.#cursor;
   }
 
   holdRuns(below: number, done: () => void = () => {}): void {
@@ -268,7 +268,7 @@ export class SqliteBooks extends BooksReads implements Books {
    * Starts a background check of the file for corruption. Each `next` on the result runs one time
    * slice of it. The caller must close the result.
    */
-  check(): SqliteReading {
+  check(): SqliteCursor {
     return this.read({ kind: 'check', file: this.file });
   }
 
@@ -300,9 +300,9 @@ export class SqliteBooks extends BooksReads implements Books {
    * Starts a read task in a worker thread, and records any corruption that it finds. The caller
    * must close the result.
    */
-  read(task: ReadTask): SqliteReading {
+  read(task: ReadTask): SqliteCursor {
     const { generation } = this;
-    return new SqliteReading(task, (corruption) => {
+    return new SqliteCursor(task, (corruption) => {
       if (generation === this.generation) this.recordCorruption(corruption);
     });
   }
@@ -371,7 +371,7 @@ export class SqliteBooks extends BooksReads implements Books {
     this.#state = 'closed';
     this.generation += 1;
     this.isArchiving = false;
-    this.#reading?.close();
+    this.#cursor?.close();
     this.#build?.pause();
     // Close the reader before the writer: the last connection checkpoints the WAL, and a reader
     // can't.

@@ -173,7 +173,7 @@ export class StorageThread {
       dropOtherGenerations(file);
       const books = new SqliteBooks(unit, clusterId, file, open, {
         recordCheck: (corruption) => recordCheck(file, corruption),
-        roomForRows: (words) => this.#rows.take(words),
+        allocateRows: (words) => this.#rows.take(words),
         commit: (batch, done) => this.#commit(unit, batch, done),
         sync: (done) => this.#sync(unit, file, done),
         scrub: (done) => this.#scrub(unit, done),

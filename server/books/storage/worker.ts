@@ -133,7 +133,7 @@ function commit(unit: number, id: number, batch: WriteBatch): void {
 
 function hold({ id, unit, below }: ToStorage & { kind: 'hold' }): void {
   const writer = writers.get(unit);
-  if (writer !== undefined) writer.runsHeldBelow = below;
+  if (writer !== undefined) writer.runsPinnedBelow = below;
   post({ kind: 'done', id, error: null });
 }
 

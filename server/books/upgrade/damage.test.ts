@@ -1,7 +1,7 @@
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import Sqlite from 'better-sqlite3';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { BooksDamage } from '../file/checksums/corruption-error.ts';
+import { BooksCorruption } from '../file/checksums/corruption-error.ts';
 import { convertInPlace } from '../storage/convert-in-place.ts';
 import { EXHAUSTIVE, flips, setValue, type Value } from '../testing/flips.ts';
 import { newFile } from '../testing/made-books.ts';
@@ -20,7 +20,7 @@ function expectNotHidden(damaged: string, what: string): void {
   try {
     Array.from(convertInPlace(file));
   } catch (error) {
-    expect(error, what).toBeInstanceOf(BooksDamage);
+    expect(error, what).toBeInstanceOf(BooksCorruption);
     expect(readFileSync(file).equals(readFileSync(damaged)), what).toBe(true);
     return;
   }

@@ -140,8 +140,12 @@ function* moveUserData(
   const newest = database.prepare(`SELECT coalesce(max(timestamp), 0) FROM ${table}`).pluck();
   database.exec(`CREATE TABLE ${target}.far_side (timestamp INTEGER, bits INTEGER, value BLOB,
     PRIMARY KEY (timestamp, bits)) WITHOUT ROWID`);
-  yield* listFarSides(file, meta, hasAll ? TIMESTAMP_MAX : (newest.safeIntegers().get() as bigint));
-  let lacking = database.prepare('SELECT count(*) FROM far_side').pluck().get() as number;
+  yield* listCreditSides(
+    file,
+    meta,
+    hasAll ? TIMESTAMP_MAX : (newest.safeIntegers().get() as bigint),
+  );
+  let missing = database.prepare('SELECT count(*) FROM far_side').pluck().get() as number;
   const fields = USER_DATA_FIELDS.map(({ bits }) => {
     const index = USER_DATA[bits];
     return { bits: BigInt(bits), index, append: appender(file, table, runs, index) };
@@ -152,8 +156,8 @@ function* moveUserData(
     columns: `EXISTS (SELECT 1 FROM far_side
       WHERE (timestamp, bits, value) = (old.timestamp, old.bits, old.value))`,
     take(all) {
-      const rows = all.filter(([, , , isFar]) => isFar === 0n);
-      lacking -= all.length - rows.length;
+      const rows = all.filter(([, , , isCredit]) => isCredit === 0n);
+      missing -= all.length - rows.length;
       for (const [bits, some] of Map.groupBy(rows, (row) => row[0])) {
         const field = fields.find((one) => one.bits === bits);
         if (field === undefined) throw file.corrupt(table, `no field has ${bits} bits`);
@@ -162,7 +166,7 @@ function* moveUserData(
       }
     },
   });
-  if (hasAll && lacking > 0) throw file.corrupt(table, `it lacks ${lacking} entries`);
+  if (hasAll && missing > 0) throw file.corrupt(table, `it lacks ${missing} entries`);
   database.exec('DROP TABLE far_side');
 }
 
@@ -170,7 +174,7 @@ function* moveUserData(
  * Lists, in the scratch table far_side, the user data index entries that a conversion must drop:
  * those for the credit sides of cross-unit transfers booked up to the time `last`.
  */
-function* listFarSides(file: CheckedFile, { transferCount }: Meta, last: bigint): UpgradeSteps {
+function* listCreditSides(file: CheckedFile, { transferCount }: Meta, last: bigint): UpgradeSteps {
   const stored = new StoredRows(file);
   const insert = file.database.prepare('INSERT INTO far_side VALUES (?, ?, ?)');
   for (let from = 0n, done = 0; ; ) {

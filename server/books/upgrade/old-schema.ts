@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib';
 import type { Database } from 'better-sqlite3';
-import { BooksDamage } from '../file/checksums/corruption-error.ts';
+import { BooksCorruption } from '../file/checksums/corruption-error.ts';
 import { FORMAT_VERSION, type Meta, readMeta } from '../file/schema.ts';
 import { objectsOf, withEmptyBooks } from '../file/schema-objects.ts';
 import { OLD_TABLES } from './old-tables.ts';
@@ -31,7 +31,7 @@ export function readAnyMeta(database: Database): Meta {
  * Error for a file whose schema is intact, except for a table, index or view that somebody has
  * added.
  */
-export class AddedObject extends BooksDamage {}
+export class AddedObject extends BooksCorruption {}
 
 /**
  * Throws unless the file's tables, indexes and views are exactly those of the earlier format
@@ -41,7 +41,7 @@ export function checkOldSchema(database: Database, file: string, format: number)
   const allowed = withOldTables(objectsOf);
   const found = [...objectsOf(database)];
   if (crc32(found.filter(([name]) => allowed.has(name)).join('\n')) !== SCHEMA_CRCS.get(format))
-    throw new BooksDamage(file, 'sqlite_schema', `it is not that of format ${format}`);
+    throw new BooksCorruption(file, 'sqlite_schema', `it is not that of format ${format}`);
   const [other] = found.find(([name]) => !allowed.has(name)) ?? [];
   if (other === undefined) return;
   const text = `${other} is not part of the books; if somebody has added it, drop it`;

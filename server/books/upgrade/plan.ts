@@ -1,7 +1,7 @@
 import { existsSync, statfsSync } from 'node:fs';
 import type { Database } from 'better-sqlite3';
 import { EvenkeelError } from '../../core/error.ts';
-import { BooksDamage } from '../file/checksums/corruption-error.ts';
+import { BooksCorruption } from '../file/checksums/corruption-error.ts';
 import { openingError } from '../file/connection.ts';
 import { pagesOf } from '../file/pages.ts';
 import { hasSchema, type Meta } from '../file/schema.ts';
@@ -93,7 +93,7 @@ function measure(
     const seconds = bytes / BYTES_A_SECOND + usedBytes / CHECKED_BYTES_A_SECOND;
     return [{ file, meta, seconds, growth: GROWTH_MAX * bytes + TREES_RATIO * usedBytes }];
   } catch (error) {
-    if (!(error instanceof BooksDamage)) throw openingError(file, error);
+    if (!(error instanceof BooksCorruption)) throw openingError(file, error);
     throw new EvenkeelError('books_rotten', error.message, { cause: error });
   } finally {
     database?.close();

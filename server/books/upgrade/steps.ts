@@ -1,5 +1,5 @@
 import type { Database } from 'better-sqlite3';
-import { BooksDamage } from '../file/checksums/corruption-error.ts';
+import { BooksCorruption } from '../file/checksums/corruption-error.ts';
 
 /**
  * Where a format conversion writes: into the file itself, or into temporary tables. SQLite resolves
@@ -59,5 +59,5 @@ export function* scanTable<Row extends unknown[]>(
     yield { step: `reading table ${table}`, done, total };
     rows = next.all(rows.at(-1)!.slice(0, key.split(',').length)) as Row[];
   }
-  if (done !== total) throw new BooksDamage(database.name, table, 'its rows are out of order');
+  if (done !== total) throw new BooksCorruption(database.name, table, 'its rows are out of order');
 }

@@ -9,7 +9,7 @@ import {
   TransferRowWord,
   TransferWord,
 } from '../../../ledger/layout.ts';
-import { fitsHash, isErased, noteEnd } from '../../../ledger/note.ts';
+import { isErased, matchesHash, noteEnd } from '../../../ledger/note.ts';
 import { type BooksBase, KeptTotals } from '../../core/books/base.ts';
 import { sequenceOfNote } from '../../core/books/notes.ts';
 import { hasOwnId, isExpiry, isPendingTransfer, resolvesPending } from '../../core/books/row.ts';
@@ -54,19 +54,19 @@ export function checkBase(
     differ('base_part', '', 'all parts of the base', error.message);
   }
   const totals = new KeptTotals();
-  const reading = new RowReader(file);
+  const rowReader = new RowReader(file);
   let entries = 0;
   for (const { table, rows } of new KeptReader(file, base).chunks()) {
     totals.add(rows, SNAPSHOT_ROW_WORDS[table]!);
     if (table === SnapshotTable.keptNotes) checkNotes(rows);
-    if (table === SnapshotTable.keptTransfers) entries += checkRows(file, reading, rows, horizon);
+    if (table === SnapshotTable.keptTransfers) entries += checkRows(file, rowReader, rows, horizon);
   }
   mustEqual('archive', 'number of kept rows, ids and notes', base.keptCount, totals.keptCount);
   mustEqual('archive', 'sum of kept rows, ids and notes', base.keptSum, totals.keptSum);
   for (const [timestamp] of tableOf(file.database, 'pending_unresolved').each<[bigint]>({
     end: [horizon.row],
   }))
-    reading.transferAt(timestamp);
+    rowReader.transferAt(timestamp);
   const count = file.database.prepare('SELECT count(*) FROM kept_row WHERE timestamp <= ?');
   mustEqual('kept_row', 'number of rows', entries, count.pluck().get(horizon.row) as number);
 }
@@ -117,7 +117,7 @@ function checkResolved(reader: RowReader, rows: Uint32Array, at: number): void {
 
 function checkNotes(notes: Uint32Array): void {
   for (let at = 0; at < notes.length; at = noteEnd(notes, at)) {
-    if (isErased(notes, at) || fitsHash(notes, at)) continue;
+    if (isErased(notes, at) || matchesHash(notes, at)) continue;
     differ('note_row', `row ${sequenceOfNote(notes, at)}`, 'the content of its hash', 'another');
   }
 }

@@ -147,7 +147,7 @@ export class CrossingCheck {
       const timestamp = u64At(row, OpenRowWord.record + TransferWord.timestamp);
       if (timestamp <= this.#after) continue;
       if (kind !== CrossingKind.transfer) {
-        this.#checkEnd(row, name);
+        this.#checkResolution(row, name);
         continue;
       }
       const hold = this.#open.get(timestamp);
@@ -167,7 +167,7 @@ export class CrossingCheck {
    * `opened` is the in-flight message that tells another unit about the post, void or expiry of a
    * pending cross-unit transfer. Checks that this unit has booked that post, void or expiry.
    */
-  #checkEnd(opened: Uint32Array, name: string): void {
+  #checkResolution(opened: Uint32Array, name: string): void {
     const record = opened.subarray(OpenRowWord.record, OpenRowWord.record + RECORD_WORDS);
     const isExpiry = crossingKindOf(opened) === CrossingKind.expiry;
     const { timestamp } = TransferWord;

@@ -57,7 +57,7 @@ export class IdCheck {
  * Verifies the tombstones of failed transfer ids: the CRC-32 of each, and that their number is the
  * expected one. Returns the sum of their checksums.
  */
-export function checkFailedIds(file: CheckedFile, burntCount: number): number {
+export function checkFailedIds(file: CheckedFile, expected: number): number {
   let sum = 0;
   const next = file.database.prepare(FAILED_IDS).raw();
   const withCrc = new Uint32Array(FAILED_ID_ROW_WORDS);
@@ -66,20 +66,20 @@ export function checkFailedIds(file: CheckedFile, burntCount: number): number {
   for (;;) {
     const all = file.reading(TABLE, () => next.all(last)) as [Uint8Array, number, number, number][];
     if (all.length === 0) break;
-    for (const [id, burnt, lo, hi] of all) {
+    for (const [id, crc, lo, hi] of all) {
       withCrc.set(idWords(id), FailedIdRowWord.id);
       withCrc.set([lo, hi], FailedIdRowWord.timestamp);
       mustEqual(
         TABLE,
         `burnt id ${Buffer.from(id).toString('hex')} CRC-32`,
         failedIdCrc(withCrc, 0),
-        burnt,
+        crc,
       );
       sum = addSums(sum, burntSum(withCrc));
       last = id;
     }
     count += all.length;
   }
-  mustEqual('meta', 'burnt_count', count, burntCount);
+  mustEqual('meta', 'burnt_count', count, expected);
   return sum;
 }

@@ -1,6 +1,6 @@
 import { RECORD_KIND } from '../../../ledger/audit-layout.ts';
 import { EventRowWord } from '../../../ledger/layout.ts';
-import { fitsHash, isErased, NOTE_BODY_WORDS, noteEnd } from '../../../ledger/note.ts';
+import { isErased, matchesHash, NOTE_BODY_WORDS, noteEnd } from '../../../ledger/note.ts';
 import { hasUserErasure, sequenceOfNote } from '../../core/books/notes.ts';
 import { joinWords, safeIntegerAt } from '../../core/words.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
@@ -99,7 +99,7 @@ export class NoteCheck {
       differ(TABLE, row, 'the head that its event has', 'another');
     }
     if (isErased(note, 0)) this.#unexplained.add(sequence);
-    else if (!fitsHash(note, 0)) differ(TABLE, row, 'the content of its hash', 'another');
+    else if (!matchesHash(note, 0)) differ(TABLE, row, 'the content of its hash', 'another');
   }
 
   /**

@@ -21,7 +21,7 @@ const TABLE = 'requested_row';
 const COUNT_AFTER = `SELECT count(*) FROM ${TABLE} WHERE timestamp > ?`;
 const TIMESTAMPS_AFTER = `SELECT timestamp & 0xffffffff, timestamp >> 32 FROM ${TABLE}
   WHERE timestamp > ? ORDER BY timestamp`;
-const ASKS_FOR_ANOTHER = BALANCING | RESOLVING;
+const MAY_DIFFER = BALANCING | RESOLVING;
 const ALL = 2n ** 128n - 1n;
 
 /**
@@ -98,7 +98,7 @@ function mayDiffer(rows: Uint32Array, at: number): boolean {
     (kind === RowKind.debitSide && resolvesPending(rows, at)) ||
     (isChained(rows, at) && !resolvesPending(rows, at)) ||
     (startedHere(rows, at) && isEarmarked(rows, at));
-  return isFirst && hasFlag(rows, at, ASKS_FOR_ANOTHER);
+  return isFirst && hasFlag(rows, at, MAY_DIFFER);
 }
 
 /**

@@ -39,7 +39,7 @@ export class RunCheck {
    * Whether the LSM indexes have exactly the entries for the transfers added to the multiset hash
    * `sums`, and searches reach every entry. If so, the slow lookup of each transfer can be skipped.
    */
-  get fitRows(): boolean {
+  get matchRows(): boolean {
     return this.#areFound && INDEXES.every((index) => this.sums.agrees(index));
   }
 
@@ -83,10 +83,10 @@ export class RunCheck {
     const isOld = span.run.since <= after >> 32n;
     let count = this.count(index);
     let before: Uint32Array | null = null;
-    for (const part of store.parts(index, span)) {
-      const { first, last, place } = part.fence;
+    for (const part of store.blockRefs(index, span)) {
+      const { first, last, blockId } = part.fence;
       if (before !== null && compare(before, 0, first, 0, keyWords) >= 0) {
-        differ('run_segment', `block ${place}`, 'keys after those of the block before', 'others');
+        differ('run_segment', `block ${blockId}`, 'keys after those of the block before', 'others');
       }
       before = last;
       const block = store.block(index, part.fence);

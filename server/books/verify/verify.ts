@@ -6,7 +6,7 @@ import { EvenkeelError } from '../../core/error.ts';
 import { u64At } from '../../core/words.ts';
 import { BaseReader } from '../file/base.ts';
 import { CheckedFile } from '../file/checked-file.ts';
-import { BooksDamage } from '../file/checksums/corruption-error.ts';
+import { BooksCorruption } from '../file/checksums/corruption-error.ts';
 import { tablesOf } from '../file/checksums/tables.ts';
 import { closing } from '../file/closing.ts';
 import { isLocked, openToRead, PAGE_BYTES } from '../file/connection.ts';
@@ -167,7 +167,7 @@ export function* checkContents(
     differ('meta', 'last_timestamp', `at least ${lastTimestamp}`, meta.lastTimestamp);
   }
   onProgress('tables', 0, 0);
-  if (!runs.fitRows) lookUpRows(file, runs);
+  if (!runs.matchRows) lookUpRows(file, runs);
   const burntSum = checkFailedIds(file, meta.burntCount);
   pendings.finish();
   blocking.finish();
@@ -212,7 +212,7 @@ function differenceOf(file: string, error: unknown): Difference {
     if (thrown instanceof Sqlite.SqliteError && !isCorrupt(file, thrown.code))
       throw unread(file, thrown);
   }
-  if (error instanceof BooksDamage) {
+  if (error instanceof BooksCorruption) {
     return { table: error.table, row: '', expected: 'sound rows', found: error.text };
   }
   if (error instanceof EvenkeelError && error.code === 'books_rotten') {

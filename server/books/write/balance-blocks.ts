@@ -163,8 +163,8 @@ export class BalanceBlocks {
     const newest = newestBlock(this.#database);
     if (newest === null || newest.entries.length * 2 > BLOCK_WORDS_MAX) return next;
     for (let at = 0; at < newest.entries.length; at += newest.stride) this.#keep(newest, at);
-    this.#blocks.delete([newest.place]);
-    return newest.place;
+    this.#blocks.delete([newest.position]);
+    return newest.position;
   }
 
   /**
@@ -172,13 +172,13 @@ export class BalanceBlocks {
    * blocks and then `balances`, without a partly filled block between them. Returns the next
    * position.
    */
-  #appendAll(place: number, balances: Uint32Array): number {
+  #appendAll(position: number, balances: Uint32Array): number {
     const keptEnd = kept.length;
     const filling = balances.subarray(0, BLOCK_ENTRIES_MAX * BALANCE_ROW_WORDS);
     kept.addRow(filling.length);
     kept.words.set(filling, keptEnd);
-    const middle = this.#append(place, kept.words.subarray(0, kept.length), 0, keptEnd);
-    const filled = (middle - place) * BALANCE_ROW_WORDS - keptEnd;
+    const middle = this.#append(position, kept.words.subarray(0, kept.length), 0, keptEnd);
+    const filled = (middle - position) * BALANCE_ROW_WORDS - keptEnd;
     return this.#append(middle, balances, filled, balances.length);
   }
 
@@ -186,10 +186,10 @@ export class BalanceBlocks {
    * Appends blocks to the log of balances, at the given position, until they cover the words `at`
    * to `end` of `rows`. The last block may take rows beyond `end`. Returns the next position.
    */
-  #append(place: number, rows: Uint32Array, at: number, end: number): number {
-    for (; at < end; at += packer.count * BALANCE_ROW_WORDS, place += packer.count) {
-      this.#blocks.insert(place, packer.pack(place, rows, at));
+  #append(position: number, rows: Uint32Array, at: number, end: number): number {
+    for (; at < end; at += packer.count * BALANCE_ROW_WORDS, position += packer.count) {
+      this.#blocks.insert(position, packer.pack(position, rows, at));
     }
-    return place;
+    return position;
   }
 }

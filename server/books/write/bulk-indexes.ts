@@ -31,9 +31,9 @@ export class BulkIndexes {
   readonly #database: Database;
   readonly #runs: RunWriter;
 
-  constructor(database: Database, sizes: WriteSizes, heldBelow = 0) {
+  constructor(database: Database, sizes: WriteSizes, pinnedBelow = 0) {
     this.#database = database;
-    this.#runs = new RunWriter(database, sizes, heldBelow);
+    this.#runs = new RunWriter(database, sizes, pinnedBelow);
   }
 
   insertTransfers(rows: Uint32Array): void {

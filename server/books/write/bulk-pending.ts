@@ -2,7 +2,7 @@ import type { Database, Statement } from 'better-sqlite3';
 import { PENDING_ROW_WORDS, PendingRowWord, PendingState } from '../../../ledger/layout.ts';
 import { filterRows } from '../../core/books/row.ts';
 import { u64At } from '../../core/words.ts';
-import { BooksDamage } from '../file/checksums/corruption-error.ts';
+import { BooksCorruption } from '../file/checksums/corruption-error.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 import {
   chunks,
@@ -76,7 +76,7 @@ function put(statement: Statement, all: Uint32Array): void {
       count,
     });
     if (changes !== count)
-      throw new BooksDamage(
+      throw new BooksCorruption(
         statement.database.name,
         'pending_row',
         'a pending transfer is unknown, or resolved twice',

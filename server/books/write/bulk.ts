@@ -12,7 +12,7 @@ import {
 import { copyWords, WordBuffer } from '../../../ledger/words.ts';
 import { addSums } from '../../core/books/sum.ts';
 import { safeIntegerAt, u64At } from '../../core/words.ts';
-import { BooksDamage } from '../file/checksums/corruption-error.ts';
+import { BooksCorruption } from '../file/checksums/corruption-error.ts';
 import { tableOf } from '../file/checksums/tables.ts';
 import {
   chunks,
@@ -27,7 +27,7 @@ import {
 } from '../file/columns.ts';
 import { NUMBERS } from '../file/connection.ts';
 import { crc32OfWords } from '../file/crc32.ts';
-import { isAskedErasure } from '../file/note-tables.ts';
+import { isRequestedErasure } from '../file/note-tables.ts';
 import { appendCrc } from '../file/with-crc.ts';
 
 const ACCOUNT_BYTES = ACCOUNT_ROW_WORDS * WORD_BYTES;
@@ -87,7 +87,7 @@ export class BulkTables {
         count,
       });
       if (changes !== count)
-        throw new BooksDamage(this.#database.name, 'account_row', 'an account changed its id');
+        throw new BooksCorruption(this.#database.name, 'account_row', 'an account changed its id');
     }
   }
 
@@ -110,7 +110,8 @@ export class BulkTables {
       words[to + EVENT_ROW_WORDS] = crc;
       const sequence = safeIntegerAt(rows, at + EventRowWord.sequence);
       events.trackWords(sequence, words, to, STORED_EVENT_WORDS);
-      if (isAskedErasure(rows, at)) erasures.trackWords(sequence, words, to, STORED_EVENT_WORDS);
+      if (isRequestedErasure(rows, at))
+        erasures.trackWords(sequence, words, to, STORED_EVENT_WORDS);
     }
     for (const [from, count] of chunks(stored.length / STORED_EVENT_WORDS, NUMBERS)) {
       const some = slice(stored.words, STORED_EVENT_WORDS, from, count);

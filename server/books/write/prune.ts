@@ -22,7 +22,7 @@ import { burntSum, subtractSum } from '../../core/books/sum.ts';
 import { concat, u64At } from '../../core/words.ts';
 import { BaseReader, putPruned } from '../file/base.ts';
 import type { CheckedFile } from '../file/checked-file.ts';
-import { BooksDamage } from '../file/checksums/corruption-error.ts';
+import { BooksCorruption } from '../file/checksums/corruption-error.ts';
 import type { TableName } from '../file/checksums/layouts.ts';
 import type { KeyRange, TableKey } from '../file/checksums/table.ts';
 import { tableOf } from '../file/checksums/tables.ts';
@@ -118,7 +118,7 @@ function countAfter(rows: Uint32Array, timestamp: bigint): number {
 function rowsOf(database: Database, key: bigint, value: Uint8Array): Uint32Array {
   const block = unpackStored(key, value);
   if (block === null)
-    throw new BooksDamage(database.name, 'transfer_row', `row ${key} fails its CRC-32`);
+    throw new BooksCorruption(database.name, 'transfer_row', `row ${key} fails its CRC-32`);
   return block.rows;
 }
 

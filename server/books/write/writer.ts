@@ -60,7 +60,7 @@ export class BooksWriter {
    * LSM runs numbered below this are pinned for a snapshot, and are not compacted. While it is
    * above 0, archiving deletes nothing.
    */
-  runsHeldBelow = 0;
+  runsPinnedBelow = 0;
   readonly #unit: number;
   readonly #sizes: WriteSizes;
   readonly #database: Database;
@@ -121,7 +121,7 @@ export class BooksWriter {
 
   /** Runs one step of deleting archived rows. Returns true once all are deleted. */
   prune(): boolean {
-    if (this.runsHeldBelow > 0) return false;
+    if (this.runsPinnedBelow > 0) return false;
     const database = this.#database;
     if (this.#pruning === null) {
       const file = new CheckedFile(database.name);
@@ -190,7 +190,7 @@ export class BooksWriter {
     this.#bulk.putAccounts(batch.accounts);
     const sum = appendTransfers(this.#database, batch.transfers);
     const transferCount = meta.transferCount + batch.transfers.length / TRANSFER_ROW_WORDS;
-    const indexes = new BulkIndexes(this.#database, this.#sizes, this.runsHeldBelow);
+    const indexes = new BulkIndexes(this.#database, this.#sizes, this.runsPinnedBelow);
     indexes.insertTransfers(batch.transfers);
     indexes.insertFailedId(batch.failedIds);
     indexes.insertHistory(batch.history);

@@ -162,7 +162,7 @@ export class Arbiter implements ArbiterView {
     const isLeaving = setting.next !== undefined;
     this.rule = this.#nextRule(far, isLeaving);
     if (!registry.group.serving) this.#requests.cancelAll();
-    if (this.#isHeldUp(far)) this.#append({ says: 'alone', far });
+    if (this.#isBlocked(far)) this.#append({ says: 'alone', far });
     else if (registry.group.serving && isLeaving) this.#leave(topology, far);
     else if (registry.group.serving && this.#isBothDue(topology, far))
       this.#append({ says: 'both', far });
@@ -211,7 +211,7 @@ export class Arbiter implements ArbiterView {
    * leads is blocked by `far` (the second city's server), has a quorum in its own city, and has no
    * such permission that it can use.
    */
-  #isHeldUp(far: ServerId): boolean {
+  #isBlocked(far: ServerId): boolean {
     const { self, setting, groups, registry, siteOf, silentMs, isHeard } = this.#options;
     const isNear = (id: ServerId) => siteOf(id)?.city === setting.city && isHeard(id);
     if (!isNear(self)) return false;

@@ -5,7 +5,7 @@ import {
   TRANSFER_ROW_WORDS,
   TransferRowWord,
 } from '../../../ledger/layout.ts';
-import { fitsHash, NOTE_BODY_WORDS, NoteForm, NoteWord, noteEnd } from '../../../ledger/note.ts';
+import { matchesHash, NOTE_BODY_WORDS, NoteForm, NoteWord, noteEnd } from '../../../ledger/note.ts';
 import { codedError, type EvenkeelError } from '../error.ts';
 import { safeIntegerAt, u64At } from '../words.ts';
 import { type BooksBase, decodeBase, KeptTotals } from './base.ts';
@@ -34,7 +34,7 @@ export class SnapshotTotals {
    * Expected headers of the remittance information (notes) that received events have announced and
    * that has not arrived yet, by event sequence number.
    */
-  readonly #owedNotes = new Map<number, Uint32Array>();
+  readonly #expectedNotes = new Map<number, Uint32Array>();
   #kept = new KeptTotals();
   /**
    * The received summary that replaces the source's archived rows, or null. `isStart` means that
@@ -84,7 +84,7 @@ export class SnapshotTotals {
       case SnapshotTable.events:
         this.#eventCount += count;
         this.#rowSum = addSums(this.#rowSum, eventsSum(rows));
-        this.#oweNotes(rows);
+        this.#expectNotes(rows);
         break;
       case SnapshotTable.notes:
         this.#takeNotes(rows);
@@ -153,12 +153,12 @@ export class SnapshotTotals {
     ]);
   }
 
-  #oweNotes(events: Uint32Array): void {
+  #expectNotes(events: Uint32Array): void {
     for (let at = 0; at < events.length; at += EVENT_ROW_WORDS) {
       if (events[at + EventRowWord.kind] !== RECORD_KIND.note) continue;
       const body = at + EventRowWord.body;
       const sequence = safeIntegerAt(events, at + EventRowWord.sequence);
-      this.#owedNotes.set(sequence, events.subarray(body, body + NOTE_BODY_WORDS));
+      this.#expectedNotes.set(sequence, events.subarray(body, body + NOTE_BODY_WORDS));
     }
   }
 
@@ -166,17 +166,17 @@ export class SnapshotTotals {
     for (let at = 0; at < notes.length; at = noteEnd(notes, at)) {
       const sequence = sequenceOfNote(notes, at);
       const form = notes[at + NoteWord.form];
-      const isSound =
+      const isIntact =
         noteEnd(notes, at) <= notes.length &&
-        this.#owedNotes.get(sequence)?.every((word, i) => word === notes[at + i]) === true &&
-        (form === NoteForm.erased || (form === NoteForm.whole && fitsHash(notes, at)));
-      if (!isSound) throw snapshotDiffers(`note ${sequence} is not that of its event`);
-      this.#owedNotes.delete(sequence);
+        this.#expectedNotes.get(sequence)?.every((word, i) => word === notes[at + i]) === true &&
+        (form === NoteForm.erased || (form === NoteForm.whole && matchesHash(notes, at)));
+      if (!isIntact) throw snapshotDiffers(`note ${sequence} is not that of its event`);
+      this.#expectedNotes.delete(sequence);
     }
   }
 
   #assertComplete(): void {
-    for (const sequence of this.#owedNotes.keys())
+    for (const sequence of this.#expectedNotes.keys())
       throw snapshotDiffers(`note ${sequence} is missing`);
     const { keptCount, keptSum } = this.base ?? this.#kept;
     if (keptCount === this.#kept.keptCount && keptSum === this.#kept.keptSum) return;

@@ -191,7 +191,7 @@ export class IncomingSnapshot {
     if (this.#offer !== null && opened !== null && this.unit.commit >= opened.state.index)
       this.end('given up', 'the replica has caught up from the log meanwhile');
     else if (this.#phase === 'yielding') {
-      if (this.#leader !== 0) this.#ask();
+      if (this.#leader !== 0) this.#request();
       else if (isSilent) this.end('interrupted', 'no other server leads the unit');
     } else if (isSilent && this.#isWaiting) {
       this.#plan.sources.failed(this.#from);
@@ -237,7 +237,7 @@ export class IncomingSnapshot {
   /** Requests the next part once everything received so far is durable, or fails on `error`. */
   #kept(error: Error | null, has: BooksState | null): void {
     this.#has = has;
-    if (error === null) this.#ask();
+    if (error === null) this.#request();
     else this.#failed(error);
     this.#options.wake();
   }
@@ -248,7 +248,7 @@ export class IncomingSnapshot {
    * deposed leader has never seen, and that leader would then count on entries that it doesn't
    * have.
    */
-  #ask(): void {
+  #request(): void {
     const [offer, leader] = [this.#offer, this.#leader];
     const voters = offer === null ? this.unit.others.voters : votersOf(offer.membership);
     const hasParts = !this.#takesAll && this.#missingRows > 0;
@@ -270,25 +270,25 @@ export class IncomingSnapshot {
 
   #refused(reason: string): void {
     const text = `server ${this.#from} refuses: ${reason}`;
-    if (this.#phase === 'opening') this.#askAnother('refused', text);
+    if (this.#phase === 'opening') this.#tryAnother('refused', text);
     else {
       this.#plan.sources.failed(this.#from);
       this.end('interrupted', text);
     }
   }
 
-  #askAnother(how: 'refused' | 'interrupted', reason: string): void {
+  #tryAnother(how: 'refused' | 'interrupted', reason: string): void {
     if (this.#from === this.#leader) this.end(how, reason);
     else {
       this.#send(SnapshotKind.close, 0);
       this.#exhausted.add(this.#from);
-      this.#ask();
+      this.#request();
     }
   }
 
   #opened(opened: SnapshotHandshake | null): void {
     const problem = this.#problemOf(opened);
-    if (problem !== null) this.#askAnother('interrupted', problem);
+    if (problem !== null) this.#tryAnother('interrupted', problem);
     else if (this.#isBetterAnew(opened!))
       this.end('anew', 'most rows are missing, so all are copied');
     else if (this.unit.knowsRules(opened!.state.ruleVersion)) {

@@ -113,21 +113,22 @@ export class SnapshotSender {
 
   receive(from: ServerId, message: SnapshotMessage): void {
     const { kind, unit, session: id, sequence } = message;
-    const copy = this.#outgoing.get(unit);
-    if (copy?.to !== from || copy.id !== id) {
+    const outgoing = this.#outgoing.get(unit);
+    if (outgoing?.to !== from || outgoing.id !== id) {
       if (kind === SnapshotKind.open) this.#open(from, message);
       else if (kind !== SnapshotKind.close)
         this.#refuse(from, message, 'the snapshot is no longer available');
       return;
     }
-    copy.heardMs = this.#options.nowMs();
-    if (kind === SnapshotKind.close) this.#close(copy);
+    outgoing.heardMs = this.#options.nowMs();
+    if (kind === SnapshotKind.close) this.#close(outgoing);
     else if (kind === SnapshotKind.open) {
-      if (copy.opened !== null) this.#options.send(from, copy.opened);
+      if (outgoing.opened !== null) this.#options.send(from, outgoing.opened);
     } else {
-      this.#acknowledged(copy, sequence);
-      if (kind === SnapshotKind.again) for (const sent of copy.sent) this.#options.send(from, sent);
-      this.#read(copy);
+      this.#acknowledged(outgoing, sequence);
+      if (kind === SnapshotKind.again)
+        for (const sent of outgoing.sent) this.#options.send(from, sent);
+      this.#read(outgoing);
     }
   }
 
@@ -137,12 +138,14 @@ export class SnapshotSender {
    */
   tick(): void {
     const nowMs = this.#options.nowMs();
-    for (const copy of this.#outgoing.values()) {
-      const source = this.#options.unit(copy.unit);
-      if (nowMs - copy.heardMs > SNAPSHOT_SILENCE_MS_MAX || nowMs > copy.endMs) this.#close(copy);
-      else if (source === undefined) this.forget(copy.unit);
-      else if (copy.pinned !== null && !source.leads) this.#end(copy, 'the leader has changed');
-      else if (copy.first + copy.sent.length > 0) this.#read(copy);
+    for (const outgoing of this.#outgoing.values()) {
+      const source = this.#options.unit(outgoing.unit);
+      if (nowMs - outgoing.heardMs > SNAPSHOT_SILENCE_MS_MAX || nowMs > outgoing.endMs)
+        this.#close(outgoing);
+      else if (source === undefined) this.forget(outgoing.unit);
+      else if (outgoing.pinned !== null && !source.leads)
+        this.#end(outgoing, 'the leader has changed');
+      else if (outgoing.first + outgoing.sent.length > 0) this.#read(outgoing);
     }
   }
 
@@ -150,8 +153,8 @@ export class SnapshotSender {
    * Aborts the unit's outgoing snapshot. Call it before the unit's books are closed or replaced.
    */
   forget(unit: number): void {
-    const copy = this.#outgoing.get(unit);
-    if (copy !== undefined) this.#end(copy, NO_BOOKS);
+    const outgoing = this.#outgoing.get(unit);
+    if (outgoing !== undefined) this.#end(outgoing, NO_BOOKS);
   }
 
   /** Closes all snapshot readers. Call it on shutdown. */
@@ -188,7 +191,7 @@ export class SnapshotSender {
     // Corrupt books don't send their indexes. A receiver detects any corrupt row, but would notice
     // a well-formed wrong index only after it has voted.
     const form = wanted === 'runs' && books.corruption !== null ? 'blocks' : wanted;
-    const copy: OutgoingSnapshot = {
+    const outgoing: OutgoingSnapshot = {
       unit: request.unit,
       to,
       id: request.session,
@@ -206,108 +209,108 @@ export class SnapshotSender {
       crc: 0,
       ended: false,
     };
-    this.#outgoing.set(copy.unit, copy);
+    this.#outgoing.set(outgoing.unit, outgoing);
     const open = (): void => {
-      if (!this.#isOpen(copy)) return;
-      copy.reader.open((error, offer) => {
-        if (error === null) this.#opened(copy, offer!, parts);
-        else this.#fail(copy, error);
+      if (!this.#isOpen(outgoing)) return;
+      outgoing.reader.open((error, offer) => {
+        if (error === null) this.#opened(outgoing, offer!, parts);
+        else this.#fail(outgoing, error);
         this.#options.wake();
       });
     };
     // It is not yet known which sorted runs the reader will find, so all are pinned until then.
-    if (copy.holdsRuns) books.holdRuns(Number.POSITIVE_INFINITY, open);
+    if (outgoing.holdsRuns) books.holdRuns(Number.POSITIVE_INFINITY, open);
     else open();
   }
 
-  #opened(copy: OutgoingSnapshot, offer: SnapshotOffer, takesParts: boolean): void {
+  #opened(outgoing: OutgoingSnapshot, offer: SnapshotOffer, takesParts: boolean): void {
     const { state, isPart, runsBelow = 0 } = offer;
-    const { unit, to, books } = copy;
-    if (copy.holdsRuns) books.holdRuns(runsBelow);
+    const { unit, to, books } = outgoing;
+    if (outgoing.holdsRuns) books.holdRuns(runsBelow);
     if (!isPart && this.#options.unit(unit)?.leads !== true) {
-      this.#end(copy, NO_LEADER);
+      this.#end(outgoing, NO_LEADER);
       return;
     }
-    if (!isPart) copy.pinned = state.index;
-    if (!isPart && !takesParts) copy.endMs = this.#options.nowMs() + SNAPSHOT_WHOLE_MS_MAX;
+    if (!isPart) outgoing.pinned = state.index;
+    if (!isPart && !takesParts) outgoing.endMs = this.#options.nowMs() + SNAPSHOT_WHOLE_MS_MAX;
     const body = encodeState({ state, parts: isPart, bytes: books.bytes });
-    copy.opened = messageOf(copy, { kind: SnapshotKind.opened, body });
-    this.#options.send(to, copy.opened);
+    outgoing.opened = messageOf(outgoing, { kind: SnapshotKind.opened, body });
+    this.#options.send(to, outgoing.opened);
     this.#options.log('info', `unit ${unit}: sending a snapshot of the books`, { to });
   }
 
-  #isOpen(copy: OutgoingSnapshot): boolean {
-    return this.#outgoing.get(copy.unit) === copy;
+  #isOpen(outgoing: OutgoingSnapshot): boolean {
+    return this.#outgoing.get(outgoing.unit) === outgoing;
   }
 
   /** Removes the chunks below `sequence` from the send window. */
-  #acknowledged(copy: OutgoingSnapshot, sequence: number): void {
-    const count = Math.min(sequence - copy.first, copy.sent.length);
+  #acknowledged(outgoing: OutgoingSnapshot, sequence: number): void {
+    const count = Math.min(sequence - outgoing.first, outgoing.sent.length);
     if (count <= 0) return;
-    copy.sent.splice(0, count);
-    copy.first += count;
+    outgoing.sent.splice(0, count);
+    outgoing.first += count;
   }
 
-  #read(copy: OutgoingSnapshot): void {
-    const full = copy.sent.length >= Math.ceil(SNAPSHOT_WINDOW_CHUNKS / this.#outgoing.size);
-    if (copy.busy || copy.ended || full || copy.opened === null) return;
-    if (!copy.throttle.allows(this.#options.nowMs())) return;
-    copy.busy = true;
-    copy.reader.next((error, chunk) => {
-      copy.busy = false;
-      if (error !== null) this.#fail(copy, error);
+  #read(outgoing: OutgoingSnapshot): void {
+    const full = outgoing.sent.length >= Math.ceil(SNAPSHOT_WINDOW_CHUNKS / this.#outgoing.size);
+    if (outgoing.busy || outgoing.ended || full || outgoing.opened === null) return;
+    if (!outgoing.throttle.allows(this.#options.nowMs())) return;
+    outgoing.busy = true;
+    outgoing.reader.next((error, chunk) => {
+      outgoing.busy = false;
+      if (error !== null) this.#fail(outgoing, error);
       else {
-        this.#send(copy, chunk);
-        this.#read(copy);
+        this.#send(outgoing, chunk);
+        this.#read(outgoing);
       }
       this.#options.wake();
     });
   }
 
-  #send(copy: OutgoingSnapshot, chunk: BooksChunk | null): void {
-    const sequence = copy.first + copy.sent.length;
+  #send(outgoing: OutgoingSnapshot, chunk: BooksChunk | null): void {
+    const sequence = outgoing.first + outgoing.sent.length;
     let message: SnapshotMessage;
     if (chunk === null) {
-      copy.ended = true;
-      message = messageOf(copy, { kind: SnapshotKind.end, sequence, crc: copy.crc });
+      outgoing.ended = true;
+      message = messageOf(outgoing, { kind: SnapshotKind.end, sequence, crc: outgoing.crc });
     } else {
       const { table, rows } = chunk;
       const body = bytesOf(rows);
       const { bytesPerSecond, nowMs } = this.#options;
-      copy.throttle.spend(body.byteLength, bytesPerSecond / this.#outgoing.size, nowMs());
-      copy.crc = crc32(body, copy.crc);
-      message = messageOf(copy, {
+      outgoing.throttle.spend(body.byteLength, bytesPerSecond / this.#outgoing.size, nowMs());
+      outgoing.crc = crc32(body, outgoing.crc);
+      message = messageOf(outgoing, {
         kind: SnapshotKind.chunk,
         sequence,
         table,
-        crc: copy.crc,
+        crc: outgoing.crc,
         body,
       });
     }
-    copy.sent.push(message);
-    this.#options.send(copy.to, message);
+    outgoing.sent.push(message);
+    this.#options.send(outgoing.to, message);
   }
 
-  #fail(copy: OutgoingSnapshot, { message: reason }: Error): void {
-    const { unit, to } = copy;
+  #fail(outgoing: OutgoingSnapshot, { message: reason }: Error): void {
+    const { unit, to } = outgoing;
     this.#options.log('error', `unit ${unit}: can't send a snapshot of the books: ${reason}`, {
       to,
     });
-    this.#end(copy, reason);
+    this.#end(outgoing, reason);
   }
 
-  #end(copy: OutgoingSnapshot, reason: string): void {
-    this.#options.send(copy.to, refusalOf(copy, reason));
-    this.#close(copy);
+  #end(outgoing: OutgoingSnapshot, reason: string): void {
+    this.#options.send(outgoing.to, refusalOf(outgoing, reason));
+    this.#close(outgoing);
   }
 
-  #close(copy: OutgoingSnapshot): void {
-    copy.reader.close();
-    if (copy.holdsRuns) copy.books.holdRuns(0);
-    this.#outgoing.delete(copy.unit);
-    if (copy.pinned === null) return;
+  #close(outgoing: OutgoingSnapshot): void {
+    outgoing.reader.close();
+    if (outgoing.holdsRuns) outgoing.books.holdRuns(0);
+    this.#outgoing.delete(outgoing.unit);
+    if (outgoing.pinned === null) return;
     const untilMs = this.#options.nowMs() + SNAPSHOT_PIN_MS;
-    this.#pins.set(copy.unit, { index: copy.pinned, untilMs });
+    this.#pins.set(outgoing.unit, { index: outgoing.pinned, untilMs });
   }
 
   #refuse(to: ServerId, { unit, session }: SnapshotMessage, reason: string): void {
@@ -315,8 +318,8 @@ export class SnapshotSender {
   }
 }
 
-function refusalOf(copy: SnapshotKey, reason: string): SnapshotMessage {
-  return messageOf(copy, { kind: SnapshotKind.refused, body: asciiBytes(reason) });
+function refusalOf(outgoing: SnapshotKey, reason: string): SnapshotMessage {
+  return messageOf(outgoing, { kind: SnapshotKind.refused, body: asciiBytes(reason) });
 }
 
 /** Whether messages of this SnapshotKind go from a snapshot's receiver to its sender. */

@@ -43,7 +43,7 @@ const Tag = {
 } as const;
 
 const CAUGHT_UP_TAG = 0x10;
-const PASSED_TAG = 0x1a;
+const CURSOR_TAG = 0x1a;
 
 /** Encodes change-feed events as a WatchEventsResponse. */
 export function encodeEvents(
@@ -82,7 +82,7 @@ export function encodeEvents(
     writer.close(start);
   }
   writer.uint32(CAUGHT_UP_TAG, Number(isCaughtUp));
-  if (cursor !== null) writer.bytesField(PASSED_TAG, cursor);
+  if (cursor !== null) writer.bytesField(CURSOR_TAG, cursor);
   return writer.finish();
 }
 

@@ -61,11 +61,11 @@ export function decodeRequest<Schema extends DescMessage>(
       return;
     }
     const inner = fieldsOf(field.message);
-    reader.enterEvent(field.name, field.fieldKind === 'list' ? events : 0, inner.names);
+    reader.enterElement(field.name, field.fieldKind === 'list' ? events : 0, inner.names);
     checkFields(reader, field.message, inner, count, (one) =>
       checkValue(reader, one, textBytesMax),
     );
-    reader.leaveEvent(outer.names);
+    reader.leaveElement(outer.names);
     events += 1;
   });
   // A decoded bytes field is a view of the request. If that were a Buffer, the field's slice()
@@ -116,7 +116,7 @@ function wireTypeOf({ scalar, message }: DescField): number {
 
 function checkValue(reader: ProtoReader, field: DescField, textBytesMax?: number): void {
   if (field.fieldKind === 'map') {
-    checkPair(reader, textBytesMax);
+    checkMapEntry(reader, textBytesMax);
     return;
   }
   switch (field.scalar) {
@@ -146,7 +146,7 @@ function checkValue(reader: ProtoReader, field: DescField, textBytesMax?: number
  * Validates one entry of a protobuf map. All maps of the API have strings as keys (field 1) and
  * values (field 2).
  */
-function checkPair(reader: ProtoReader, textBytesMax?: number): void {
+function checkMapEntry(reader: ProtoReader, textBytesMax?: number): void {
   const end = reader.length();
   while (reader.pos < end) {
     const tag = reader.varint();

@@ -5,7 +5,13 @@ import {
   TransferFlag,
   TransferWord,
 } from '../../../ledger/layout.ts';
-import { contentOf, fitsHash, NOTE_HEAD_WORDS, NoteForm, NoteWord } from '../../../ledger/note.ts';
+import {
+  contentOf,
+  matchesHash,
+  NOTE_HEAD_WORDS,
+  NoteForm,
+  NoteWord,
+} from '../../../ledger/note.ts';
 import { Random } from '../../../ledger/testing/random.ts';
 import { isNoteCharacter } from '../../../proto/note.ts';
 import { field } from '../books/notes.fixture.ts';
@@ -163,7 +169,7 @@ it('gives each note of joined messages a nonce of its own, from one draw, and it
     '1,2,3,4',
     '5,6,7,8',
   ]);
-  expect(notes.map((note) => [fitsHash(note, 0), shown(note)])).toEqual(
+  expect(notes.map((note) => [matchesHash(note, 0), shown(note)])).toEqual(
     Array(2).fill([true, { text: 'a' }]),
   );
 });

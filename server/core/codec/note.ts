@@ -112,7 +112,7 @@ export class NotePacker {
     }
     let bytes = 0;
     for (let at = 0; at < end; at += 2) bytes += ranges[at + 1]! - ranges[at]!;
-    if (bytes > NOTE_BYTES_MAX) reader.failMissing(0, NoteRefusal.bytes(bytes));
+    if (bytes > NOTE_BYTES_MAX) reader.failField(0, NoteRefusal.bytes(bytes));
     reader.leave(outerEnd, '', transferNames);
     if (bytes === 0 && valueDay === 0) return false;
     this.#pack(reader.bytes, firstPair, end, valueDay);
@@ -154,10 +154,10 @@ export class NotePacker {
       else if (tag === Tag.value) this.#readText(reader, at + 2, NOTE_BYTES_MAX);
       else reader.skipUnknown(PAIR.wireTypes);
     }
-    if (ranges[at] === ranges[at + 1]) reader.failMissing(0, NoteRefusal.emptyKey);
+    if (ranges[at] === ranges[at + 1]) reader.failField(0, NoteRefusal.emptyKey);
     for (; at > first; at -= 4) {
       const order = compareKeys(reader.bytes, ranges, at - 4, at);
-      if (order === 0) reader.failMissing(0, 'two pairs have the same key; leave one out');
+      if (order === 0) reader.failField(0, 'two pairs have the same key; leave one out');
       if (order < 0) break;
       for (let i = at; i < at + 4; i += 1) {
         const own = ranges[i]!;

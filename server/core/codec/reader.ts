@@ -21,7 +21,7 @@ export class ProtoReader {
    * Index of the element being read in the repeated field `#list`, or -1 outside of one. For error
    * messages.
    */
-  #event = -1;
+  #element = -1;
   #list = '';
   /**
    * Path of the nested message being read within a list element, such as 'note', or '' for the
@@ -41,16 +41,16 @@ export class ProtoReader {
    * Enters the nested message at the current position, which is element `index` of the repeated
    * field `list`.
    */
-  enterEvent(list: string, index: number, names: readonly string[]): void {
+  enterElement(list: string, index: number, names: readonly string[]): void {
     this.end = this.length();
     this.#list = list;
-    this.#event = index;
+    this.#element = index;
     this.#names = names;
     this.#tag = 0;
   }
 
-  leaveEvent(names: readonly string[]): void {
-    this.#event = -1;
+  leaveElement(names: readonly string[]): void {
+    this.#element = -1;
     this.#names = names;
     this.end = this.bytes.length;
   }
@@ -262,7 +262,7 @@ export class ProtoReader {
    * Throws `invalid_request` naming the field with number `field`, such as a missing one, instead
    * of the last field read.
    */
-  failMissing(field: number, reason: string): never {
+  failField(field: number, reason: string): never {
     this.#tag = field << 3;
     return this.fail(reason);
   }
@@ -274,8 +274,8 @@ export class ProtoReader {
 
   #path(withField: boolean): string {
     const name = withField ? (this.#names[this.#tag >>> 3] ?? '') : '';
-    if (this.#event < 0) return name;
-    const event = `${this.#list}[${this.#event}]${this.#inner === '' ? '' : `.${this.#inner}`}`;
+    if (this.#element < 0) return name;
+    const event = `${this.#list}[${this.#element}]${this.#inner === '' ? '' : `.${this.#inner}`}`;
     return name === '' ? event : `${event}.${name}`;
   }
 }

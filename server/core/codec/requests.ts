@@ -118,9 +118,9 @@ export function decodeCreateTransfers(
       else reader.skipUnknown(CREATE_TRANSFERS.wireTypes);
       continue;
     }
-    reader.enterEvent('transfers', index, TRANSFER.names);
+    reader.enterElement('transfers', index, TRANSFER.names);
     readTransfer(reader, records, index * RECORD_WORDS);
-    reader.leaveEvent(CREATE_TRANSFERS.names);
+    reader.leaveElement(CREATE_TRANSFERS.names);
     index += 1;
   }
   const decoded = { records, count, balances, anyOrder, isBundle, traceparents };
@@ -160,9 +160,9 @@ export function decodeCreateAccounts(bytes: Uint8Array): DecodedAccounts {
   const records = new Uint32Array(count * RECORD_WORDS);
   for (let index = 0; index < count; index += 1) {
     reader.skipTo(EVENTS_TAG, CREATE_ACCOUNTS.wireTypes);
-    reader.enterEvent('accounts', index, ACCOUNT.names);
+    reader.enterElement('accounts', index, ACCOUNT.names);
     readAccount(reader, records, index * RECORD_WORDS);
-    reader.leaveEvent(CREATE_ACCOUNTS.names);
+    reader.leaveElement(CREATE_ACCOUNTS.names);
   }
   return { records, count };
 }
@@ -295,11 +295,11 @@ function readTransfer(reader: ProtoReader, records: Uint32Array, base: number): 
     }
   }
   if (!hasAmount && (flags & TransferFlag.postPendingTransfer) !== 0) {
-    reader.failMissing(TransferTag.amount >>> 3, POST_WITHOUT_AMOUNT);
+    reader.failField(TransferTag.amount >>> 3, POST_WITHOUT_AMOUNT);
   }
   const isBlock = (flags & BLOCKING) !== 0 && (flags & TransferFlag.pending) !== 0;
   if (isBlock && !(hasNote && packer.hasText(reader))) {
-    reader.failMissing(TransferTag.note >>> 3, 'a block needs its reason; give it as the text');
+    reader.failField(TransferTag.note >>> 3, 'a block needs its reason; give it as the text');
   }
   if (hasNote) flags |= TransferFlag.noted;
   else if ((flags & TransferFlag.noted) !== 0)

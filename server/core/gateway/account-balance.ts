@@ -23,15 +23,15 @@ export function readBalance(
   const query = new Uint32Array(BALANCE_QUERY_WORDS);
   query.set(accountId.subarray(0, 4), BalanceQueryWord.accountId);
   putU64(query, BalanceQueryWord.timestamp, timestamp);
-  const answers: Uint32Array[] = [];
+  const replies: Uint32Array[] = [];
   const others = isSpreadId(accountId, 0) ? unitsOfParts(context) : [];
   const units = [context.unitOf(accountId, 0), ...others];
   const sent = units.map((unit) =>
-    context.router.request(unit, RequestKind.accountBalance, query, (_outcome, answer) => {
-      answers.push(answer);
-      if (answers.length < units.length) return;
-      const archived = answers.find(({ length }) => length === PAGE_HEADER_WORDS);
-      if (archived === undefined) done(null, sumOf(answers));
+    context.router.request(unit, RequestKind.accountBalance, query, (_outcome, reply) => {
+      replies.push(reply);
+      if (replies.length < units.length) return;
+      const archived = replies.find(({ length }) => length === PAGE_HEADER_WORDS);
+      if (archived === undefined) done(null, sumOf(replies));
       else done(new ArchivedError(u64At(archived, PageWord.position)), NO_WORDS);
     }),
   );
@@ -43,11 +43,11 @@ export function readBalance(
  * as 0, and clears the `final` flag (the balances can't change any more), because it may have been
  * created since the read.
  */
-function sumOf(answers: readonly Uint32Array[]): Uint32Array {
-  const [first, ...others] = answers.filter(({ length }) => length > 0);
+function sumOf(replies: readonly Uint32Array[]): Uint32Array {
+  const [first, ...others] = replies.filter(({ length }) => length > 0);
   if (first === undefined) return NO_WORDS;
   const sum = first.slice();
-  if (others.length + 1 < answers.length) sum[BalanceWord.final] = 0;
+  if (others.length + 1 < replies.length) sum[BalanceWord.final] = 0;
   for (const part of others) {
     addBalances(sum, BalanceWord.balances, part, BalanceWord.balances);
     sum[BalanceWord.final]! &= part[BalanceWord.final]!;

@@ -4,7 +4,7 @@ import { AccountStatus, InternalStatus } from '../../../ledger/status.ts';
 import { IN_FLIGHT_MS_MAX } from '../limits.ts';
 import type { RequestHandle } from './api.ts';
 import type { GatewayContext } from './context.ts';
-import { askAccountTimes } from './result-lookups.ts';
+import { readAccountTimes } from './result-lookups.ts';
 import { twinInChain } from './routing.ts';
 import { unitsOfParts } from './spread-parts.ts';
 
@@ -68,7 +68,7 @@ export class AccountCompletion {
       else this.#retryLater(() => this.#readTimes(early));
     };
     this.#request.waitFor(
-      askAccountTimes(this.#context, this.#records, this.#results, events, next),
+      readAccountTimes(this.#context, this.#records, this.#results, events, next),
       next,
     );
   }

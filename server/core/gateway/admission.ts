@@ -114,7 +114,7 @@ export class Admission {
    * The active callers by name. A caller is active while it has requests, and for CALLER_ACTIVE_MS
    * after its last one arrived.
    */
-  readonly #shares = new Map<string, CallerLoad>();
+  readonly #loads = new Map<string, CallerLoad>();
   readonly #rotation: DeficitRoundRobin<CallerLoad>;
   #costUnderWay = 0;
   #costInReserve = 0;
@@ -123,7 +123,7 @@ export class Admission {
   #waiting = 0;
   #waitingCost = 0;
   #isAdmitting = false;
-  readonly #pace: AdaptiveLimit;
+  readonly #limit: AdaptiveLimit;
   /**
    * A lightly loaded caller whose latency is to be protected, or null. Every other caller begins no
    * request while it has a cost of at least `underWayMax` in flight.
@@ -133,7 +133,7 @@ export class Admission {
   constructor(options: AdmissionOptions) {
     this.#options = options;
     this.#rotation = new DeficitRoundRobin(options.quantum);
-    this.#pace = new AdaptiveLimit({ ...options.underWay, answerMsMax: options.answerMsMax });
+    this.#limit = new AdaptiveLimit({ ...options.underWay, answerMsMax: options.answerMsMax });
   }
 
   /**
@@ -150,7 +150,7 @@ export class Admission {
     leftMs = Number.POSITIVE_INFINITY,
   ): AdmissionTicket {
     const nowMs = this.#options.nowMs();
-    const share = this.#shareOf(caller);
+    const share = this.#loadOf(caller);
     share.activeMs = nowMs;
     share.cost += cost;
     if (share.cost > this.#options.small.each) share.largeMs = nowMs;
@@ -179,12 +179,12 @@ export class Admission {
   }
 
   get callers(): Iterable<string> {
-    return this.#shares.keys();
+    return this.#loads.keys();
   }
 
   /** Returns the number of the connection's requests that wait for admission. */
   waitingOf({ caller, connection }: Requester): number {
-    return this.#shares.get(caller)?.queues.get(connection)?.waiting ?? 0;
+    return this.#loads.get(caller)?.queues.get(connection)?.waiting ?? 0;
   }
 
   /**
@@ -192,7 +192,7 @@ export class Admission {
    * leave capacity for its next attempt.
    */
   mayWait(caller: string): boolean {
-    const { waitingCost } = this.#shareOf(caller);
+    const { waitingCost } = this.#loadOf(caller);
     return this.#isWithinShare(waitingCost, this.#options.waitingMax - this.#waitingCost);
   }
 
@@ -201,7 +201,7 @@ export class Admission {
    * and its requests plus `cost` stay within the limit for small callers.
    */
   isSmallBesideOthers(caller: string, cost: number): boolean {
-    return this.#shareOf(caller).cost + cost <= this.#options.small.each && this.#shares.size > 1;
+    return this.#loadOf(caller).cost + cost <= this.#options.small.each && this.#loads.size > 1;
   }
 
   /**
@@ -209,7 +209,7 @@ export class Admission {
    * callers get preferential admission, or did within CALLER_ACTIVE_MS.
    */
   isLarge(caller: string): boolean {
-    const share = this.#shares.get(caller);
+    const share = this.#loads.get(caller);
     if (share === undefined) return false;
     if (share.cost > this.#options.small.each) return true;
     return this.#options.nowMs() - share.largeMs < CALLER_ACTIVE_MS;
@@ -231,7 +231,7 @@ export class Admission {
     }
     const isAllFree = this.#costUnderWay === 0 && this.#costInReserve === 0;
     invariant(this.#begun.size > 0 || isAllFree, 'requests that have ended still count as begun');
-    for (const share of this.#shares.values()) {
+    for (const share of this.#loads.values()) {
       for (const [connection, queue] of share.queues) {
         invariant(queue.waiting === queue.entries.length, 'a queue has lost count of its requests');
         invariant(queue.isActive || queue.waiting === 0, 'requests wait without a turn');
@@ -244,7 +244,7 @@ export class Admission {
       const hasGone = share.cost === 0 && nowMs - share.activeMs >= CALLER_ACTIVE_MS;
       if (!hasGone) continue;
       invariant(share.costUnderWay === 0 && share.waitingCost === 0, 'a caller goes with requests');
-      this.#shares.delete(share.caller);
+      this.#loads.delete(share.caller);
     }
     this.#next();
   }
@@ -262,8 +262,8 @@ export class Admission {
     for (const entry of late) entry.refuse!(overloaded());
   }
 
-  #shareOf(caller: string): CallerLoad {
-    const existing = this.#shares.get(caller);
+  #loadOf(caller: string): CallerLoad {
+    const existing = this.#loads.get(caller);
     if (existing !== undefined) return existing;
     const share: CallerLoad = {
       caller,
@@ -279,16 +279,16 @@ export class Admission {
       largeMs: Number.NEGATIVE_INFINITY,
     };
     this.#options.onCaller?.();
-    this.#shares.set(caller, share);
+    this.#loads.set(caller, share);
     return share;
   }
 
   get #free(): number {
-    return this.#pace.limit - this.#costUnderWay;
+    return this.#limit.limit - this.#costUnderWay;
   }
 
   #isWithinShare(held: number, free: number): boolean {
-    return free > (this.#shares.size > 1 ? held : 0);
+    return free > (this.#loads.size > 1 ? held : 0);
   }
 
   /**
@@ -363,7 +363,12 @@ export class Admission {
     const nowMs = this.#options.nowMs();
     this.#options.onAnswered?.(nowMs - enteredMs, messages);
     if (state === 'waiting' || state === 'inReserve') return;
-    this.#pace.answered(state === 'overdue' ? 0 : cost, this.#costUnderWay, nowMs - begunMs, nowMs);
+    this.#limit.answered(
+      state === 'overdue' ? 0 : cost,
+      this.#costUnderWay,
+      nowMs - begunMs,
+      nowMs,
+    );
   }
 
   #shrink(entry: Entry, cost: number, messages: number): void {

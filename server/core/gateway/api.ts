@@ -35,7 +35,7 @@ export interface Gateway {
    * Whether independent transfers may be combined into one request if they only share the debit
    * account's unit. Otherwise they must share the credit account's unit too.
    */
-  readonly bundlesByDebitUnit?: boolean;
+  readonly coalescesByDebitUnit?: boolean;
   /**
    * Looks up accounts by id (4 words each). The result has the records of those found, in the order
    * of the ids. Linearizable in each unit. A `consistent` read is also a snapshot across units,

@@ -51,7 +51,7 @@ export class CoalescedRequest implements RequestHandle {
     invariant(this.#awaited.length > 1, 'a single transfer has several credit units');
     const answered = (outcome: number, results: Uint32Array): void => {
       if (outcome === ReplyOutcome.diskFull) this.#done(diskFull(unit, sent.mayBeDone), NO_WORDS);
-      else if (outcome === ReplyOutcome.unknown) this.#sendByFarUnit(this.#awaited);
+      else if (outcome === ReplyOutcome.unknown) this.#sendByCreditUnit(this.#awaited);
       else this.#takeResults(results);
     };
     const words = this.#packer.pack(this.#awaited);
@@ -81,11 +81,11 @@ export class CoalescedRequest implements RequestHandle {
       }
     }
     this.#awaited = awaited;
-    if (undecided.length > 0) this.#sendByFarUnit(undecided);
+    if (undecided.length > 0) this.#sendByCreditUnit(undecided);
     if (ended.length > 0) this.#end(ended);
   }
 
-  #sendByFarUnit(all: readonly number[]): void {
+  #sendByCreditUnit(all: readonly number[]): void {
     const [context, records] = [this.#context, this.#records];
     const farUnitOf = (event: number): number =>
       context.unitOf(records, creditHome(records, event * RECORD_WORDS));

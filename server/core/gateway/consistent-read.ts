@@ -53,7 +53,7 @@ export type OrdinaryRead = (context: ReadContext, done: GatewayDone) => RequestH
  * position, and the packed runs of cross-unit transfers that count as decided.
  */
 interface ReadPosition {
-  readonly head: Uint32Array;
+  readonly header: Uint32Array;
   readonly runs: Uint32Array;
 }
 
@@ -107,8 +107,8 @@ export class ConsistentRead implements RequestHandle {
       this.#askAll(units, requestOf, then, () => this.#takeCut());
     };
     check(null, (first) => {
-      const positions = first.map((answer) => ({
-        head: headerOf(ConsistentStep.read, 0, positionIn(answer)),
+      const positions = first.map((reply) => ({
+        header: headerOf(ConsistentStep.read, 0, positionIn(reply)),
         runs: NO_WORDS,
       }));
       const read = () => this.#readAt((unit) => positions[units.indexOf(unit)]!);
@@ -122,10 +122,10 @@ export class ConsistentRead implements RequestHandle {
     const again = () => this.#beginAgain();
     const mark = headerOf(ConsistentStep.mark);
     mark[StepWord.keepMs] = this.#keepMs;
-    const reported = (answers: readonly Uint32Array[]) => {
-      const reports = answers.map((answer) => unpackReport(answer.subarray(STEP_HEADER_WORDS)));
+    const reported = (replies: readonly Uint32Array[]) => {
+      const reports = replies.map((reply) => unpackReport(reply.subarray(STEP_HEADER_WORDS)));
       const positions = consistentCut(reports).map(({ index, decided }) => ({
-        head: headerOf(ConsistentStep.read, index),
+        header: headerOf(ConsistentStep.read, index),
         runs: decided.pack(),
       }));
       this.#readAt((unit) => positions[unit - 1]!);
@@ -151,12 +151,12 @@ export class ConsistentRead implements RequestHandle {
   #readAt(positionOf: (unit: number) => ReadPosition): void {
     this.#awaited = [];
     const request: ReadContext['router']['request'] = (unit, kind, query, done) => {
-      const { head, runs } = positionOf(unit);
-      const words = concat([head, runs, query]);
+      const { header, runs } = positionOf(unit);
+      const words = concat([header, runs, query]);
       words[StepWord.kind] = kind;
       words[StepWord.runsWords] = runs.length;
-      const answered = (answer: Uint32Array) =>
-        done(ReplyOutcome.done, answer.subarray(STEP_HEADER_WORDS));
+      const answered = (reply: Uint32Array) =>
+        done(ReplyOutcome.done, reply.subarray(STEP_HEADER_WORDS));
       this.#ask(unit, words, answered, () => this.#beginAgain());
       return this;
     };
@@ -173,17 +173,17 @@ export class ConsistentRead implements RequestHandle {
   #askAll(
     units: readonly number[],
     requestOf: (i: number) => Uint32Array,
-    then: (answers: Uint32Array[]) => void,
+    then: (replies: Uint32Array[]) => void,
     otherwise: () => void,
   ): void {
-    const answers: Uint32Array[] = [];
+    const replies: Uint32Array[] = [];
     let waiting = units.length;
     this.#awaited = [];
     units.forEach((unit, i) => {
-      const answered = (answer: Uint32Array) => {
-        answers[i] = answer;
+      const answered = (reply: Uint32Array) => {
+        replies[i] = reply;
         waiting -= 1;
-        if (waiting === 0) then(answers);
+        if (waiting === 0) then(replies);
       };
       this.#ask(unit, requestOf(i), answered, otherwise);
     });
@@ -196,14 +196,14 @@ export class ConsistentRead implements RequestHandle {
   #ask(
     unit: number,
     words: Uint32Array,
-    then: (answer: Uint32Array) => void,
+    then: (reply: Uint32Array) => void,
     otherwise: () => void,
   ): void {
-    const answered = (_outcome: number, answer: Uint32Array) => {
-      if (answer[StepWord.what] === StepOutcome.done) {
+    const answered = (_outcome: number, reply: Uint32Array) => {
+      if (reply[StepWord.what] === StepOutcome.done) {
         this.#awaited.splice(this.#awaited.indexOf(unit), 1);
-        then(answer);
-      } else if (answer[StepWord.what] === StepOutcome.notYet) {
+        then(reply);
+      } else if (reply[StepWord.what] === StepOutcome.notYet) {
         this.#waiting.afterPause(send);
       } else {
         this.#waiting.endAttempt();

@@ -22,7 +22,7 @@ import { findHomes } from './find-homes.ts';
 import { nameAccounts } from './name-accounts.ts';
 import { compareRepeatedNotes } from './repeated-notes.ts';
 import { RequestOrder } from './request-order.ts';
-import { askMissingBalances } from './result-lookups.ts';
+import { readMissingBalances } from './result-lookups.ts';
 import { RetryState } from './retry-state.ts';
 import { RoundSchedule } from './round-schedule.ts';
 import { chainEnd, type EventKind, isLinked, NO_UNIT, Routing } from './routing.ts';
@@ -402,7 +402,7 @@ export class EventRequest implements RequestHandle {
     else if (this.#stride === RESULT_WORDS) this.#compareNotes();
     else {
       const next = () => this.#compareNotes();
-      this.#waitFor(askMissingBalances(this.#context, this.#records, this.#results, next), next);
+      this.#waitFor(readMissingBalances(this.#context, this.#records, this.#results, next), next);
     }
   }
 

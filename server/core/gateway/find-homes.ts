@@ -53,8 +53,8 @@ export function findHomes(
     return { unit, failedIdsIn: own.failedIdsIn(i), isPendingKnown: pending.isKnown(i), holds };
   };
   const ask = (unit: number, word: number, located: IdLocations): RequestHandle =>
-    context.router.request(unit, RequestKind.locateTransfers, idsAt(word), (_outcome, answer) => {
-      located.add(answer);
+    context.router.request(unit, RequestKind.locateTransfers, idsAt(word), (_outcome, reply) => {
+      located.add(reply);
       waiting -= 1;
       if (waiting > 0) return;
       if (!pending.isDisputed) return done(events.map((_, i) => homeOf(i)));
@@ -111,8 +111,8 @@ class IdLocations {
    * Merges one unit's response. An existing transfer takes precedence over an archived one, and an
    * archived one over a failed id.
    */
-  add(answer: Uint32Array): void {
-    for (const [i, word] of answer.entries()) {
+  add(reply: Uint32Array): void {
+    for (const [i, word] of reply.entries()) {
       const known = this.#words[i]!;
       if ((word & LOCATED_FAILED) !== 0)
         this.#failedIn.set(i, [...this.failedIdsIn(i), word & UNIT]);

@@ -232,8 +232,8 @@ export function findSides(
   const units = context.units();
   const ask = (unit: number, answered: RouterDone) =>
     context.router.request(unit, RequestKind.lookupTransfers, ids, answered);
-  const sent = scatterGather(units, ask, (answers) => {
-    const all = sidesIn(units, answers, ids, count);
+  const sent = scatterGather(units, ask, (replies) => {
+    const all = sidesIn(units, replies, ids, count);
     for (const sides of all)
       if (sides.length > 1 && homesOf(sides).length > 1) context.countReusedId?.();
     done(
@@ -246,12 +246,12 @@ export function findSides(
 
 function sidesIn(
   units: readonly number[],
-  answers: readonly Uint32Array[],
+  replies: readonly Uint32Array[],
   ids: Uint32Array,
   count: number,
 ): UnitRow[][] {
   const sides = Array.from({ length: count }, (): UnitRow[] => []);
-  answers.forEach((rows, i) => {
+  replies.forEach((rows, i) => {
     for (let position = 0, at = 0; position < count && at < rows.length; position += 1) {
       if (!equal(rows, at, ids, position * 4)) continue;
       sides[position]!.push({ unit: units[i]!, row: rows.subarray(at, at + TRANSFER_ROW_WORDS) });

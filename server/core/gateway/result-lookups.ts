@@ -35,7 +35,7 @@ type Lookup = readonly [unit: number, idOffsets: number[]];
  * not know. An account that does not exist gets 0. `done` follows the last response, and is not
  * called without `events`.
  */
-export function askAccountTimes(
+export function readAccountTimes(
   context: GatewayContext,
   records: Uint32Array,
   results: Uint32Array,
@@ -56,7 +56,7 @@ export function askAccountTimes(
  * For example, a repeated cross-unit transfer gets `exists` from a unit that knows only one account.
  * `done` follows the last response, and is not called if nothing is missing.
  */
-export function askMissingBalances(
+export function readMissingBalances(
   context: GatewayContext,
   records: Uint32Array,
   results: Uint32Array,

@@ -74,7 +74,7 @@ it.each([
   [{ ledger: OWN_LEDGER }, false],
 ])('lets a writer with the limits %o coalesce by debit unit: %s', (limits, expected) => {
   const rights = rightsOf([{ ...unlimitedGrant('teller', 'writer'), ...limits }]);
-  const gateway = { bundlesByDebitUnit: true } as LedgerGateway;
+  const gateway = { coalescesByDebitUnit: true } as LedgerGateway;
   const scoped = new ScopedGateway(gateway, () => undefined, 'teller', rights);
-  expect(scoped.bundlesByDebitUnit).toBe(expected);
+  expect(scoped.coalescesByDebitUnit).toBe(expected);
 });

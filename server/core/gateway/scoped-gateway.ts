@@ -79,8 +79,8 @@ export class ScopedGateway implements LedgerGateway {
    * account's unit. Not with a limited write scope, whose check may have to ask each credit unit
    * before anything is booked.
    */
-  get bundlesByDebitUnit(): boolean {
-    return this.#rights.writes.isAll && this.#gateway.bundlesByDebitUnit === true;
+  get coalescesByDebitUnit(): boolean {
+    return this.#rights.writes.isAll && this.#gateway.coalescesByDebitUnit === true;
   }
 
   createAccounts(records: Uint32Array, count: number, done: GatewayDone): RequestHandle {

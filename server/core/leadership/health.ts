@@ -91,9 +91,9 @@ export class Health {
    * noticed before anything else runs. Returns whether the peers should get a heartbeat at once,
    * because the server has stalled or its health has changed.
    */
-  tick(symptoms: HealthSignals): boolean {
+  tick(signals: HealthSignals): boolean {
     const nowMs = this.#nowMs();
-    const stalled = this.#watchdog.tick(nowMs, this.#peers.clockErrorMs(nowMs), symptoms);
+    const stalled = this.#watchdog.tick(nowMs, this.#peers.clockErrorMs(nowMs), signals);
     if (stalled) this.#peers.expireAll(nowMs);
     const hasProblem = this.problem !== null;
     const hasChanged = stalled || this.#hadProblem !== hasProblem;

@@ -58,7 +58,7 @@ function setUp() {
         },
       },
     };
-    return { unit, group, quiet: true, isPaused: false } as unknown as LedUnit;
+    return { unit, group, isQuiet: true, isPaused: false } as unknown as LedUnit;
   });
   const transfers = new LeadershipTransfers(SELF);
   const balance = new LeaderBalancer({ self: SELF, transfers, isFit: () => state.fit });
@@ -106,21 +106,21 @@ describe('LeaderBalancer', () => {
 
   it('lets a unit end what is under way before its leader changes: nothing is left unanswered', () => {
     const { units, moved, run } = setUp();
-    const unit = units[0] as { quiet: boolean; isPaused: boolean };
-    unit.quiet = false;
+    const unit = units[0] as { isQuiet: boolean; isPaused: boolean };
+    unit.isQuiet = false;
     run(200, () => {}, true);
     expect([unit.isPaused, moved]).toEqual([true, []]);
-    unit.quiet = true;
+    unit.isQuiet = true;
     run(TICK_MS, () => {}, true);
     expect(moved).toEqual([1]);
   });
 
   it('asks nobody to take over in the step in which it cancels the transfer', () => {
     const { state, units, targets, run } = setUp();
-    const unit = units[0] as { quiet: boolean };
-    unit.quiet = false;
+    const unit = units[0] as { isQuiet: boolean };
+    unit.isQuiet = false;
     run(200, () => {}, true);
-    unit.quiet = true;
+    unit.isQuiet = true;
     state.fit = false;
     run(TICK_MS, () => {}, true);
     expect(targets).toEqual([SELF]);

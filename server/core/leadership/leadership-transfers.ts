@@ -9,7 +9,7 @@ export interface LedUnit {
   readonly unit: number;
   readonly group: Group;
   /** Whether no request is in flight that a change of leader would leave unanswered. */
-  readonly quiet: boolean;
+  readonly isQuiet: boolean;
   /**
    * Whether the unit has stopped proposing for a leadership transfer. Only LeadershipTransfers sets
    * it.
@@ -80,7 +80,7 @@ export class LeadershipTransfers {
    */
   requestWhenQuiet(unit: LedUnit): void {
     const transfer = this.#underWay.get(unit.unit);
-    if (transfer === undefined || transfer.isRequested || !unit.quiet) return;
+    if (transfer === undefined || transfer.isRequested || !unit.isQuiet) return;
     invariant(isLeading(transfer), 'a transfer is asked for after its term of leadership');
     transfer.isRequested = true;
     unit.group.raft.transferLeadership(transfer.to);

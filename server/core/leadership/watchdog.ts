@@ -63,8 +63,8 @@ export class Watchdog {
    * Checks for health problems, and returns whether the event loop has just stalled. `clockErrorMs`
    * is this server's clock offset from its peers'.
    */
-  tick(nowMs: number, clockErrorMs: number, symptoms: HealthSignals): boolean {
-    const { lateMs } = symptoms;
+  tick(nowMs: number, clockErrorMs: number, signals: HealthSignals): boolean {
+    const { lateMs } = signals;
     const loopStalled = lateMs >= this.#stallLimitMs;
     // A flush may have ended while the event loop was busy, so that time doesn't count against the
     // disk.
@@ -75,10 +75,10 @@ export class Watchdog {
     this.#recordStall(Math.max(lateMs, flushMs), nowMs);
     if (loopStalled) this.#setProblem('event loop stalled', nowMs);
     else if (flushMs >= this.#stallLimitMs) this.#setProblem('disk stalled', nowMs);
-    else if (symptoms.isDiskFull) this.#setProblem('disk full', nowMs);
-    else if (symptoms.areBooksLocked) this.#setProblem('books locked by another program', nowMs);
-    else if (symptoms.areBooksCorrupt) this.#setProblem('books corrupt', nowMs);
-    else if (symptoms.isRegistryBehind) this.#setProblem('registry behind', nowMs);
+    else if (signals.isDiskFull) this.#setProblem('disk full', nowMs);
+    else if (signals.areBooksLocked) this.#setProblem('books locked by another program', nowMs);
+    else if (signals.areBooksCorrupt) this.#setProblem('books corrupt', nowMs);
+    else if (signals.isRegistryBehind) this.#setProblem('registry behind', nowMs);
     else if (Math.abs(clockErrorMs) > CLOCK_OFF_MS_MAX) this.#setProblem('clock off', nowMs);
     return loopStalled;
   }

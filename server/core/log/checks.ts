@@ -37,9 +37,9 @@ export function checkHardState(unit: UnitLog, hard: HardState, error: MakeError)
   }
 }
 
-/** Throws unless the unit's log has the entry at `mark`, up to which it is to be compacted. */
-export function checkCompacted(unit: UnitLog, mark: SnapshotMeta, error: MakeError): void {
-  const { index, term } = mark;
+/** Throws unless the unit's log has the entry at `meta`, up to which it is to be compacted. */
+export function checkCompacted(unit: UnitLog, meta: SnapshotMeta, error: MakeError): void {
+  const { index, term } = meta;
   const fail = (what: string) => error(`unit ${unit.id}: compaction to ${index} ${what}`);
   if (index < unit.firstIndex()) throw fail(`after ${unit.firstIndex() - 1}`);
   if (index > unit.lastIndex()) throw fail(`of ${unit.lastIndex()} entries`);
@@ -48,11 +48,11 @@ export function checkCompacted(unit: UnitLog, mark: SnapshotMeta, error: MakeErr
 }
 
 /**
- * Throws unless the Raft snapshot that is about to be installed, at the log position `books`, is
+ * Throws unless the Raft snapshot that is about to be installed, at the log position `snapshot`, is
  * newer than the commit index. Index 0, which cancels a pending installation, always passes.
  */
-export function checkInstalling(unit: UnitLog, books: LogPosition, error: MakeError): void {
-  const { index, term } = books;
+export function checkInstalling(unit: UnitLog, snapshot: LogPosition, error: MakeError): void {
+  const { index, term } = snapshot;
   const { commit } = unit.hardState();
   const fits = Number.isSafeInteger(term) && Number.isSafeInteger(index) && index > commit;
   if (index === 0 || fits) return;
@@ -63,8 +63,8 @@ export function checkInstalling(unit: UnitLog, books: LogPosition, error: MakeEr
  * Throws if resetting the log to a snapshot would go behind the commit index, and so replace a
  * newer state by an older one (openraft#531).
  */
-export function checkReset(unit: UnitLog, mark: SnapshotMeta, error: MakeError): void {
-  const { index, term } = mark;
+export function checkReset(unit: UnitLog, meta: SnapshotMeta, error: MakeError): void {
+  const { index, term } = meta;
   const fail = (what: string) =>
     error(`unit ${unit.id}: reset to ${index} of term ${term} ${what}`);
   if (!Number.isSafeInteger(term) || !Number.isSafeInteger(index)) throw fail('is no mark');

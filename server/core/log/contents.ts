@@ -115,13 +115,13 @@ export class LogContents {
       unit.setInstalling({ index, term });
     } else if (type === RecordType.emptied) unit.empty();
     else {
-      const mark = { index, term, membership: decodeMembership(payload) };
+      const meta = { index, term, membership: decodeMembership(payload) };
       if (type === RecordType.compacted) {
-        checkCompacted(unit, mark, error);
-        unit.startAfter(mark);
+        checkCompacted(unit, meta, error);
+        unit.startAfter(meta);
       } else {
-        checkReset(unit, mark, error);
-        unit.reset(mark);
+        checkReset(unit, meta, error);
+        unit.reset(meta);
       }
     }
   }

@@ -19,7 +19,7 @@ const ZONE_AT = 40;
  * Offset in the header of a compressed segment's original size. The field is 0 in an uncompressed
  * segment.
  */
-const PLAIN_BYTES_AT = 96;
+const ORIGINAL_BYTES_AT = 96;
 export const ZONE_BYTES_MAX = 32;
 const MAGIC = new TextEncoder().encode('evenkeel');
 
@@ -102,12 +102,12 @@ export function decodeHeader(bytes: Uint8Array): SegmentHeader | null {
  * Returns the header for a segment's compressed form. It is valid but has another format version,
  * so a release that can't read the file refuses the log instead of treating it as corrupt.
  */
-export function compressedHeader(plain: Uint8Array, plainBytes: number): Uint8Array {
+export function compressedHeader(plain: Uint8Array, originalBytes: number): Uint8Array {
   if (decodeHeader(plain) === null) throw new LogError('log_rotten', 'bad header');
   const bytes = Uint8Array.from(plain.subarray(0, HEADER_BYTES));
   const view = viewOf(bytes);
   view.setUint32(8, COMPRESSED_FORMAT_VERSION, true);
-  setU53(view, PLAIN_BYTES_AT, plainBytes);
+  setU53(view, ORIGINAL_BYTES_AT, originalBytes);
   view.setUint32(CRC_AT, crc32(bytes.subarray(0, CRC_AT)), true);
   return bytes;
 }
@@ -116,9 +116,9 @@ export function compressedHeader(plain: Uint8Array, plainBytes: number): Uint8Ar
  * Returns a compressed segment's original size, or null if `header` is not the header of a
  * compressed segment.
  */
-export function plainBytesOf(header: Uint8Array): number | null {
+export function originalBytesOf(header: Uint8Array): number | null {
   if (decodeHeader(header)?.identity.formatVersion !== COMPRESSED_FORMAT_VERSION) return null;
-  return getU53(viewOf(header), PLAIN_BYTES_AT);
+  return getU53(viewOf(header), ORIGINAL_BYTES_AT);
 }
 
 /** Returns the position and CRC seed of the segment's first record. */

@@ -82,7 +82,7 @@ export class Log {
   #cleaner: SegmentCleaner | null = null;
   #votesOpened = false;
   #votesChanged = false;
-  #announcesBooks = false;
+  #announcesSnapshot = false;
   #flushes = 0;
   /**
    * The segment in which the last flush ended. Earlier segments are full, and only a repair after
@@ -98,13 +98,13 @@ export class Log {
    * also recorded outside the log, in the file of Raft votes, so that a loss of that segment is
    * detected.
    */
-  #named: LogOffset;
+  #recordedEnd: LogOffset;
 
   private constructor(disk: Disk, identity: LogIdentity, options: LogOptions) {
     this.#votes = new VotesFile(disk, (error) => this.#writer.fail(error));
     const recovered = recoverLog(disk, identity, this.#votes.reached);
     const { contents, tail, end, tailRewrite, torn, uncertain, highestFile, unused } = recovered;
-    this.#named = this.#votes.reached;
+    this.#recordedEnd = this.#votes.reached;
     this.#disk = disk;
     this.#contents = contents;
     this.#segmentBytes = options.segmentBytes;
@@ -196,12 +196,12 @@ export class Log {
    * durably. Readers see the change at once, but a crash before the next flush may bring the
    * entries back.
    */
-  compact(unitId: number, mark: SnapshotMeta): void {
+  compact(unitId: number, meta: SnapshotMeta): void {
     this.#checkUsable();
     const unit = this.unit(unitId);
-    checkCompacted(unit, mark, (what) => new Error(`log: ${what}`));
-    this.#addMark(RecordType.compacted, unitId, mark);
-    unit.startAfter(mark);
+    checkCompacted(unit, meta, (what) => new Error(`log: ${what}`));
+    this.#addMeta(RecordType.compacted, unitId, meta);
+    unit.startAfter(meta);
   }
 
   /**
@@ -209,27 +209,27 @@ export class Log {
    * position. The snapshot may be activated only after the next flush, and `reset` follows. Index 0
    * withdraws the intent.
    */
-  setInstalling(unitId: number, books: LogPosition): void {
+  setInstalling(unitId: number, snapshot: LogPosition): void {
     this.#checkUsable();
     const unit = this.unit(unitId);
-    const { index, term } = books;
-    checkInstalling(unit, books, (what) => new Error(`log: ${what}`));
+    const { index, term } = snapshot;
+    checkInstalling(unit, snapshot, (what) => new Error(`log: ${what}`));
     const fields = { type: RecordType.installing, unit: unitId, kind: 0, term, index };
     this.#add(fields, NO_PAYLOAD);
     unit.setInstalling({ index, term });
-    this.#announcesBooks = true;
+    this.#announcesSnapshot = true;
   }
 
   /**
    * Drops all the unit's entries and restarts its log after a Raft snapshot, which has durably
    * replaced its database. Readers see the change at once; it is durable with the next flush.
    */
-  reset(unitId: number, mark: SnapshotMeta): void {
+  reset(unitId: number, meta: SnapshotMeta): void {
     this.#checkUsable();
     const unit = this.unit(unitId);
-    checkReset(unit, mark, (what) => new Error(`log: ${what}`));
-    this.#addMark(RecordType.reset, unitId, mark);
-    unit.reset(mark);
+    checkReset(unit, meta, (what) => new Error(`log: ${what}`));
+    this.#addMeta(RecordType.reset, unitId, meta);
+    unit.reset(meta);
   }
 
   /**
@@ -395,8 +395,11 @@ export class Log {
    * acknowledged.
    */
   get promisedEnd(): number {
-    const isNamed = this.#writer.end.segment === this.#named.segment;
-    return Math.min(this.durableEnd, isNamed ? Number.POSITIVE_INFINITY : numberOf(this.#named));
+    const isRecorded = this.#writer.end.segment === this.#recordedEnd.segment;
+    return Math.min(
+      this.durableEnd,
+      isRecorded ? Number.POSITIVE_INFINITY : numberOf(this.#recordedEnd),
+    );
   }
 
   /** Number of flushes since startup. */
@@ -441,7 +444,7 @@ export class Log {
     this.#writer.write(batches, ends, this.#voteSteps(), (error) => {
       if (error === null) {
         this.#flushes += 1;
-        this.#named = this.#writer.end;
+        this.#recordedEnd = this.#writer.end;
         this.#flushedSegment = this.#writer.end.segment;
         this.#cache.markDurable(added);
         for (const { unit, entry } of moved) unit.finishMove(entry);
@@ -470,8 +473,8 @@ export class Log {
     unit.setHardState({ term, vote, commit });
   }
 
-  #addMark(type: number, unit: number, mark: SnapshotMeta): void {
-    const { index, term, membership } = mark;
+  #addMeta(type: number, unit: number, meta: SnapshotMeta): void {
+    const { index, term, membership } = meta;
     this.#add({ type, unit, kind: 0, term, index }, encodeMembership(membership));
   }
 
@@ -550,8 +553,8 @@ export class Log {
    */
   #reachedStep(): FlushSteps['after'] {
     const { end } = this.#buffer;
-    if (end.segment === this.#votes.reached.segment && !this.#announcesBooks) return null;
-    this.#announcesBooks = false;
+    if (end.segment === this.#votes.reached.segment && !this.#announcesSnapshot) return null;
+    this.#announcesSnapshot = false;
     return (next) => this.#votes.recordReached(end, next);
   }
 

@@ -63,19 +63,19 @@ const MAGIC = 0x6b72616d;
 const SEALED = 1;
 
 /** Encodes a marker, which records how far a log segment is durable, as a whole disk block. */
-export function encodeMarker(segment: number, mark: DurabilityMarker): Uint8Array {
+export function encodeMarker(segment: number, marker: DurabilityMarker): Uint8Array {
   const bytes = new Uint8Array(BLOCK_BYTES);
   const view = viewOf(bytes);
   view.setUint32(0, MAGIC, true);
   view.setUint32(4, segment, true);
-  setU53(view, 8, mark.sequence);
-  setU53(view, 16, mark.synced.offset);
-  setU53(view, 24, mark.end.offset);
-  view.setUint32(32, mark.synced.chain, true);
-  view.setUint32(36, mark.end.chain, true);
-  view.setUint32(40, mark.sealed ? SEALED : 0, true);
+  setU53(view, 8, marker.sequence);
+  setU53(view, 16, marker.synced.offset);
+  setU53(view, 24, marker.end.offset);
+  view.setUint32(32, marker.synced.chain, true);
+  view.setUint32(36, marker.end.chain, true);
+  view.setUint32(40, marker.sealed ? SEALED : 0, true);
   view.setUint32(CRC_AT, crc32(bytes.subarray(0, CRC_AT)), true);
-  if (mark.ends !== null) putEnds(bytes, view, mark.ends);
+  if (marker.ends !== null) putEnds(bytes, view, marker.ends);
   return bytes;
 }
 

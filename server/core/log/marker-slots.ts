@@ -48,11 +48,11 @@ export function endsOf(
   isBlankFrom: (offset: number) => boolean,
 ): readonly (readonly UnitEnd[])[] | null {
   if (slots[0] === 'blank' || isSealed(slots)) return null;
-  const marks = slots.filter((slot) => typeof slot === 'object');
-  if (marks.length === 1 && !isBlankFrom(marks[0]!.end.offset)) return null;
+  const markers = slots.filter((slot) => typeof slot === 'object');
+  if (markers.length === 1 && !isBlankFrom(markers[0]!.end.offset)) return null;
   if (slots[1] === 'blank' && isBlankFrom(RECORDS_OFFSET)) return null;
-  const ends = marks.map((mark) => mark.ends).filter((found) => found !== null);
-  return marks.length > 0 && ends.length === marks.length ? ends : null;
+  const ends = markers.map((marker) => marker.ends).filter((found) => found !== null);
+  return markers.length > 0 && ends.length === markers.length ? ends : null;
 }
 
 /**

@@ -56,16 +56,16 @@ export function readLast(disk: Disk, header: SegmentHeader, contents: LogContent
   const slots = decodeSlots(file, segment);
   const durable = durableEnd(slots, header);
   const bad = durable instanceof LogError ? durable : null;
-  const vouched = durable instanceof LogError ? recordsStart(header) : durable;
+  const verified = durable instanceof LogError ? recordsStart(header) : durable;
   // A marker proves that the header is durable, because markers are written only after it.
   const isBegun = slots[0] !== 'blank';
-  const uncertain = new UncertainRecords(contents, vouched.offset);
-  const { end, corruption } = readRecords(file, header, contents, vouched, uncertain);
+  const uncertain = new UncertainRecords(contents, verified.offset);
+  const { end, corruption } = readRecords(file, header, contents, verified, uncertain);
   const lost = isSealed(slots) ? missingSegment(segment + 1) : null;
   const isTorn = tornMarker(slots, end) !== null || !isBlank(file, end.offset);
   const isDurable = isBegun && uncertain.records.length === 0 && !isTorn;
-  const after = isBegun ? { segment, ...vouched } : header.previous;
-  const from = isBegun ? nextBlock(vouched.offset) : 0;
+  const after = isBegun ? { segment, ...verified } : header.previous;
+  const from = isBegun ? nextBlock(verified.offset) : 0;
   return {
     corruption: corruption ?? bad ?? lost,
     end,
@@ -88,7 +88,7 @@ function readRecords(
   const view = viewOf(file);
   const { segment } = header;
   let { offset, chain } = recordsStart(header);
-  let vouched = offset === durable.offset && chain === durable.chain;
+  let verified = offset === durable.offset && chain === durable.chain;
   let corruption: LogError | null = null;
   for (;;) {
     let at = offset;
@@ -109,9 +109,9 @@ function readRecords(
     }
     offset = at + recordBytes(head.payloadBytes);
     chain = head.crc;
-    vouched ||= offset === durable.offset && chain === durable.chain;
+    verified ||= offset === durable.offset && chain === durable.chain;
   }
-  if (!vouched)
+  if (!verified)
     corruption ??= corruptLog(segmentName(segment), offset, 'bad record below the mark');
   return { end: { segment, offset, chain }, corruption };
 }

@@ -27,7 +27,7 @@ import type { RecordPosition } from './write-buffer.ts';
  * rewritten record is found.
  */
 const NOWHERE: RecordPosition = { segment: 0, offset: 0, seed: 0 };
-const NO_BOOKS: LogPosition = { index: 0, term: 0 };
+const NO_SNAPSHOT: LogPosition = { index: 0, term: 0 };
 
 /**
  * One unit's Raft log within the server's shared write-ahead log. Appended entries are visible at
@@ -59,8 +59,8 @@ export class UnitLog implements LogStore, CachedUnit {
   #hardState: HardState = { term: 0, vote: 0, commit: 0 };
   /** The snapshot metadata after which the log starts. Null if the log starts at index 1. */
   #start: SnapshotMeta | null = null;
-  #booksMark: SnapshotMeta | null = null;
-  #installing: LogPosition = NO_BOOKS;
+  #booksMeta: SnapshotMeta | null = null;
+  #installing: LogPosition = NO_SNAPSHOT;
   #membershipIndexes: number[] = [];
   /** Entries that were given a new disk position which is not written yet, by index. */
   readonly #moved = new Map<number, Entry>();
@@ -162,7 +162,7 @@ export class UnitLog implements LogStore, CachedUnit {
    * the log's start.
    */
   snapshot(): SnapshotMeta | null {
-    const held = this.#booksMark;
+    const held = this.#booksMeta;
     return held !== null && held.index >= this.firstIndex() - 1 ? held : this.#start;
   }
 
@@ -170,8 +170,8 @@ export class UnitLog implements LogStore, CachedUnit {
    * Records the log position that the unit's SQLite database has reached, which is offered as a
    * Raft snapshot to lagging peers.
    */
-  setBooksMark(mark: SnapshotMeta): void {
-    this.#booksMark = mark;
+  setBooksMeta(meta: SnapshotMeta): void {
+    this.#booksMeta = meta;
   }
 
   /**
@@ -218,25 +218,25 @@ export class UnitLog implements LogStore, CachedUnit {
    * Compacts the log: drops all entries up to the snapshot's index. If later entries remain, the
    * one at that index must have the snapshot's term. For use within log/ only.
    */
-  startAfter(mark: SnapshotMeta): void {
-    const { index } = mark;
+  startAfter(meta: SnapshotMeta): void {
+    const { index } = meta;
     const recentFrom = this.#recentFrom();
     this.#recent.dropOldest(Math.min(index, this.lastIndex()) + 1 - recentFrom);
     this.#free(this.firstIndex(), Math.min(index, this.lastIndex()));
     this.#positions.startAt(index + 1);
     this.#terms.startAt(index + 1);
     this.#membershipIndexes = this.#membershipIndexes.filter((held) => held > index);
-    this.#start = mark;
+    this.#start = meta;
     this.drops.add(index);
     const { term, vote, commit } = this.#hardState;
     this.setHardState({ term, vote, commit: Math.max(commit, index) });
   }
 
   /** Drops all entries and restarts after the given snapshot. For use within log/ only. */
-  reset(mark: SnapshotMeta): void {
+  reset(meta: SnapshotMeta): void {
     if (this.lastIndex() >= this.firstIndex()) this.#truncate(this.firstIndex());
-    this.startAfter(mark);
-    this.#installing = NO_BOOKS;
+    this.startAfter(meta);
+    this.#installing = NO_SNAPSHOT;
   }
 
   /** Drops everything except term and vote. For use within log/ only. */
@@ -246,8 +246,8 @@ export class UnitLog implements LogStore, CachedUnit {
     this.#positions = new EntryPositions();
     this.#terms.set([]);
     this.#start = null;
-    this.#booksMark = null;
-    this.#installing = NO_BOOKS;
+    this.#booksMeta = null;
+    this.#installing = NO_SNAPSHOT;
     this.#unorderedTo = 0;
     this.setHardState({ ...this.#hardState, commit: 0 });
   }
@@ -256,8 +256,8 @@ export class UnitLog implements LogStore, CachedUnit {
    * Sets, in memory, the position of the Raft snapshot that is being installed. Outside log/, call
    * `Log.setInstalling`, which also writes it to the log.
    */
-  setInstalling(books: LogPosition): void {
-    this.#installing = books;
+  setInstalling(snapshot: LogPosition): void {
+    this.#installing = snapshot;
     this.#hasRecords = true;
   }
 

@@ -179,9 +179,9 @@ export class LogWriter {
   }
 
   withdrawFlush(): void {
-    const isOwed = this.#isFollowed && !this.#busy && this.#failure === null;
+    const isDue = this.#isFollowed && !this.#busy && this.#failure === null;
     this.#isFollowed = false;
-    if (isOwed) this.#writeClosingMarker();
+    if (isDue) this.#writeClosingMarker();
   }
 
   /**

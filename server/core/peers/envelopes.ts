@@ -57,9 +57,9 @@ export class Envelopes {
    * `peers` returns the servers that get a heartbeat even if no group has anything for them. The
    * list may change.
    */
-  constructor(peers: () => readonly ServerId[], head: () => EnvelopeHeader) {
+  constructor(peers: () => readonly ServerId[], header: () => EnvelopeHeader) {
     this.#peers = peers;
-    this.#head = head;
+    this.#head = header;
   }
 
   beat(unit: number, { to, term, commit, readContext }: Heartbeat): void {
@@ -104,18 +104,18 @@ export class Envelopes {
 
   flush(send: (to: ServerId, message: EnvelopeMessage) => void): void {
     if (!this.#hasSome) return;
-    const head = this.#head();
+    const header = this.#head();
     const due = this.#isDue ? this.#peers() : [];
     for (const peer of due) this.#of(peer);
     for (const { to, beats, acks, echoUs: peerUs, heardUs, isUrgent } of this.#waiting) {
       if (!isUrgent && !this.#isDue) continue;
       // Add the time for which the echo has waited here, so that the peer measures only the network
       // round trip.
-      const echoUs = peerUs === 0 ? 0 : peerUs + head.sentUs - heardUs;
+      const echoUs = peerUs === 0 ? 0 : peerUs + header.sentUs - heardUs;
       // An envelope with only replies is not answered, or two servers would ping-pong for ever.
       const wantsEcho = beats.length > 0 || due.includes(to);
-      const sentUs = wantsEcho ? head.sentUs : 0;
-      send(to, { type: 'envelope', ...head, sentUs, echoUs, beats, acks });
+      const sentUs = wantsEcho ? header.sentUs : 0;
+      send(to, { type: 'envelope', ...header, sentUs, echoUs, beats, acks });
     }
     this.#waiting = this.#isDue ? [] : this.#waiting.filter(({ isUrgent }) => !isUrgent);
     this.#isDue = false;

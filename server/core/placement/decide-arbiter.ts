@@ -35,7 +35,7 @@ export function withArbiter(
   url?: string,
 ): LayoutDecision {
   const current = situation.topology.layout?.arbiter;
-  const city = url === undefined ? current!.city : firstCity(situation);
+  const city = url === undefined ? current!.city : primaryCity(situation);
   if (typeof city !== 'string') return city;
   if (current !== undefined)
     return { arbiter: { ...current, next: { survives, ...(url !== undefined && { url }) } } };
@@ -60,7 +60,7 @@ export function afterLeaving({ city, generation, next }: ArbiterSetting): Layout
  * Returns the primary city, which an arbiter (tie-breaker) would let commit without the other, or a
  * refusal if the topology doesn't suit an arbiter.
  */
-function firstCity({ topology, siteOf }: ClusterSituation): string | LayoutRefusal {
+function primaryCity({ topology, siteOf }: ClusterSituation): string | LayoutRefusal {
   const all = topology.servers.map(({ id }) => id);
   const [far, ...others] = all.filter((id) => isRemote(topology, id));
   const near = all.filter((id) => id !== far);

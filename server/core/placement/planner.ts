@@ -72,7 +72,7 @@ export class Planner {
       lists.set(unit, this.#replan(unit, start, cost, 1));
     }
     while (this.#evenOut(lists, cost));
-    for (const unit of unequal) lists.set(unit, this.#outOfTheWay(unit, cost));
+    for (const unit of unequal) lists.set(unit, this.#placeOnEmptiest(unit, cost));
     return lists;
   }
 
@@ -80,7 +80,7 @@ export class Planner {
    * Places a unit that is not yet counted in the servers' loads on the emptiest servers, as far as
    * that doesn't raise `cost`.
    */
-  #outOfTheWay(unit: number, cost: Cost): readonly ServerId[] {
+  #placeOnEmptiest(unit: number, cost: Cost): readonly ServerId[] {
     const quotas = new LeaderQuotas(this.#topology);
     const kept = this.#kept(unit);
     const leader = best(this.#allowed(unit), (id) => [
@@ -204,9 +204,9 @@ export class Planner {
 
   #improved(start: readonly ServerId[], unit: number, cost: Cost, fixed: number) {
     for (let list = start; ; ) {
-      const swap = best(this.#swaps(list, unit, fixed), ({ going, coming, next }) => [
-        ...this.#rankOf(coming, next, cost),
-        Number(going === start[0]),
+      const swap = best(this.#swaps(list, unit, fixed), ({ removed, added, next }) => [
+        ...this.#rankOf(added, next, cost),
+        Number(removed === start[0]),
       ]);
       if (swap === undefined || cost(swap.next) >= cost(list)) return list;
       list = swap.next;
@@ -220,7 +220,7 @@ export class Planner {
   #evenOut(lists: ServerLists, cost: Cost): boolean {
     let hasMoved = false;
     for (const [unit, list] of lists) {
-      const gainOf = (swap: Swap) => this.#loadOf(swap.going) - this.#loadOf(swap.coming);
+      const gainOf = (swap: Swap) => this.#loadOf(swap.removed) - this.#loadOf(swap.added);
       const useful = this.#swaps(list, unit, 1).filter(
         (swap) => gainOf(swap) > 1 && cost(swap.next) <= cost(list),
       );
@@ -235,17 +235,17 @@ export class Planner {
   }
 
   #swaps(list: readonly ServerId[], unit: number, fixed: number): Swap[] {
-    return without(this.#allowed(unit), list).flatMap((coming) =>
-      list.slice(fixed).map((going) => ({ going, coming, next: swapped(list, going, coming) })),
+    return without(this.#allowed(unit), list).flatMap((added) =>
+      list.slice(fixed).map((removed) => ({ removed, added, next: swapped(list, removed, added) })),
     );
   }
 
-  #rankOf(coming: ServerId, list: readonly ServerId[], cost: Cost): number[] {
+  #rankOf(added: ServerId, list: readonly ServerId[], cost: Cost): number[] {
     return [
       cost(list),
-      Number(!this.#isAvailable(coming)),
+      Number(!this.#isAvailable(added)),
       this.#penaltyOf(list),
-      this.#loadOf(coming),
+      this.#loadOf(added),
     ];
   }
 
@@ -308,8 +308,8 @@ export class Planner {
 }
 
 interface Swap {
-  readonly going: ServerId;
-  readonly coming: ServerId;
+  readonly removed: ServerId;
+  readonly added: ServerId;
   readonly next: readonly ServerId[];
 }
 

@@ -37,12 +37,14 @@ function stepOf(
   const { servers, before = servers } = placement;
   const waiting = hasTarget(placement, target) ? placement : withTarget(placement, target);
   // A move is abandoned if its destination is unavailable and no longer in the target list.
-  const isGivenUp = without(servers, before).some((id) => !target.includes(id) && !isAvailable(id));
+  const isAbandoned = without(servers, before).some(
+    (id) => !target.includes(id) && !isAvailable(id),
+  );
   // A unit's first list may name a server that was removed before it had caught up, and so never
   // will.
   const isFirstList = without(servers, before).length === 0;
   const lostOne = servers.some((id) => !isMember(topology, id) && (isFirstList || !isHeard(id)));
-  if (placement.before !== undefined && !isGivenUp && !lostOne) return waiting;
+  if (placement.before !== undefined && !isAbandoned && !lostOne) return waiting;
   const next = nextList(situation, servers, target);
   const step = { ...withTarget({ ...placement, servers: next }, target), before };
   if (isSameOrder(next, servers)) return withTarget(placement, target);

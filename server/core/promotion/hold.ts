@@ -121,7 +121,7 @@ export class WriteBackHold implements WriteBackGate {
    * poll is needed.
    */
   #neededRound = 1;
-  #fitDueMs = 0;
+  #checkDueMs = 0;
 
   constructor(options: HoldOptions) {
     this.#options = options;
@@ -137,8 +137,8 @@ export class WriteBackHold implements WriteBackGate {
     if (this.#neededRound > 0 || isRepairing) return { state: 'catching_up' };
     const memberships = groups.flatMap((group) => [group.membership, group.raft.membership]);
     const { newest, problem } = this.#options.arbiter() ?? {};
-    const isVouchedFor = problem === null && newest?.says === 'both' && newest.far === self;
-    if (isVouchedFor || hasEveryCommit(self, memberships, topology(), siteOf)) {
+    const isConfirmed = problem === null && newest?.says === 'both' && newest.far === self;
+    if (isConfirmed || hasEveryCommit(self, memberships, topology(), siteOf)) {
       return { state: 'promotable', lossMs: 0 };
     }
     if (this.#completed === null) return { state: 'promotable', lossMs: null };
@@ -189,8 +189,8 @@ export class WriteBackHold implements WriteBackGate {
     }
     if (this.#round !== null) this.#follow(this.#round, nowMs);
     if (this.#round === null && nowMs >= this.#roundDueMs) this.#begin(nowMs);
-    if (this.#isStalled(nowMs) && nowMs >= this.#fitDueMs) {
-      this.#fitDueMs = nowMs + HOLD_IDLE_ROUND_MS;
+    if (this.#isStalled(nowMs) && nowMs >= this.#checkDueMs) {
+      this.#checkDueMs = nowMs + HOLD_IDLE_ROUND_MS;
       this.releaseIfConsistent();
     }
     const { bytes, stallMs } = this.#options.limits ?? LIMITS;

@@ -41,14 +41,14 @@ export function successorTopology({ self, topology }: Survivor): Topology {
  * archive cut-off (horizon), if some unit has lost the cluster-wide snapshot that defines it,
  * because the new cluster will reuse that snapshot's number for different transfers.
  */
-export function successionEntry(survivor: Survivor, former: Predecessor): RegistryEntry {
+export function successionEntry(survivor: Survivor, predecessor: Predecessor): RegistryEntry {
   const { access, formers, horizon, feeds } = survivor.registry;
   const isSealed = horizon && survivor.units.every(({ machine }) => machine.epoch >= horizon.epoch);
   return {
     entry: 'succession',
     topology: successorTopology(survivor),
     access: { ...access, approvals: [], outcomes: [] },
-    formers: [...formers, former],
+    formers: [...formers, predecessor],
     ...(isSealed && { horizon }),
     ...(feeds.length > 0 && { feeds }),
   };

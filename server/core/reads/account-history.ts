@@ -159,7 +159,7 @@ export class AccountHistory {
    * Prefetches in one read the pending transfers that these transfers post or void, which are
    * needed to apply them to balances or undo them.
    */
-  prepare(rows: readonly Uint32Array[]): void {
+  prefetch(rows: readonly Uint32Array[]): void {
     this.#pendings.add(rows);
   }
 

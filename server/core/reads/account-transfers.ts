@@ -120,7 +120,7 @@ class PageBalances {
   addTo(rows: readonly Uint32Array[]): Uint32Array[] {
     const [first] = rows;
     if (first === undefined) return [];
-    this.#history.prepare(rows);
+    this.#history.prefetch(rows);
     const balances = this.#balances;
     if (balances === null) {
       this.#balances = this.#history.balancesAt(rowTimestampOf(first));

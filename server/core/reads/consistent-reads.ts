@@ -264,8 +264,8 @@ function readInView(
     }
     return histories.get(handle);
   };
-  const parts = runQuery(source, kind, query, historyOf);
-  return rowsLeft < 0 ? null : parts;
+  const chunks = runQuery(source, kind, query, historyOf);
+  return rowsLeft < 0 ? null : chunks;
 }
 
 function runQuery(

@@ -71,7 +71,7 @@ export class CrossingJournal {
    * The other units' transfers that the entry being applied asks this unit to decide, and that it
    * had not handled before.
    */
-  #asked = new SequenceRuns();
+  #toDecide = new SequenceRuns();
 
   /**
    * Starts recording all entries after the machine's current index, and keeps the records until
@@ -101,7 +101,7 @@ export class CrossingJournal {
     if (this.#machine !== machine) return;
     const { subBatches } = readEntry(payload);
     const completed = completedBy(machine, payload, subBatches);
-    this.#asked = askedBy(machine, payload, subBatches);
+    this.#toDecide = toDecideIn(machine, payload, subBatches);
     this.#bytes += STEP_BYTES + completed.byteLength;
     this.#steps.push({
       index,
@@ -117,7 +117,7 @@ export class CrossingJournal {
     if (this.#machine !== machine) return;
     const { taken, index } = this.#steps.at(-1)!;
     // An entry may ask to decide the same crossing twice.
-    const runs = this.#asked.all().sort((a, b) => a.unit - b.unit || a.first - b.first);
+    const runs = this.#toDecide.all().sort((a, b) => a.unit - b.unit || a.first - b.first);
     let [lastUnit, next] = [0, 0];
     for (const { unit, first, count } of runs) {
       next = unit === lastUnit ? Math.max(next, first) : first;
@@ -152,10 +152,10 @@ export class CrossingJournal {
       const farUnit = words[at + OpenRowWord.farUnit]!;
       const sequence = safeIntegerAt(words, at + OpenRowWord.sequence);
       runs.add(farUnit, sequence, 1, index);
-      const asking = words[at + OpenRowWord.requester]!;
-      if (asking === 0) return;
-      const asked = safeIntegerAt(words, at + OpenRowWord.requesterSequence);
-      report.passedOn.add(asking, asked, 1, farUnit, sequence);
+      const requester = words[at + OpenRowWord.requester]!;
+      if (requester === 0) return;
+      const requested = safeIntegerAt(words, at + OpenRowWord.requesterSequence);
+      report.passedOn.add(requester, requested, 1, farUnit, sequence);
     };
     for (const { index, completed, taken } of steps) {
       for (const { unit, first, count } of taken.all()) report.taken.add(unit, first, count, index);
@@ -248,20 +248,20 @@ function completedBy(
   return rows.subarray(0, end);
 }
 
-function askedBy(
+function toDecideIn(
   { progress }: Machine,
   payload: Uint32Array,
   subBatches: readonly SubBatch[],
 ): SequenceRuns {
-  const asked = new SequenceRuns();
+  const requested = new SequenceRuns();
   for (const { kind, unit, count, bodyAt } of subBatches) {
     if (kind !== SubBatchKind.decide) continue;
     for (let i = 0, at = bodyAt + DECIDE_HEADER_WORDS; i < count; i += 1, at += DECIDE_ITEM_WORDS) {
       const sequence = safeIntegerAt(payload, at);
-      if (!progress.hasTaken(unit, sequence)) asked.add(unit, sequence, 1);
+      if (!progress.hasTaken(unit, sequence)) requested.add(unit, sequence, 1);
     }
   }
-  return asked;
+  return requested;
 }
 
 function openedIn(steps: readonly JournalStep[], now: ReadonlyMap<number, number>): SequenceRuns {

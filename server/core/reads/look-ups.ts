@@ -119,9 +119,9 @@ export function findTransfers({ machine, books }: ReadSource, ids: Uint32Array):
     found.push(resident);
   }
   if (missing.length === 0) return found;
-  const inBooks = books.lookUp(concat(missing.map((i) => ids.subarray(i * 4, i * 4 + 4))));
+  const stored = books.lookUp(concat(missing.map((i) => ids.subarray(i * 4, i * 4 + 4))));
   missing.forEach((i, position) => {
-    found[i] = inBooks[position]!;
+    found[i] = stored[position]!;
   });
   return found;
 }

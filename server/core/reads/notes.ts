@@ -109,9 +109,9 @@ export function notesWithReference(
   source: ReadSource,
   query: ReferenceQuery,
 ): { readonly notes: readonly Uint32Array[]; readonly next: bigint | null } {
-  const inBooks = source.books.notesWithReference(query);
-  const candidates = concat([inBooks.keys, ...dirtyCandidates(source, query)]);
-  const { keys, next } = pageOfKeys(candidates, query, inBooks.next);
+  const stored = source.books.notesWithReference(query);
+  const candidates = concat([stored.keys, ...dirtyCandidates(source, query)]);
+  const { keys, next } = pageOfKeys(candidates, query, stored.next);
   const notes = notesAt(source, keys).filter((note, i): note is Uint32Array => {
     // A note may briefly be both in SQLite and in memory.
     if (i > 0 && hasKey(keys, i * NOTE_KEY_WORDS, keys, (i - 1) * NOTE_KEY_WORDS)) return false;

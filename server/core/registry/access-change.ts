@@ -147,12 +147,14 @@ function operationProblem(operation: GuardedOperation): string | null {
   return operation.change === 'rotateKeys' ? null : changeProblem(operation);
 }
 
-export function isOperation(asked: RightsChange | GuardedOperation): asked is GuardedOperation {
-  return !['grant', 'revoke', 'reserve', 'enable'].includes(asked.change);
+export function isOperation(request: RightsChange | GuardedOperation): request is GuardedOperation {
+  return !['grant', 'revoke', 'reserve', 'enable'].includes(request.change);
 }
 
-export function isLayoutOperation(asked: { readonly change: string }): asked is LayoutOperation {
-  return GUARDED_LAYOUT.some((kind) => kind === asked.change);
+export function isLayoutOperation(request: {
+  readonly change: string;
+}): request is LayoutOperation {
+  return GUARDED_LAYOUT.some((kind) => kind === request.change);
 }
 
 /**
@@ -164,46 +166,46 @@ export function layoutRequestId(approvalNumber: number): string {
 }
 
 /** Returns the role that a caller needs to request this change. */
-export function roleFor(asked: RightsChange | GuardedOperation): Role {
-  if (asked.change === 'eraseNotes') return 'compliance';
-  if (asked.change === 'rotateKeys' || asked.change === 'archive') return 'administrator';
-  return isOperation(asked) ? 'operator' : 'administrator';
+export function roleFor(request: RightsChange | GuardedOperation): Role {
+  if (request.change === 'eraseNotes') return 'compliance';
+  if (request.change === 'rotateKeys' || request.change === 'archive') return 'administrator';
+  return isOperation(request) ? 'operator' : 'administrator';
 }
 
 /** Describes a request in words for its approver. The text must leave nothing out. */
-export function describeRequest(asked: RightsChange | GuardedOperation): string {
-  switch (asked.change) {
+export function describeRequest(request: RightsChange | GuardedOperation): string {
+  switch (request.change) {
     case 'grant':
-      return `grant ${asked.role} to ${asked.name}${ledgersText(asked)}${limitsText(asked)}`;
+      return `grant ${request.role} to ${request.name}${ledgersText(request)}${limitsText(request)}`;
     case 'revoke':
-      return `revoke ${asked.role} from ${asked.name}${ledgersText(asked)}`;
+      return `revoke ${request.role} from ${request.name}${ledgersText(request)}`;
     case 'enable':
       return 'grant all roles to local';
     case 'reserve':
-      return `${asked.undo ? 'let all writers' : 'let only the bank'} book on the bank's accounts in ledger ${asked.ledgers.join(', ')}`;
+      return `${request.undo ? 'let all writers' : 'let only the bank'} book on the bank's accounts in ledger ${request.ledgers.join(', ')}`;
     case 'addServer':
-      return `add server ${JSON.stringify(asked.server)}`;
+      return `add server ${JSON.stringify(request.server)}`;
     case 'removeServers':
-      return `remove servers ${asked.ids.join(', ')}${asked.acceptRisk ? ', accepting the risk' : ''}`;
+      return `remove servers ${request.ids.join(', ')}${request.acceptRisk ? ', accepting the risk' : ''}`;
     case 'rotateKeys':
       return 'change the audit keys';
     case 'eraseNotes':
-      return `erase${ledgersText({ ...asked, role: 'compliance' })} the notes of transfers ${asked.transfers.join(', ')}`;
+      return `erase${ledgersText({ ...request, role: 'compliance' })} the notes of transfers ${request.transfers.join(', ')}`;
     case 'archive':
-      return archiveText(asked);
+      return archiveText(request);
     case 'moveUnit':
-      return `move unit ${asked.unit} from server ${asked.from} to server ${asked.to}`;
+      return `move unit ${request.unit} from server ${request.from} to server ${request.to}`;
     case 'placeUnit':
-      return asked.zones.length === 0
-        ? `let unit ${asked.unit} live in any zone`
-        : `limit unit ${asked.unit} to zones ${asked.zones.join(', ')}`;
+      return request.zones.length === 0
+        ? `let unit ${request.unit} live in any zone`
+        : `limit unit ${request.unit} to zones ${request.zones.join(', ')}`;
     case 'balance':
-      return `spread the units over all servers${asked.copies ? `, with ${asked.copies} replicas each` : ''}`;
+      return `spread the units over all servers${request.copies ? `, with ${request.copies} replicas each` : ''}`;
     case 'setKeepers':
-      if (asked.keepers.length === 0) return 'keep all units on no single server';
-      return `keep all units on server${asked.keepers.length > 1 ? 's' : ''} ${asked.keepers.join(' and ')}`;
+      if (request.keepers.length === 0) return 'keep all units on no single server';
+      return `keep all units on server${request.keepers.length > 1 ? 's' : ''} ${request.keepers.join(' and ')}`;
     case 'survive':
-      return `make commits survive the loss of a ${asked.survives}${asked.arbiter === undefined ? '' : `, with the arbiter ${asked.arbiter}`}`;
+      return `make commits survive the loss of a ${request.survives}${request.arbiter === undefined ? '' : `, with the arbiter ${request.arbiter}`}`;
   }
 }
 

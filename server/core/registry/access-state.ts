@@ -233,18 +233,28 @@ function reserve(state: AccessState, change: RightsChange & { change: 'reserve' 
  * Queues a request for four-eyes approval. A repeat by the same requester, as after a lost
  * response, gets the same number.
  */
-function wait(state: AccessState, asked: Approval['asked'], request: AccessRequest): AccessStep {
+function wait(
+  state: AccessState,
+  operation: Approval['asked'],
+  request: AccessRequest,
+): AccessStep {
   const { by: askedBy, atMs } = request;
   if (state.isStrict && askedBy === LOCAL) return refuseLocal(state, 'ask');
   const open = state.approvals.filter((one) => !one.isDone && one.askedBy === askedBy);
-  const same = open.find((one) => isSame(one.asked, asked));
+  const same = open.find((one) => isSame(one.asked, operation));
   if (same !== undefined) return { state, outcome: { outcome: 'waits', number: same.number } };
   if (open.length >= APPROVALS_MAX) {
     const text = `${APPROVALS_MAX} requests of ${askedBy} are already waiting: have some approved or rejected`;
     return refuse(state, 'too_many_requests', text);
   }
   const number = state.lastNumber + 1;
-  const approval = { number, asked, askedBy, untilMs: atMs + APPROVAL_WAIT_MS, isDone: false };
+  const approval = {
+    number,
+    asked: operation,
+    askedBy,
+    untilMs: atMs + APPROVAL_WAIT_MS,
+    isDone: false,
+  };
   return {
     state: { ...state, lastNumber: number, approvals: [...state.approvals, approval] },
     outcome: { outcome: 'waits', number },

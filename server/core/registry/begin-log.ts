@@ -24,8 +24,8 @@ export function beginLog(
   }));
   log.append(REGISTRY_UNIT, entries);
   log.setHardState(REGISTRY_UNIT, { term: FIRST_TERM, vote: 0, commit: entries.length });
-  for (const [i, mark] of books.entries()) {
-    log.reset(i + 1, mark);
-    log.setHardState(i + 1, { term: mark.term, vote: 0, commit: mark.index });
+  for (const [i, meta] of books.entries()) {
+    log.reset(i + 1, meta);
+    log.setHardState(i + 1, { term: meta.term, vote: 0, commit: meta.index });
   }
 }

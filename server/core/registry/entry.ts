@@ -58,19 +58,19 @@ interface WithSpareUnits {
  * known fields are written, in a fixed order.
  */
 export function encodeRegistryEntry(entry: RegistryEntry): Uint8Array {
-  const plain = plainEntry(entry);
-  const hasSpareUnits = 'topology' in plain && (plain.topology.spareUnits ?? 0) > 0;
+  const canonical = canonicalEntry(entry);
+  const hasSpareUnits = 'topology' in canonical && (canonical.topology.spareUnits ?? 0) > 0;
   const stored: RegistryEntry | WithSpareUnits = hasSpareUnits
-    ? { entry: 'withSpareUnits', first: plain }
-    : plain;
+    ? { entry: 'withSpareUnits', first: canonical }
+    : canonical;
   return new TextEncoder().encode(JSON.stringify(stored));
 }
 
-function plainEntry(entry: RegistryEntry): RegistryEntry {
+function canonicalEntry(entry: RegistryEntry): RegistryEntry {
   switch (entry.entry) {
     case 'topology':
     case 'topologyWithRights':
-      return { entry: entry.entry, topology: plainTopology(entry.topology) };
+      return { entry: entry.entry, topology: canonicalTopology(entry.topology) };
     case 'succession':
     case 'access':
     case 'strictFourEyes':
@@ -80,13 +80,13 @@ function plainEntry(entry: RegistryEntry): RegistryEntry {
       return entry;
     case 'ledger':
     case 'currency':
-      return { entry: entry.entry, ledger: plainLedger(entry.ledger) };
+      return { entry: entry.entry, ledger: canonicalLedger(entry.ledger) };
     case 'cluster':
-      return { entry: 'cluster', change: plainChange(entry.change) };
+      return { entry: 'cluster', change: canonicalChange(entry.change) };
   }
 }
 
-function plainChange(change: ClusterChange): ClusterChange {
+function canonicalChange(change: ClusterChange): ClusterChange {
   if (change.change === 'addServer') {
     const { id, zone, address, peerAddress, certName } = change.server;
     return {
@@ -130,19 +130,19 @@ export function decodeRegistryEntry(payload: Uint8Array): RegistryEntry {
   throw codedError('registry_entry_unknown', text);
 }
 
-export function plainTopology(topology: Topology): Topology {
+export function canonicalTopology(topology: Topology): Topology {
   const { zones, servers, ledgers, units, spareUnits = 0, copies } = topology;
   return {
     zones: zones.map(({ name, city, leaderWeight }) => ({ name, city, leaderWeight })),
     servers: servers.map(({ id, zone }) => ({ id, zone })),
-    ledgers: ledgers.map(plainLedger),
+    ledgers: ledgers.map(canonicalLedger),
     units,
     ...(spareUnits > 0 && { spareUnits }),
     ...(copies !== undefined && { copies }),
   };
 }
 
-function plainLedger({
+function canonicalLedger({
   ledger,
   currency,
   scale,

@@ -50,11 +50,11 @@ export function feedOwners(grants: readonly Pick<Grant, 'name'>[]): (feed: strin
  */
 export function feedRefusal(
   name: string,
-  marks: readonly FeedProgress[],
+  progress: readonly FeedProgress[],
   grants: readonly Pick<Grant, 'name'>[],
 ): HorizonRefusal | null {
-  if (name === BACKUP_FEED || marks.some((mark) => mark.name === name)) return null;
-  const feeds = marks.filter((mark) => mark.name !== BACKUP_FEED);
+  if (name === BACKUP_FEED || progress.some((mark) => mark.name === name)) return null;
+  const feeds = progress.filter((mark) => mark.name !== BACKUP_FEED);
   const ownerOf = feedOwners(grants);
   const owner = ownerOf(name);
   const own = feeds.filter((mark) => ownerOf(mark.name) === owner).length;

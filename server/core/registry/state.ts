@@ -26,7 +26,7 @@ import {
 } from './access-state.ts';
 import { refusalByState } from './change-refusal.ts';
 import { type ClusterChange, changedTopology } from './cluster-change.ts';
-import { plainTopology, type RegistryEntry } from './entry.ts';
+import { canonicalTopology, type RegistryEntry } from './entry.ts';
 import { type FeedProgress, isBehind } from './feeds.ts';
 import { type ClusterHorizon, horizonRefusal } from './horizon.ts';
 import { isSameLedger } from './ledger-definition.ts';
@@ -189,10 +189,10 @@ export class RegistryState {
    * `codeAdded` would change the state.
    */
   outcomeOf(ledger: LedgerDefinition): number {
-    const known = this.#ledgers.get(ledger.ledger);
-    if (known !== undefined) {
-      if (!isSameLedger(known, ledger)) return LedgerOutcome.differs;
-      const addsCode = known.currencyCode === undefined && ledger.currencyCode !== undefined;
+    const existing = this.#ledgers.get(ledger.ledger);
+    if (existing !== undefined) {
+      if (!isSameLedger(existing, ledger)) return LedgerOutcome.differs;
+      const addsCode = existing.currencyCode === undefined && ledger.currencyCode !== undefined;
       return addsCode ? LedgerOutcome.codeAdded : LedgerOutcome.exists;
     }
     return this.#ledgers.size < LEDGERS_MAX ? LedgerOutcome.created : LedgerOutcome.full;
@@ -211,7 +211,7 @@ export class RegistryState {
     }
     const name = comparableName(currency);
     return this.topology?.ledgers.find(
-      (known) => known.ledger !== ledger && comparableName(known.currency) === name,
+      (existing) => existing.ledger !== ledger && comparableName(existing.currency) === name,
     );
   }
 
@@ -291,19 +291,19 @@ export class RegistryState {
 export function checkConfigured(state: RegistryState, configured: Topology): void {
   const { topology } = state;
   if (topology === null) return;
-  const config = plainTopology(configured);
+  const config = canonicalTopology(configured);
   if (topology.units !== config.units) throw differs(`units ${topology.units}`, `${config.units}`);
   const [spare, configSpare] = [topology.spareUnits ?? 0, config.spareUnits ?? 0];
   if (spare !== configSpare) throw differs(`spareUnits ${spare}`, `${configSpare}`);
   for (const server of config.servers) {
-    const known = topology.servers.find(({ id }) => id === server.id);
-    if (known === undefined || known.zone === server.zone) continue;
-    throw differs(`server ${known.id} in ${known.zone}`, server.zone);
+    const existing = topology.servers.find(({ id }) => id === server.id);
+    if (existing === undefined || existing.zone === server.zone) continue;
+    throw differs(`server ${existing.id} in ${existing.zone}`, server.zone);
   }
   for (const ledger of config.ledgers) {
-    const known = state.ledger(ledger.ledger);
-    if (known === undefined || isSameLedger(known, ledger)) continue;
-    throw differs(`ledger ${JSON.stringify(known)}`, JSON.stringify(ledger));
+    const existing = state.ledger(ledger.ledger);
+    if (existing === undefined || isSameLedger(existing, ledger)) continue;
+    throw differs(`ledger ${JSON.stringify(existing)}`, JSON.stringify(ledger));
   }
 }
 

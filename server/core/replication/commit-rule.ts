@@ -32,7 +32,7 @@ export function nextRule(
   // is being removed.
   if (isWaiverDue(current, wanted) && layout?.arbiter?.next === undefined) return null;
   const has = current.inTwoCities === true;
-  const mayTakeUp = layout?.arbiter === undefined || wanted.inTwoCities === true;
-  const inTwoCities = layout?.survives === 'city' && (has || (mayTakeUp && isCaughtUp()));
+  const mayAdopt = layout?.arbiter === undefined || wanted.inTwoCities === true;
+  const inTwoCities = layout?.survives === 'city' && (has || (mayAdopt && isCaughtUp()));
   return inTwoCities === has && waiver === (current.waiver ?? 0) ? null : { inTwoCities, waiver };
 }

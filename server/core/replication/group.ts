@@ -39,7 +39,7 @@ export interface StateMachine {
    * Replaces the state with the Raft snapshot that the first argument describes, which was received
    * beforehand. `done` is called asynchronously, once the snapshot is durable and in use.
    */
-  install(mark: SnapshotMeta, done: () => void): void;
+  install(meta: SnapshotMeta, done: () => void): void;
 }
 
 export interface GroupOptions {
@@ -340,9 +340,9 @@ export class Group {
     if (this.#installing !== 'no' && this.#installing !== 'yes') {
       const restored = this.#installing;
       this.#installing = 'no';
-      const mark = restored.snapshot!;
-      this.#log.reset(this.unit, mark);
-      this.#membership = mark.membership;
+      const meta = restored.snapshot!;
+      this.#log.reset(this.unit, meta);
+      this.#membership = meta.membership;
       return restored;
     }
     const output = this.raft.takeOutput();

@@ -150,7 +150,7 @@ export interface ServerComponents {
  * Returns the check of whether an account is within a caller's access scope, answered from the
  * local replicas.
  */
-export function lookIntoUnits({ topology }: ServerOptions, replicas: Replicas): IsInScope {
+export function scopeCheckOf({ topology }: ServerOptions, replicas: Replicas): IsInScope {
   const owners = slotOwners(topology.units, topology.spareUnits);
   return (scope, ids, at) => {
     const machine = machineOf(replicas.unit(owners[slotOf(ids, at)]!));

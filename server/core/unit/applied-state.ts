@@ -237,14 +237,14 @@ export class AppliedState implements StateMachine {
    * Installs the received snapshot: waits for a running write to SQLite, switches to the snapshot's
    * database, and loads a new state machine from it.
    */
-  install(mark: SnapshotMeta, done: () => void): void {
+  install(meta: SnapshotMeta, done: () => void): void {
     const snapshot = this.#snapshot;
-    if (snapshot?.index !== mark.index) {
-      throw new Error(`unit ${this.#unit}: no books are prepared for the state at ${mark.index}`);
+    if (snapshot?.index !== meta.index) {
+      throw new Error(`unit ${this.#unit}: no books are prepared for the state at ${meta.index}`);
     }
     this.#options.gate.bypass(this.#unit);
     if (this.#isWritingBack) {
-      this.#afterWriteBack = () => this.install(mark, done);
+      this.#afterWriteBack = () => this.install(meta, done);
       return;
     }
     snapshot.build.install((error) => {
@@ -254,15 +254,15 @@ export class AppliedState implements StateMachine {
       }
       invariant(!this.#isWritingBack, 'a write batch is in flight while a snapshot is installed');
       this.#snapshot = null;
-      this.#machine = this.#load(mark.index, ({ index, term }) => {
-        if (index !== mark.index || term !== mark.term)
+      this.#machine = this.#load(meta.index, ({ index, term }) => {
+        if (index !== meta.index || term !== meta.term)
           throw corruptBooks(
-            `unit ${this.#unit}: books of ${index} were installed as ${mark.index}`,
+            `unit ${this.#unit}: books of ${index} were installed as ${meta.index}`,
           );
       }).machine;
       this.#options.gate.bypass(this.#unit);
-      this.markBooks(mark);
-      this.#env.log('info', `unit ${this.#unit}: books installed`, { index: mark.index });
+      this.markBooks(meta);
+      this.#env.log('info', `unit ${this.#unit}: books installed`, { index: meta.index });
       done();
     });
   }
@@ -271,8 +271,8 @@ export class AppliedState implements StateMachine {
    * Records in the Raft log store up to which entry the SQLite database is written. That state is
    * the snapshot offered to a peer whose next entry has been compacted.
    */
-  markBooks(mark: SnapshotMeta): void {
-    this.#log.unit(this.#unit).setBooksMark(mark);
+  markBooks(meta: SnapshotMeta): void {
+    this.#log.unit(this.#unit).setBooksMeta(meta);
   }
 
   /**
@@ -293,7 +293,7 @@ export class AppliedState implements StateMachine {
     const nowMs = this.#env.clock.monotonicMs();
     if (this.#idsAreDue(nowMs)) {
       try {
-        machine.takeIds(this.books.idsAfter(machine.idsFilledTo, ID_FILTER_SLICE_IDS));
+        machine.addIds(this.books.idsAfter(machine.idsFilledTo, ID_FILTER_SLICE_IDS));
       } catch (error) {
         this.halt(error);
       }

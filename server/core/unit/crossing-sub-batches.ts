@@ -42,9 +42,9 @@ export function decideOf(
   const amounts = items + count * DECIDE_ITEM_WORDS;
   const all = new Uint32Array(amounts + count * 4);
   for (let i = 0, at = items; i < count; i += 1, at += DECIDE_ITEM_WORDS) {
-    const place = machine.findOpen(farUnit, sequences[i]!);
-    const rows = openRows.pageOf(place);
-    const row = openRows.offsetOf(place);
+    const slot = machine.findOpen(farUnit, sequences[i]!);
+    const rows = openRows.pageOf(slot);
+    const row = openRows.offsetOf(slot);
     const hints = row + OPEN_ROW_WORDS;
     const kind = crossingKindOf(rows, row);
     const openFlags = openFlagsOf(rows, row);

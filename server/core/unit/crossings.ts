@@ -230,10 +230,10 @@ export class Crossings {
 
   #queue(farUnit: number, sequence: number): void {
     const { machine } = this.#state;
-    const place = machine.findOpen(farUnit, sequence);
-    if (place < 0) throw new Error(`unit ${this.#unit}: a crossing was opened but is not open`);
-    const rows = machine.openRows.pageOf(place);
-    const row = machine.openRows.offsetOf(place);
+    const slot = machine.findOpen(farUnit, sequence);
+    if (slot < 0) throw new Error(`unit ${this.#unit}: a crossing was opened but is not open`);
+    const rows = machine.openRows.pageOf(slot);
+    const row = machine.openRows.offsetOf(slot);
     const isChains = isChainMember(crossingKindOf(rows, row)) && !this.#isLoneResolution(rows, row);
     const channel = this.#channelOf(farUnit, isChains);
     const last = channel.toSend.at(-1);

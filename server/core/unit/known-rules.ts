@@ -4,10 +4,10 @@ import { newestRules, releaseTooOld } from '../release.ts';
 
 /**
  * Throws `release_too_old` if a unit's SQLite database or Raft log uses a newer version of the
- * state machine's rules than `known`, the newest that this release can apply. Call it before
+ * state machine's rules than `supported`, the newest that this release can apply. Call it before
  * anything is written.
  */
-export function assertKnownRules(known: number, books: BooksImage, log: UnitLog): void {
+export function assertKnownRules(supported: number, books: BooksImage, log: UnitLog): void {
   let newest = books.ruleVersion;
   const first = Math.max(books.index + 1, log.firstIndex());
   for (let index = log.lastIndex(); index >= first; index -= 1) {
@@ -16,5 +16,5 @@ export function assertKnownRules(known: number, books: BooksImage, log: UnitLog)
     newest = found;
     break;
   }
-  if (newest > known) throw releaseTooOld(books.unit, newest, known);
+  if (newest > supported) throw releaseTooOld(books.unit, newest, supported);
 }

@@ -130,10 +130,10 @@ class StalledAccounts {
       this.#byFarUnit.set(farUnit, stall);
       stall.next = Math.max(stall.next, safeIntegerAt(oldest, at + OpenRowWord.sequence));
       for (; stall.next <= channel.lastSequence; stall.next += 1) {
-        const place = channels.findOpen(channel, stall.next);
-        if (place < 0) continue;
-        if (!isStalled(pool.pageOf(place), pool.offsetOf(place), nowNs)) break;
-        stall.handles.add(pool.accountOf(place, true)).add(pool.accountOf(place, false));
+        const slot = channels.findOpen(channel, stall.next);
+        if (slot < 0) continue;
+        if (!isStalled(pool.pageOf(slot), pool.offsetOf(slot), nowNs)) break;
+        stall.handles.add(pool.accountOf(slot, true)).add(pool.accountOf(slot, false));
       }
     }
   }

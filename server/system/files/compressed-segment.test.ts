@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import fc from 'fast-check';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { segmentName } from '../../core/log/format.ts';
-import { checkIdentity, decodeHeader, plainBytesOf } from '../../core/log/header.ts';
+import { checkIdentity, decodeHeader, originalBytesOf } from '../../core/log/header.ts';
 import { LOG_FORMAT_VERSION, Log } from '../../core/log/log.ts';
 import { NodeDisk } from './disk.ts';
 import { pageDamages } from './testing/page-damages.ts';
@@ -36,7 +36,7 @@ let log: Log;
 let warnings: string[];
 
 const stored = (name: string) => readFileSync(join(folder, name));
-const compressedFiles = () => disk.list().filter((name) => plainBytesOf(stored(name)) !== null);
+const compressedFiles = () => disk.list().filter((name) => originalBytesOf(stored(name)) !== null);
 const idle = () => vi.waitUntil(() => !disk.busy, { interval: 1, timeout: 20_000 });
 const flush = () => promisify(log.flush.bind(log))();
 const write = (name: string, offset: number, bytes: Uint8Array) =>

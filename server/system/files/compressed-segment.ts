@@ -12,7 +12,7 @@
 import type { FileHandle } from 'node:fs/promises';
 import { crc32 } from 'node:zlib';
 import { compress } from 'lz4-napi';
-import { compressedHeader, HEADER_BYTES, plainBytesOf } from '../../core/log/header.ts';
+import { compressedHeader, HEADER_BYTES, originalBytesOf } from '../../core/log/header.ts';
 import { decompress } from './lz4.ts';
 import { readAt } from './read-at.ts';
 
@@ -56,7 +56,7 @@ export class CompressedSegment {
    */
   static of(fd: number): CompressedSegment | null {
     try {
-      const rawBytes = plainBytesOf(readAt(fd, 0, HEADER_BYTES));
+      const rawBytes = originalBytesOf(readAt(fd, 0, HEADER_BYTES));
       return rawBytes === null ? null : new CompressedSegment(fd, rawBytes);
     } catch {
       return null;

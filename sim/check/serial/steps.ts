@@ -201,7 +201,7 @@ function idFailuresOf(
     return failers.get(id)!;
   });
   for (const step of [...byTxn.flat(), ...hidden]) {
-    for (const { id } of passedBy(step)) {
+    for (const { id } of usableIdsOf(step)) {
       const failer = failers.get(id);
       if (failer !== undefined && failer !== step) failer.after = [...failer.after, step];
     }
@@ -213,7 +213,7 @@ function idFailuresOf(
  * Returns the step's transfers whose ids were still usable when it ran. Any refusal that makes one
  * of these ids fail for good must be ordered later.
  */
-function passedBy(step: HistoryStep): readonly TransferFields[] {
+function usableIdsOf(step: HistoryStep): readonly TransferFields[] {
   if (step.kind === 'burning' && step.tries.length === 1)
     return step.events.slice(
       0,

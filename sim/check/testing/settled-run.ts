@@ -22,7 +22,15 @@ export function loadedRun(plan: RunPlan, during: (world: World) => void = () => 
   load.stop();
   balances.stop();
   const timing = watch.times.timing(plan, load.startUs);
-  return { world, load, watch, timing, balances, isCalm: plan.faults.length === 0, moved: [] };
+  return {
+    world,
+    load,
+    watch,
+    timing,
+    balances,
+    isFaultFree: plan.faults.length === 0,
+    leaderChanges: [],
+  };
 }
 
 /**

@@ -28,7 +28,7 @@ type NextChange = (refusals: number) => Change | null;
  */
 export interface OpIssuer {
   isWanted(): boolean;
-  taken(): void;
+  accepted(): void;
 }
 
 /**
@@ -132,7 +132,7 @@ export class AdminOps {
     let left = units.length;
     const taken = () => {
       left -= 1;
-      if (left === 0) issuer.taken();
+      if (left === 0) issuer.accepted();
     };
     for (const unit of units) {
       let move = { change: 'moveUnit' as const, unit, from: 0, to: 0 };
@@ -150,8 +150,11 @@ export class AdminOps {
         return move;
       };
       const goBack = () =>
-        this.#retry(() => ({ ...move, from: move.to, to: move.from }), { ...issuer, taken });
-      this.#retry(away, { ...issuer, taken: andBack ? goBack : taken });
+        this.#retry(() => ({ ...move, from: move.to, to: move.from }), {
+          ...issuer,
+          accepted: taken,
+        });
+      this.#retry(away, { ...issuer, accepted: andBack ? goBack : taken });
     }
   }
 
@@ -179,7 +182,7 @@ export class AdminOps {
     this.#requests += 1;
     const request = open ?? { id: `${this.#name} ${this.#requests}`, change };
     this.#send(request.id, change, (code) => {
-      if (code === null) this.#world.scheduler.after(0, 'order taken', () => issuer.taken());
+      if (code === null) this.#world.scheduler.after(0, 'order taken', () => issuer.accepted());
       else if (AMBIGUOUS.includes(code)) again(refusals, request);
       else again(refusals + 1);
     });

@@ -24,13 +24,13 @@ const RECORDS_PER_POLL = 16;
  */
 export class ArchiveOperator {
   /** Number of times that a backup lost the replica that it was reading from. */
-  #holdersLost = 0;
+  #sourcesLost = 0;
   readonly #world: World;
   readonly #random: Random;
   readonly #isFarOnly: boolean;
-  readonly #holders = new Map<number, { readonly host: Host; readonly process: number }>();
+  readonly #sources = new Map<number, { readonly host: Host; readonly process: number }>();
   /** Whether a backup is in progress. Only one runs at a time. */
-  #isCutting = false;
+  #isBackingUp = false;
 
   /**
    * `mayPromote` says that the run may fail over to the remote city's server. Backups then read
@@ -46,7 +46,7 @@ export class ArchiveOperator {
   begin(fault: ArchiveFault, issuer: OpIssuer): void {
     const { backup, hosts, topology } = this.#world;
     if (!issuer.isWanted()) return;
-    if (this.#isCutting) {
+    if (this.#isBackingUp) {
       this.#later(POLL_US, () => this.begin(fault, issuer));
       return;
     }
@@ -55,15 +55,15 @@ export class ArchiveOperator {
     );
     const epoch = Math.max(backup.epoch + 1, ...sealed);
     const poll = () => {
-      this.#isCutting = issuer.isWanted();
-      if (!this.#isCutting) return;
+      this.#isBackingUp = issuer.isWanted();
+      if (!this.#isBackingUp) return;
       const units = unitsUpTo(topology.units);
       const open = units.filter((unit) => (backup.of(unit).seal?.epoch ?? 0) < epoch);
       for (const unit of open) this.#takeSome(unit);
       if (open.length > 0) return this.#later(POLL_US, poll);
       const horizon = backup.addBase(epoch, fault);
-      this.#isCutting = false;
-      this.#holders.clear();
+      this.#isBackingUp = false;
+      this.#sources.clear();
       this.#later(fault.ageMs * 1_000, () => this.#request(horizon, issuer));
     };
     poll();
@@ -80,7 +80,7 @@ export class ArchiveOperator {
     const countOf = (wanted: number) => status.filter((one) => one === wanted).length;
     return {
       'base made': horizons.length,
-      'holder lost in a cut': this.#holdersLost,
+      'holder lost in a cut': this.#sourcesLost,
       'read archived': archived.size,
       ...Object.fromEntries(names.map((name) => [name, countOf(TransferStatus[name])])),
     };
@@ -92,22 +92,22 @@ export class ArchiveOperator {
       ? world.members.filter((host) => host === farHost(world))
       : world.members;
     const all = hosts.filter((host) => host.server?.unit(unit) !== undefined && !host.isPaused);
-    let holder = this.#holders.get(unit);
+    let holder = this.#sources.get(unit);
     if (
       holder === undefined ||
       !all.includes(holder.host) ||
       holder.host.epoch !== holder.process
     ) {
-      if (this.#holders.delete(unit)) this.#holdersLost += 1;
+      if (this.#sources.delete(unit)) this.#sourcesLost += 1;
       if (all.length === 0) return;
       const host = this.#random.pick(all);
       holder = { host, process: host.epoch };
-      this.#holders.set(unit, holder);
+      this.#sources.set(unit, holder);
     }
     // Don't wait for a replica that lags or has no books yet.
     const books = holder.host.books.get(unit);
     if (!books?.unlessCorrupt(() => world.backup.of(unit).pull(books.tables, RECORDS_PER_POLL)))
-      this.#holders.delete(unit);
+      this.#sources.delete(unit);
   }
 
   /**
@@ -117,12 +117,13 @@ export class ArchiveOperator {
   #request(horizon: ClusterHorizon, issuer: OpIssuer): void {
     if (!issuer.isWanted()) return;
     const { backup, members, scheduler } = this.#world;
-    if (!backup.askedUs.has(horizon.epoch)) backup.askedUs.set(horizon.epoch, scheduler.nowUs);
+    if (!backup.requestedUs.has(horizon.epoch))
+      backup.requestedUs.set(horizon.epoch, scheduler.nowUs);
     const host = members[this.#random.below(members.length)];
     let isOver = false;
     const done = (error: EvenkeelError | null) => {
       isOver = error === null || error.code === 'horizon_goes_back';
-      if (error === null) issuer.taken();
+      if (error === null) issuer.accepted();
     };
     try {
       if (host?.isPaused === false) host.server?.changes.changeHorizon(horizon, done);

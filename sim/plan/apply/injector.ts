@@ -191,7 +191,7 @@ export class FaultInjector {
       const taken = () => {
         fault.ended = 1;
       };
-      const issuer = { isWanted: () => this.#active.includes(fault), taken };
+      const issuer = { isWanted: () => this.#active.includes(fault), accepted: taken };
       if (isAdminOp(what)) this.#adminOps.issue(what, issuer);
       else this.archiving.begin(what, issuer);
       return;

@@ -186,10 +186,10 @@ function stopGracefully(world: World, host: Host, ended: () => void): void {
     server.stop();
     poll(Number.POSITIVE_INFINITY, () => host.isIdle, end);
   };
-  const writeBatch = () => {
+  const writeBack = () => {
     world.disconnect(host.id);
     poll(WRITE_BACK_US_MAX, () => server.writeBackAll(), write);
   };
-  const answer = () => poll(ANSWER_US_MAX, () => server.load.requests === 0, writeBatch);
+  const answer = () => poll(ANSWER_US_MAX, () => server.load.requests === 0, writeBack);
   poll(HAND_OVER_US_MAX, () => server.handOver(), answer);
 }

@@ -51,7 +51,7 @@ export async function copyBase(
   let done = 0;
   for (const [i, { size }] of base.cut.about.units.entries()) {
     const erasures = new BackupErasures(size, [...lists[i]!, ...(later[i] ?? [])]);
-    const isGone = (note: Uint32Array): boolean => erasures.cover(note, size - 1);
+    const isGone = (note: Uint32Array): boolean => erasures.erases(note, size - 1);
     let number = 0;
     for await (const file of base.filesOf(i + 1)) {
       const chunks = chunksIn(file).map((chunk) => eraseTexts(chunk, isGone));

@@ -50,7 +50,7 @@ interface Held {
  */
 export class FakeGateway implements Gateway {
   hasCapacity = true;
-  bundlesByDebitUnit = true;
+  coalescesByDebitUnit = true;
   /**
    * The trial balance to return. If null, it returns a small one for whatever epoch is requested.
    */

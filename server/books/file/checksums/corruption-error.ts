@@ -2,8 +2,8 @@
  * Error for corrupt data in a table of a unit's SQLite file. If it wraps a `cause`, it counts as
  * corruption only if that cause does (a lock error, for example, does not).
  */
-export class BooksDamage extends Error {
-  override readonly name = 'BooksDamage';
+export class BooksCorruption extends Error {
+  override readonly name = 'BooksCorruption';
   readonly table: string;
   readonly text: string;
 

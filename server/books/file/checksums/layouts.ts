@@ -26,7 +26,7 @@ const eventByteIs = (word: number, value: number): string =>
  * SQL condition of the partial index event_erasure: audit events for a user's erasure of a
  * transfer's remittance information. A query must repeat it exactly to use the index.
  */
-export const IS_ASKED_ERASURE = `${eventByteIs(EventRowWord.kind, RECORD_KIND.erasure)}
+export const IS_USER_ERASURE = `${eventByteIs(EventRowWord.kind, RECORD_KIND.erasure)}
     AND ${eventByteIs(EventRowWord.body + ERASURE_REASON_WORD, ErasureReason.requested)}`;
 
 export const INTEGER = 2;
@@ -61,7 +61,7 @@ export const LAYOUTS = {
   note_time: { key: { timestamp: INTEGER, sequence: INTEGER }, of: 'note_row' },
   blocking_row: { key: { timestamp: INTEGER } },
   seal: { key: { epoch: INTEGER, part: INTEGER }, values: 'row' },
-  event_erasure: { ...EVENT, of: 'event', where: IS_ASKED_ERASURE },
+  event_erasure: { ...EVENT, of: 'event', where: IS_USER_ERASURE },
   note_part: { key: { number: INTEGER }, values: 'first_timestamp, last_timestamp, fences' },
   note_reference: { key: { place: INTEGER }, values: 'entries' },
   note_erasure: { key: { id: INTEGER }, values: 'log_index' },

@@ -1,6 +1,6 @@
 import type { Database } from 'better-sqlite3';
 import { wordsOf } from '../../../../ledger/words.ts';
-import { BooksDamage } from './corruption-error.ts';
+import { BooksCorruption } from './corruption-error.ts';
 import { hashWords } from './hash.ts';
 import { prepared } from './prepared.ts';
 
@@ -171,9 +171,9 @@ export class NodeStore {
     this.#cached.set(number, { checksum, node });
   }
 
-  #corrupt(number: number): BooksDamage {
+  #corrupt(number: number): BooksCorruption {
     const text = `node ${number} is missing, or fails its checksum`;
-    return new BooksDamage(this.#database.name, 'checksum_node', text);
+    return new BooksCorruption(this.#database.name, 'checksum_node', text);
   }
 }
 

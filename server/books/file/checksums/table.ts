@@ -1,6 +1,6 @@
 import type { Database, Statement } from 'better-sqlite3';
 import { wordsOf } from '../../../../ledger/words.ts';
-import { BooksDamage } from './corruption-error.ts';
+import { BooksCorruption } from './corruption-error.ts';
 import { halvesOf, hashValues, hashWords, type SqlValue } from './hash.ts';
 import { INTEGER, LAYOUTS, TABLE_NAMES, type TableLayout, type TableName } from './layouts.ts';
 import type { NodeStore } from './nodes.ts';
@@ -41,7 +41,7 @@ const SIGN_BIT = 0x8000_0000;
 
 /**
  * Access to one SQLite table or index together with its Merkle tree. Writes update both, and reads
- * throw `BooksDamage` unless they agree.
+ * throw `BooksCorruption` unless they agree.
  */
 export class CheckedTable {
   readonly #connection: Connection;
@@ -89,7 +89,7 @@ export class CheckedTable {
     return this.rows<Row>({ start: key, end: key, limit: 1 })[0];
   }
 
-  /** Returns the row of a single-row table. Throws `BooksDamage` for any other number of rows. */
+  /** Returns the row of a single-row table. Throws `BooksCorruption` for any other number of rows. */
   only<Row extends SqlValue[]>(): Row {
     const rows = this.rows<Row>();
     if (rows.length !== 1) throw this.#corrupt(`it has ${rows.length} rows instead of one`);
@@ -366,7 +366,7 @@ export class CheckedTable {
     return this.#connection.database.prepare(sql);
   }
 
-  #wrongRow(words: Uint32Array, at: number): BooksDamage {
+  #wrongRow(words: Uint32Array, at: number): BooksCorruption {
     const key = this.#widths.map((width) => {
       let value = 0n;
       for (const end = at + width; at < end; at++) value = (value << 32n) | BigInt(words[at]!);
@@ -375,8 +375,8 @@ export class CheckedTable {
     return this.#corrupt(`row ${key.join('/')} is missing, or fails its checksum`);
   }
 
-  #corrupt(text: string): BooksDamage {
-    return new BooksDamage(this.#connection.database.name, this.#name, text);
+  #corrupt(text: string): BooksCorruption {
+    return new BooksCorruption(this.#connection.database.name, this.#name, text);
   }
 }
 

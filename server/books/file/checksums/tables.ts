@@ -1,5 +1,5 @@
 import type { Database } from 'better-sqlite3';
-import { BooksDamage } from './corruption-error.ts';
+import { BooksCorruption } from './corruption-error.ts';
 import type { SqlValue } from './hash.ts';
 import { TABLE_NAMES, type TableName } from './layouts.ts';
 import { NodeStore, RootWord } from './nodes.ts';
@@ -14,7 +14,7 @@ import { CheckedTable } from './table.ts';
  *
  * A read asks the tree which rows exist, and SQLite must return exactly those (table.ts). A write
  * puts into the tree what was meant to be stored, never what is read back. So a read returns what
- * was written, "not found" included, or throws `BooksDamage`. No result may depend on SQL that
+ * was written, "not found" included, or throws `BooksCorruption`. No result may depend on SQL that
  * bypasses the trees.
  *
  * The root must match the row of `meta`. If both are stale, the file is behind the Raft log, which
@@ -110,7 +110,11 @@ export class CheckedTables {
     if (root !== this.#verified?.root || meta !== this.#verified?.meta) this.get('meta').rows();
     this.#verified = { root, meta };
     if (Number(index) >= this.indexMin) return;
-    throw new BooksDamage(database.name, 'meta', `the commit of entry ${this.indexMin} is lost`);
+    throw new BooksCorruption(
+      database.name,
+      'meta',
+      `the commit of entry ${this.indexMin} is lost`,
+    );
   }
 }
 
