@@ -3,7 +3,7 @@
 // transfers. Other callers are *barred*.
 
 import { isBlocking } from '../../../ledger/block.ts';
-import { flagsOf, isPending } from '../../../ledger/fields.ts';
+import { codeOf, flagsOf, hasAny, isPending } from '../../../ledger/fields.ts';
 import { AccountWord, RECORD_WORDS, TransferFlag, TransferWord } from '../../../ledger/layout.ts';
 import { omitsAccount } from '../../../ledger/provisional-refusal.ts';
 import { copy, isZero, toBigInt } from '../../../ledger/u128.ts';
@@ -46,8 +46,7 @@ export function isBarredAccount(rights: Rights, records: Uint32Array, at: number
  * role. A few bit tests rule out ordinary payments cheaply.
  */
 export function isBarredTransfer(rights: Rights, records: Uint32Array, at: number): boolean {
-  const codeAndFlags = records[at + TransferWord.codeAndFlags]!;
-  const flags = codeAndFlags >>> 16;
+  const flags = flagsOf(records, at);
   const isOfLimit =
     records[at + TransferWord.debitAccountId] === LIMIT_WORD ||
     records[at + TransferWord.creditAccountId] === LIMIT_WORD;
@@ -55,8 +54,8 @@ export function isBarredTransfer(rights: Rights, records: Uint32Array, at: numbe
     isOfLimit ||
     isReservedWord(records[at + TransferWord.debitAccountId]!) ||
     isReservedWord(records[at + TransferWord.creditAccountId]!) ||
-    (flags & (closingDebit | closingCredit)) !== 0 ||
-    (hasBankTag(records[at + TransferWord.debitAccountId]!) && hasOpenForm(codeAndFlags & 0xffff));
+    hasAny(flags, closingDebit | closingCredit) ||
+    (hasBankTag(records[at + TransferWord.debitAccountId]!) && hasOpenForm(codeOf(records, at)));
   if (!isSuspect || isBlocking(records, at)) return false;
   const transfer = transferFieldsAt(records, at);
   const closesDeposit =
@@ -125,15 +124,14 @@ export function transferFieldsAt(
   records: Uint32Array,
   at = 0,
 ): TransferFields & { readonly id: bigint } {
-  const codeAndFlags = records[at + TransferWord.codeAndFlags]!;
   return {
     id: toBigInt(records, at + TransferWord.id),
     debitAccountId: toBigInt(records, at + TransferWord.debitAccountId),
     creditAccountId: toBigInt(records, at + TransferWord.creditAccountId),
     amount: toBigInt(records, at + TransferWord.amount),
     ledger: records[at + TransferWord.ledger]!,
-    code: codeAndFlags & 0xffff,
-    flags: codeAndFlags >>> 16,
+    code: codeOf(records, at),
+    flags: flagsOf(records, at),
     userData128: toBigInt(records, at + TransferWord.userData128),
     userData64: readU64(records, at + TransferWord.userData64),
     userData32: records[at + TransferWord.userData32]!,

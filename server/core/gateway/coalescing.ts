@@ -2,6 +2,7 @@
 // same units (have the same route).
 
 import { BLOCKING, PAST_LIMIT } from '../../../ledger/block.ts';
+import { hasFlag } from '../../../ledger/fields.ts';
 import {
   RECORD_WORDS,
   ResultWord,
@@ -23,12 +24,12 @@ import type { Slab } from './slab.ts';
  * Flags that tie a transfer to its neighbours in a request, so that it can't be coalesced with
  * others.
  */
-const BINDING = (TransferFlag.linked | TransferFlag.imported) << 16;
+const BINDING = TransferFlag.linked | TransferFlag.imported;
 /**
  * Flags with which a transfer starts in its credit account's unit, or may need a lookup there for
  * authorization.
  */
-const NEEDS_CREDIT_UNIT = (TransferFlag.balancingCredit | BLOCKING | PAST_LIMIT) << 16;
+const NEEDS_CREDIT_UNIT = TransferFlag.balancingCredit | BLOCKING | PAST_LIMIT;
 
 /**
  * Independent single transfers from one client message that need the same units, and are booked as
@@ -102,7 +103,7 @@ export function routeOf(
 ): number | null {
   if (goesAlone(records, at)) return null;
   const home = slotOwners[slotOf(records, debitHome(records, at))]!;
-  const needsCreditUnit = (records[at + TransferWord.codeAndFlags]! & NEEDS_CREDIT_UNIT) !== 0;
+  const needsCreditUnit = hasFlag(records, at, NEEDS_CREDIT_UNIT);
   // Authorizing a post or void without a ledger may need a lookup of its pending transfer
   // (bank-rights.ts).
   if (!byPairs && !needsCreditUnit && records[at + TransferWord.ledger] !== 0) return home;
@@ -180,7 +181,7 @@ export function countEnded(
  */
 function goesAlone(records: Uint32Array, at: number): boolean {
   return (
-    (records[at + TransferWord.codeAndFlags]! & BINDING) !== 0 ||
+    hasFlag(records, at, BINDING) ||
     isZero(records, at + TransferWord.debitAccountId) ||
     isZero(records, at + TransferWord.creditAccountId)
   );

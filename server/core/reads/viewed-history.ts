@@ -1,5 +1,5 @@
 import { BLOCKED, blockedBy, isBlocking } from '../../../ledger/block.ts';
-import { flagsOf } from '../../../ledger/fields.ts';
+import { addFlags, clearFlags, flagsOf } from '../../../ledger/fields.ts';
 import {
   AccountFlag,
   AccountWord,
@@ -18,8 +18,6 @@ import type { UnitPage } from './page.ts';
 import { isTransfer, rowKindOf, rowTimestampOf, sideOfAccount } from './row.ts';
 import { type ReadSource, TIMESTAMP_MAX } from './source.ts';
 import type { UnitView } from './unit-view.ts';
-
-const CLOSED = AccountFlag.closed << 16;
 
 /**
  * An account's history as a snapshot read sees it. The account's current state is the starting
@@ -91,15 +89,15 @@ export class ViewedHistory extends AccountHistory {
 
   override record(): Uint32Array {
     const record = super.record();
-    const { debitsPending, codeAndFlags } = AccountWord;
+    const { debitsPending } = AccountWord;
     this.rollBack(record.subarray(debitsPending, debitsPending + BALANCES_WORDS), this.#hidden);
     for (const row of this.#hidden) {
       const closes = this.#closes(row);
-      if (closes === true) record[codeAndFlags]! &= ~CLOSED;
-      else if (closes === false) record[codeAndFlags]! |= CLOSED;
+      if (closes === true) clearFlags(record, 0, AccountFlag.closed);
+      else if (closes === false) addFlags(record, 0, AccountFlag.closed);
     }
-    record[codeAndFlags]! &= ~(BLOCKED << 16);
-    for (const block of this.blocks()) record[codeAndFlags]! |= blockedBy(block) << 16;
+    clearFlags(record, 0, BLOCKED);
+    for (const block of this.blocks()) addFlags(record, 0, blockedBy(block));
     return record;
   }
 
