@@ -34,9 +34,9 @@ export interface NewAmountBlock extends Omit<NewBlock, 'sides'> {
 }
 
 /**
- * Returns the definition of a ledger's contra account for blocks (account freezes), which has a
- * part in every unit. Create it before the first block. The role `compliance` may create this
- * account and no other.
+ * Returns the definition of a ledger's contra account for blocks (account freezes). It is a spread
+ * account, so it exists on every shard. Create it before the first block. The role `compliance` may
+ * create this account and no other.
  */
 export function blockAccount(ledger: number): NewAccount {
   if (!Number.isInteger(ledger) || ledger < 1 || ledger > 0xffff_ffff) {

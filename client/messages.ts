@@ -22,8 +22,8 @@ const NAMES: Readonly<Record<string, string>> = {
   unitId: 'unit',
 };
 /**
- * The `bytes` fields that hold a server's opaque token. All other `bytes` fields hold a 128-bit
- * number.
+ * The `bytes` fields of requests that hold a server's opaque token. Any other `bytes` field is
+ * encoded here as a 128-bit number.
  */
 const OPAQUE = ['cursor', 'pageToken'];
 

@@ -42,7 +42,11 @@ export interface DayRules {
    * Version 3: money that paid late charges is reallocated to an instalment that becomes overdue.
    */
   readonly lateChargesReclaimed: boolean;
-  /** Version 3: after a rescheduling, prepayments still cover the instalments that they covered. */
+  /**
+   * Version 3: after a rescheduling, prepayments still cover the instalments that they covered,
+   * unless the change lowers the instalment, or sets a new count where prepayments cover the last
+   * instalments.
+   */
   readonly newTermsKeepPrepayments: boolean;
   /** Version 3: a lower interest rate raises no instalment, except possibly the last. */
   readonly rateCutNeverRaises: boolean;

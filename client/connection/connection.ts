@@ -201,7 +201,10 @@ export class Connection {
     });
   }
 
-  /** The timeout of a health check. The keepalive detects a silent server sooner. */
+  /**
+   * The timeout of a health check. The keepalive detects a silent server sooner, unless that
+   * server's recent pauses have extended its timeout.
+   */
   get #healthMs(): number {
     return Math.min(2 * this.#options.connectTimeoutMs, TIMER_MS_MAX);
   }

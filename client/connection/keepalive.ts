@@ -70,8 +70,8 @@ export class Keepalive {
   }
 
   /**
-   * Records that headers or data of a response have arrived, which resets the server's count of
-   * pings.
+   * Records that headers or data of a response have arrived. A gRPC server closes a connection
+   * after too many pings without a response, and starts to count again at each response.
    */
   answered(): void {
     this.#pings = 0;

@@ -26,8 +26,8 @@ export interface HeadsVote {
 const UNKNOWN: TreeHead = { size: 0, root: new Uint8Array(32) };
 
 /**
- * Returns each unit's balance snapshot (seal) for the snapshot number `epoch`, or null where this
- * server does not have it. A later snapshot is never substituted.
+ * Returns each unit's balance snapshot (seal) that serves for the snapshot number `epoch`, or null
+ * where this server does not have it. Its own number is higher if the unit skipped `epoch`.
  */
 export function sealsOf(epoch: number, units: UnitStores): (StoredSeal | null)[] {
   const seals = units.map((store) => store?.guarded(() => store.sealOf(epoch)) ?? null);

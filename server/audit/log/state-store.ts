@@ -51,8 +51,8 @@ const HAS_TABLE = `SELECT 1 FROM sqlite_schema WHERE name = 'states'`;
 
 /**
  * Reads a range of account states from the table of file format version 1, which stores each
- * account separately. Returns one row per account, which is null if the account has no state. A
- * statement per account would take 7 times as long.
+ * account separately. Returns one row per account: its newest state in the snapshots (after,
+ * epoch], or null if the table has none there. A statement per account would take 7 times as long.
  */
 const SINGLE_STATES = `
   WITH RECURSIVE wanted (number) AS (
