@@ -66,9 +66,12 @@ export class Backup {
   }
 
   /**
-   * Returns the snapshot number (epoch) of the base (full) backup from which the increments up to
-   * `last` are read, or 0 to read all history. `start` is a given point, the oldest available
-   * ('first'), or `horizon`, the snapshot up to which the cluster had archived. Throws `no_base`.
+   * Chooses the full (base) backup from which to read the increments up to `last`. Returns its
+   * snapshot number (epoch), or 0 to read all history. Throws `no_base` if `start` is a point that
+   * has no base.
+   *
+   * With 'first' it starts as early as the backup allows. With 'horizon' it prefers the base at
+   * epoch `horizon`, up to which the cluster had deleted (archived) its transfers.
    */
   async startEpoch(
     start: 'horizon' | 'first' | CutPoint,
@@ -103,9 +106,9 @@ export class Backup {
   }
 
   /**
-   * Returns the base (full) backup at a snapshot number (epoch). Of several it takes the one with
-   * `hash`, by default the hash that the increments `cuts` have signed, or without a hash the
-   * newest. Throws `base_differs` if none matches, and the errors of reading a base.
+   * Returns the full (base) backup made at snapshot number `epoch`. There may be several, so it
+   * takes the newest that agrees with the increments `cuts` and has `hash`, if one is known. Throws
+   * `base_differs` if none matches, and the errors of reading a base.
    */
   async baseAt(
     epoch: number,

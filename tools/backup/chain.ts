@@ -28,11 +28,11 @@ import { verifyOrVouch } from './vouch.ts';
 
 /**
  * Where a restore or verification starts reading a backup:
- * - `horizon`: at the base (full) backup up to which the cluster had archived its transfers, or if
- *   there is none as `first`;
- * - `first`: at the oldest point that the backup still has;
- * - a snapshot number (epoch) or a time: at that base backup. Epoch 0 is the beginning of all
- *   history.
+ * - `horizon`: at the full (base) backup that was used when the cluster last deleted (archived) its
+ *   old transfers. Without such a base it acts like `first`.
+ * - `first`: at the oldest point that the backup still has.
+ * - a snapshot number (epoch) or a time: at the base with that number, or the last one up to that
+ *   time. Epoch 0 is the beginning of all history.
  */
 export type ChainStart = 'horizon' | 'first' | NonNullable<CutPoint>;
 
@@ -131,8 +131,8 @@ export class BackupChain {
   }
 
   /**
-   * Whether the chain starts at a base (full) backup whose manifest is unsigned. The cluster signs
-   * a base only when it archives its transfers up to it.
+   * Whether these increments start from a full (base) backup whose hash none of them has signed.
+   * The cluster signs that hash only once it deletes (archives) its old transfers up to that base.
    */
   get hasUnsignedBase(): boolean {
     return this.base !== null && signedBaseHash(this.base.epoch, this.#cuts) === undefined;
@@ -161,16 +161,18 @@ export class BackupChain {
   }
 
   /**
-   * Yields a unit's data after the base backup: each increment's metadata, then its blocks of
-   * records. Pass them to a `ChainVerifier`.
+   * Yields one shard's (unit's) data from each backup increment in turn: first the increment's
+   * metadata, then its compressed files of audit-log records. Pass each item to a `ChainVerifier`,
+   * which decodes the records and checks their Merkle root.
    */
   partsOf(unit: number): AsyncGenerator<CutPart> {
     return partsOfCuts(this.#files, this.base?.cut, this.#cuts, unit);
   }
 
   /**
-   * Yields a unit's blocks of audit-log records. Throws at the end of an increment whose records
-   * don't produce its Merkle root.
+   * Yields one shard's (unit's) audit-log records from all these backup increments, decoded, one
+   * file (block) at a time. Throws at the end of an increment whose records don't produce its
+   * Merkle root.
    */
   async *blocksOf(unit: number): AsyncGenerator<BlockWithNotes> {
     const check = new ChainVerifier(this.#hasher, unit);
@@ -191,9 +193,9 @@ export class BackupChain {
   }
 
   /**
-   * Returns the map from hash slots to units, from unit 1's audit-log records. It is the first
-   * attachment in them: the only other records with one are balance snapshots, which always come
-   * later.
+   * Returns the map from hash slots to shards (units) with which the cluster began. It is the first
+   * payload attached to a record of unit 1's audit log: the only other records with a payload are
+   * balance snapshots, which always come later.
    */
   async #firstSlots(): Promise<Uint16Array> {
     for await (const { contents } of this.blocksOf(1))

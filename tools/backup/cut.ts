@@ -129,9 +129,9 @@ export class BackupCut {
   }
 
   /**
-   * Checks that the manifest is signed by a key of `stored`, a policy file from the backup (else
-   * `backup_changed`), and by one of `trusted`, the user's policy, if given (else
-   * `backup_unsigned`).
+   * Checks the manifest's signature against two policy files (lists of public keys). Throws
+   * `backup_changed` unless a key of `stored`, which comes from the backup, has signed it. Throws
+   * `backup_unsigned` if the user gave `trusted`, and none of its keys has.
    */
   verifyManifest(stored: Uint8Array, trusted: Uint8Array | null): Promise<void> {
     return signedBy(this.folder, stored, trusted, async ({ logs }) => {
@@ -143,9 +143,10 @@ export class BackupCut {
 }
 
 /**
- * Checks that a signed checkpoint covers the units' Merkle roots in a backup increment. The
- * increment's own keys can only reveal corruption (`backup_changed`); forgery (`backup_unsigned`)
- * takes `trusted`, a policy file from outside the backup.
+ * Checks that the Merkle roots of the shards' audit logs in a backup increment are covered by its
+ * signed checkpoint. The signatures are first checked with the public keys stored in the increment,
+ * which detects only corruption (`backup_changed`). To detect forgery (`backup_unsigned`), pass
+ * `trusted`, a file of public keys from outside the backup.
  */
 export function verifyRoots(
   name: string,

@@ -9,9 +9,9 @@ import { shortKey } from './keys.ts';
 /** Where the next backup run continues. */
 export interface LastCut {
   /**
-   * The end of the newest finished increment, or null if there is none. If the newest is a base
-   * (full) backup, `cluster` is '' (any), because a cluster rebuilt after a disaster has a new id
-   * and may continue from it.
+   * Where the backup ends so far: the size and Merkle root of each audit log in its newest finished
+   * folder. Null if there is none. If that folder is a full (base) backup, `cluster` is '', which
+   * lets any cluster continue it: one that was rebuilt after a disaster has a new id.
    */
   readonly before: (CutEnd & { readonly time: string }) | null;
   /** The new increment's public keys (recipients) that can also decrypt all earlier increments. */

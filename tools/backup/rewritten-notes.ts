@@ -7,7 +7,10 @@ import { HASH_BYTES } from '../../ledger/audit-layout.ts';
 import { bytesOf } from '../../ledger/words.ts';
 
 const NOTES_FILE = /^unit-\d+\/notes-\d+\.zst$/;
-/** Header of the Zstandard skippable frame that holds the checksum. */
+/**
+ * Header of the Zstandard skippable frame that is appended to a rewritten file, and holds its
+ * SHA-256. Decompression ignores such a frame.
+ */
 const FRAME_HEADER = bytesOf(Uint32Array.of(0x184d_2a50, HASH_BYTES));
 
 export function encodeRewritten(notes: Uint32Array): Buffer {
@@ -15,8 +18,9 @@ export function encodeRewritten(notes: Uint32Array): Buffer {
 }
 
 /**
- * Whether a file is a rewritten file of transfer notes with a valid checksum. `path` is relative to
- * its increment's folder.
+ * Whether a backup file holds transfers' remittance texts (notes), was rewritten to erase some, and
+ * has a valid appended checksum. Such a file does not match the signed manifest. `path` is relative
+ * to the folder of its backup increment.
  */
 export function isRewritten(path: string, bytes: Buffer): boolean {
   const packed = bytes.subarray(0, -FRAME_HEADER.length - HASH_BYTES);

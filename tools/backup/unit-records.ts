@@ -28,8 +28,9 @@ export interface BlockFiles {
 type CutSpan = Omit<CutAbout, 'registry'>;
 
 /**
- * An item in the stream of a unit's backup data. Each increment (cut) begins with its metadata and
- * the end of the previous one, and its blocks of records follow.
+ * An item in the stream of one shard's (unit's) backup data. Each backup increment (cut) begins
+ * with a header item: its metadata (`about`), and where the previous increment ended (`before`).
+ * Each item after that holds the files of one batch of audit-log records.
  */
 export type CutPart =
   | { readonly about: CutSpan; readonly before: Pick<CutEnd, 'units'> | null }

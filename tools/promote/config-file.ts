@@ -63,8 +63,9 @@ export function secretNameOf({ clusterId }: PromotionReport): string {
 }
 
 /**
- * Writes the successor cluster's audit secret, if any, with the owner, group and permissions of the
- * old one, but none for other users.
+ * In a forced failover, writes the secret from which the new cluster derives its audit-log signing
+ * keys, if it has one, beside the configuration `file`. It gets the old secret file's owner, group
+ * and permissions, except that other users get no access.
  */
 export function writeSecret(
   file: string,
@@ -77,8 +78,9 @@ export function writeSecret(
 }
 
 /**
- * Returns the text of the successor cluster's configuration: the old one with a new cluster id and
- * audit secret, and with this server and its zone alone.
+ * Returns the configuration text for the new cluster that a forced failover makes of this server.
+ * It is the old configuration with a new cluster id and audit secret file, and without the other
+ * servers and zones.
  */
 export function successorConfig(
   file: string,

@@ -25,10 +25,10 @@ import { unpackNote } from './packed-note.ts';
 const READ_BYTES = 1 << 20;
 
 /**
- * Yields the lines of cut-off.jsonl, the requests that a forced failover (promotion) drops: one
- * line for each account, transfer and erasure of a remittance text in the Raft log after each
- * unit's `index`, and one array for each log entry. The entries were never applied, so any request
- * may have been refused.
+ * Yields the JSON lines of cut-off.jsonl, which lists the requests that a forced failover drops.
+ * `cuts` has the last Raft log index that is kept in each shard (unit). Each later command entry
+ * yields an array, with a line for each account, transfer or erasure of a remittance text in it.
+ * Those entries were never applied, so the ledger might have refused any of the requests.
  */
 export function* cutOffLines(
   log: Log,

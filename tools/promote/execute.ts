@@ -72,8 +72,9 @@ export const FormerFile = {
 } as const;
 
 /**
- * Files that a promotion moves aside, because they describe the predecessor cluster: its servers'
- * disks and logs, and what was signed in its name.
+ * Files that a forced failover moves into the old cluster's subfolder, because they don't apply to
+ * the new cluster. They record the old servers' disks and logs, and what was signed in the old
+ * cluster's name.
  */
 const SET_ASIDE = [
   'peer-disks.json',
@@ -87,8 +88,8 @@ const OWNER_ONLY = 0o600;
 export interface PromotionJob {
   readonly configFile: string;
   /**
-   * The server's configuration as loaded. It is already the successor's if an interrupted run got
-   * that far.
+   * The server's configuration as loaded. When an interrupted failover resumes, it may already have
+   * been rewritten for the new cluster.
    */
   readonly config: ServerConfig;
   readonly keepConfig: boolean;
@@ -173,8 +174,9 @@ function writeSuccessorFiles(
 }
 
 /**
- * Runs the promotion's steps that need the predecessor cluster's log, and then moves that log
- * aside.
+ * Runs the first half of a forced failover, which still needs the old cluster's Raft log. It saves
+ * the old configuration and the dropped requests in the folder `former`, and converts each shard's
+ * database and audit log for the new cluster. Finally it moves the old Raft log into `former` too.
  */
 function leaveFormerCluster(job: PromotionJob, former: string, state: FormerState): void {
   const { folder, plan, onStep } = job;

@@ -22,22 +22,25 @@ const findingsSchema = z.object({
   zone: z.string(),
   city: z.string(),
   /**
-   * The predecessor cluster's commit rule: whether a commit had to survive the loss of a zone or of
-   * a city.
+   * Whether a commit in the failed cluster had to survive the loss of a zone or of a whole city.
    */
   survives: z.enum(['zone', 'city']),
   /**
-   * The predecessor cluster's arbiter (tie-breaker between cities), and whether it confirmed that
-   * this server has every commit (`both`), did not (`alone`), or was not asked.
+   * The failed cluster's tie-breaker between cities (arbiter), if it had one. `says` is whether it
+   * confirmed that this server has every commit (`both`), did not (`alone`), or was not asked.
    */
   arbiter: z.object({ url: z.string(), says: z.enum(['both', 'alone', 'ignored']) }).optional(),
   /** Whether the surviving server is certain to have every acknowledged write. */
   isLossless: z.boolean(),
   /**
-   * The timestamp (ns) from which clients must resend. Everything acknowledged earlier is kept.
-   * `PromotionCut` documents the first fields of `units`.
+   * The timestamp (ns) from which clients must resend their writes. Everything acknowledged earlier
+   * survives the failover.
    */
   resendFrom: digits,
+  /**
+   * How much of each shard (unit) survives the failover. `index` is its last Raft log entry that is
+   * kept. `PromotionCut` documents the fields up to `openCrossings`.
+   */
   units: z.array(
     z.object({
       unit: z.int().min(1),
@@ -49,9 +52,9 @@ const findingsSchema = z.object({
       /** The digest of the unit's state machine at log index `index`. */
       digest: z.string(),
       /**
-       * Timestamp of the last booked transfer that is kept. With `accounts`, the number of accounts
-       * kept, it shows where the kept data ends even for imports, which have timestamps of their
-       * own.
+       * Booking time (ns) of the last transfer that survives the failover. `accounts` is the number
+       * of accounts that survive. Unlike `timestamp`, the two also show where the data ends after
+       * an import, which brings its own timestamps.
        */
       lastRowTimestamp: digits,
       accounts: count,
@@ -69,7 +72,7 @@ const findingsSchema = z.object({
    * promotion drops.
    */
   cutOff: z.object({ requests: count, sha256: z.string() }),
-  /** All other servers of the predecessor cluster. */
+  /** The failed cluster's servers, except the surviving one. */
   formerServers: z.array(
     z.object({
       id: z.int().min(1),
@@ -93,7 +96,7 @@ const findingsSchema = z.object({
 
 const unsignedSchema = findingsSchema.extend({
   confirmation: z.string(),
-  /** The successor cluster's id. */
+  /** The id of the new cluster that the failover creates. */
   clusterId,
   promotedAt: z.iso.datetime(),
   reason: z.string(),

@@ -17,7 +17,10 @@ import { assertRewritable } from './config-file.ts';
 import { type PromotionOutcome, promote } from './promote.ts';
 
 const POLL_MS = 500;
-/** How long to wait for the server to exit before its promotion. */
+/**
+ * How long an automatic failover waits for the server to exit, before turning it into a new
+ * cluster.
+ */
 const STOP_MS_MAX = 15_000;
 /**
  * How long to wait for a supervisor to restart the server, before starting it as a child process.

@@ -21,9 +21,10 @@ import type { LostChain, LostTransfer } from './chain.ts';
 
 type Lost = LostChain<LostTransfer>;
 /**
- * Why linked transfers of the bank that were lost in a failover must not be rebooked: the new
- * cluster books its own version (`replaced`), the loan has changed, or the business day is not
- * closed there.
+ * Why a loan command or end-of-day booking that was lost in a failover must not be rebooked:
+ * - `replaced`: the new cluster books its own version of it;
+ * - `loan_changed`: the loan or deposit is in a different state there;
+ * - `day_not_closed`: it is, or depends on, the close of a business day that is still open there.
  */
 type Fate = 'replaced' | 'loan_changed' | 'day_not_closed';
 
@@ -60,8 +61,9 @@ export class BankChains {
   readonly #divergedAt = new Map<string, number>();
 
   /**
-   * Returns why one of the bank's lost chains must not be rebooked, or undefined. Call it again
-   * after an earlier chain was dropped.
+   * Returns why the linked transfers of a lost loan command or end-of-day booking must not be
+   * rebooked, or undefined if nothing here prevents it. Ask again after `drop` of an earlier one,
+   * on which this one may depend.
    */
   fateOf(chain: Lost, batch: SalvageBatch<LostTransfer>): Fate | undefined {
     const access = accessOf(chain);
@@ -89,8 +91,9 @@ export class BankChains {
   }
 
   /**
-   * Records that a chain is not rebooked, so that what it would have changed counts as diverged.
-   * Call `fateOf` first.
+   * Records that these lost linked transfers are not rebooked. The state that they would have
+   * changed, such as a loan, then counts as different in the new cluster, which rules out later
+   * ones that were computed from it. Call `fateOf` for them first.
    */
   drop(chain: Lost, batch: SalvageBatch<LostTransfer>): void {
     const position = this.#positions.get(chain);
@@ -105,8 +108,9 @@ export class BankChains {
 }
 
 /**
- * Classifies one of the bank's chains, with its read and write sets. Returns null if it is not the
- * bank's, or can be rebooked like any other.
+ * Recognizes a loan or deposit command, end-of-day work or a day's close by the codes and accounts
+ * of its linked transfers. Returns its kind, and the state that it read and wrote. Returns null for
+ * other transfers, which can be rebooked without such checks.
  */
 function accessOf(chain: Lost): ChainAccess | null {
   const { id, code, ledger } = chain.members[0]!.event;
@@ -165,9 +169,10 @@ function accountOf({ members }: Lost, code: number): bigint | undefined {
 }
 
 /**
- * Returns the first-choice ids of a chain's interest charges and of its zero-amount transfers that
- * take a loan's next version number. Each uses the first of several deterministic ids that has not
- * failed, which may be a different one in the new cluster.
+ * Returns extra ids to look up, to detect that the new cluster has already redone a lost interest
+ * charge or loan update. Such a transfer takes the first id of a deterministic sequence that has
+ * not failed before, so the two clusters may have used different ones. This returns the first id of
+ * each sequence.
  */
 export function firstIdsOf({ members }: Lost): bigint[] {
   return members.flatMap(({ event: { id, code, debitAccountId, creditAccountId, userData32 } }) => {
@@ -187,8 +192,9 @@ function dayIn(id: bigint): Day {
 }
 
 /**
- * Whether the successor cluster has already booked a loan's lost chain again, at the same loan
- * version and from the same state.
+ * Whether the new cluster has already booked these lost linked transfers of a loan, at the same
+ * loan version and from the same state. Leaving them out then does not make the loan differ between
+ * the clusters.
  */
 function hasSameEffect(chain: Lost, batch: SalvageBatch<LostTransfer>): boolean {
   const { members } = chain;

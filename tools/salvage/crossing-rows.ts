@@ -15,8 +15,8 @@ const TIMES_PER_PAUSE = 4_096;
 export interface TransferPart {
   readonly unit: number;
   /**
-   * The packed transfer: as booked, or as a cross-unit transfer that is in flight here or that this
-   * unit was asked to decide.
+   * The transfer in binary form. It comes from a booking in this shard (unit), from a cross-shard
+   * transfer that this shard has in flight, or from another shard's request to commit one.
    */
   readonly words: Uint32Array;
   /**
@@ -30,13 +30,13 @@ export interface TransferPart {
    */
   readonly at: bigint;
   /**
-   * 0 if the record is of a booked transfer. For a cross-unit request, the unit that it goes to, or
-   * the negated unit that it comes from.
+   * Where this record comes from: 0 for a booked transfer, N for a cross-shard request that this
+   * shard (unit) sent to shard N, and -N for one that it received from shard N.
    */
   readonly channel: number;
   /**
-   * Whether this record allows that the transfer is one of several linked transfers that span
-   * units. It is one if all its records say so.
+   * Whether, judging by this record, the transfer may belong to a group of linked transfers that
+   * spans shards (units). It is treated as such only if this is true in all its records.
    */
   readonly isChained: boolean;
 }
@@ -65,9 +65,10 @@ interface Group {
 interface Draft {
   group: Group;
   /**
-   * For each source of records (a unit's bookings, or its requests to or from another unit): a
-   * record's position there minus its timestamp. It is equal for all members of one chain of linked
-   * transfers, and so identifies the next.
+   * Used to recognize the next of these linked transfers. Their timestamps are consecutive, and so
+   * are their positions in each source of records (a shard's bookings, or its requests to or from
+   * another shard). So position minus timestamp is constant, and this holds that value for each
+   * source.
    */
   readonly offsets: Map<string, bigint>;
   /** Whether the last member so far has the flag `linked`, so that another must follow. */
@@ -181,8 +182,9 @@ export class CrossingRows {
 }
 
 /**
- * Extends each partial chain by its next member, which is removed from `left`. Returns the chains
- * that were extended.
+ * Appends the next transfer to each partly reassembled group of linked transfers (draft), where it
+ * can be identified. `left` holds the candidates, each as a list of its records, and those taken
+ * are removed from it. Returns the drafts that were extended.
  */
 function extend(drafts: readonly Draft[], left: StoredPart[][]): Draft[] {
   const take = (draft: Draft, parts: StoredPart[]): Draft =>
@@ -224,8 +226,9 @@ function mayFollow(draft: Draft, parts: readonly TransferPart[]): boolean {
 }
 
 /**
- * Merges partial chains with their possible continuations into one group. Each of `unsure`
- * continues in one of `sequels`, so the group splits no chain.
+ * Handles partly reassembled linked transfers (`unsure`) that each continue in one of `sequels`,
+ * without evidence of which. Puts them all into one group, which is rebooked atomically, so that no
+ * linked transfers are separated. Updates the affected drafts in `all`.
  */
 function merge(unsure: readonly Draft[], sequels: readonly Draft[], all: readonly Draft[]): void {
   const groups = groupsOf([...unsure, ...sequels]);

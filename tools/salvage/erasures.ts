@@ -18,9 +18,10 @@ const IDS_AT_ONCE = 256;
 const ORDER_NS_MAX = 100n;
 
 /**
- * A loan command, such as a repayment, stores its remittance text (note) on several transfers. If
- * the lost cluster erased one copy, returns the chain without any, and adds to `erased` the
- * transfers that carry the text in the new cluster, whatever their ids.
+ * Keeps an erased remittance text (note) from coming back. A loan command, such as a repayment,
+ * stores its text on several linked transfers. If the lost cluster erased one copy, this returns
+ * the transfers without any. If the new cluster has booked the command too, the ids of its
+ * transfers with a text are added to `erased`, to be erased later.
  */
 export async function withOrderErased(
   chain: LostChain<LostTransfer>,

@@ -19,9 +19,10 @@ export interface LoggedChain {
 }
 
 /**
- * Yields the cross-unit chains of linked accounts or transfers that other units asked this one to
- * decide, from the Raft log entries that the failover lost, as far as they still exist. Only the
- * log, not the database, records which chain an account or transfer belonged to.
+ * Yields the requests in which other shards (units) asked this one to commit or refuse a group of
+ * linked accounts or transfers. It reads the Raft log entries that the failover lost, as far as
+ * they still exist. Only the log, not the database, records which accounts or transfers formed a
+ * group.
  */
 export async function* loggedChains(
   { unit, log, keptIndex }: OldUnit,

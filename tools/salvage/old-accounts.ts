@@ -32,8 +32,8 @@ interface AccountRun extends AccountRef {
   /** Whether the last account is linked too, so that the chain continues in another unit. */
   isOpen: boolean;
   /**
-   * Sequences of linked accounts from other units that have no last (unlinked) member. They are
-   * resent ahead of these accounts, in the same chain.
+   * Linked accounts from other shards (units) whose atomic group has no known last member. They are
+   * resent just ahead of this run of accounts, whose last one then ends the group.
    */
   before?: AccountRun[];
 }
@@ -108,8 +108,10 @@ function runsOf(unit: OldUnit, inChains: ReadonlySet<bigint>): AccountRun[] {
 }
 
 /**
- * Attaches the unterminated run of linked accounts at index `i` to the nearest run of another unit
- * that can end its chain. Returns false if there is none.
+ * `runs[i]` ends with a linked account, so its atomic group must end in another shard (unit).
+ * Attaches it to the run of another shard that is nearest in time and ends with an unlinked
+ * account, so that both are resent together. Returns false if there is none, or the old disks may
+ * be incomplete at that time.
  */
 function joinNearest(
   { completeBefore }: OldCluster,
@@ -165,8 +167,9 @@ function decidedIds({ units }: OldCluster): Set<bigint> {
 }
 
 /**
- * Rebuilds a logged cross-unit chain of accounts from what the units have. Returns null if the
- * disks show that this attempt created nothing.
+ * Given a logged request to create linked accounts in several shards (units), returns those of them
+ * that the old disks show as created. `decided` has the ids whose creation was accepted but is
+ * still in flight. Returns null if the disks show that this request created nothing.
  */
 function chainOverUnits(
   { units, completeBefore }: OldCluster,

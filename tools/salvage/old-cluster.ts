@@ -85,9 +85,9 @@ export interface OldCluster {
   readonly units: readonly OldUnit[];
   readonly ledgers: readonly OldLedger[];
   /**
-   * Timestamp (ns) before which a cross-unit chain of linked transfers or accounts is either found
-   * whole or known to have a gap. A later chain may have members in a unit that the old disks are
-   * missing, or have only an older state of.
+   * Timestamp (ns) before which the old disks are complete enough to show whether a group of linked
+   * transfers or accounts was found whole. A later group may have unnoticed members in a shard
+   * (unit) that is missing from the disks, or is there only in an older state.
    */
   readonly completeBefore: bigint;
   /**

@@ -46,8 +46,8 @@ import type { OldNotes } from './old-notes.ts';
 
 const ROWS_AT_ONCE = 1_024;
 /**
- * Size of a transfer with the longest remittance information (note) in a request, as a multiple of
- * a transfer without any.
+ * How many plain transfers take as many bytes of a request as one transfer with the longest
+ * remittance information (note).
  */
 const NOTED_SIZE = 11;
 
@@ -56,9 +56,12 @@ interface QueueHead extends AssembledChain {
   /** Time (ns) at which this unit booked the transfer at the front of its queue. */
   readonly at: bigint;
   readonly rows: readonly TransferPart[];
-  /** The unit in which the chain began. */
+  /** The shard (unit) that started these linked transfers, and assigned their timestamps. */
   readonly first: number;
-  /** The unit that decided the chain. */
+  /**
+   * The shard (unit) that made the commit decision for these linked transfers. Equals `first` if no
+   * other shard has booked any of them.
+   */
   readonly last: number;
   /**
    * Ordering constraint: for each unit, a time of booking (ns). All of that unit's earlier
@@ -68,13 +71,14 @@ interface QueueHead extends AssembledChain {
 }
 
 /**
- * Yields the transfers that a failover may have lost, from the old cluster's disks, as chains of
- * linked transfers, in an order in which rebooking gives the same results. Throws if a stored
- * transfer is corrupt.
- * Timestamps don't give that order, because each unit has its own clock, but each unit's order of
- * booking does. A cross-unit transfer is booked in the unit that started it only after the other
- * has decided, yet no result there has depended on it since it began. So it may be yielded as soon
- * as that unit's queue has passed its beginning.
+ * Yields the transfers that a failover may have lost, from the old cluster's disks, in groups of
+ * linked transfers (chains). They come in an order in which rebooking gives the same results.
+ * Throws if a stored transfer is corrupt.
+ *
+ * Each shard (unit) has its own clock, so this merges the shards' orders of booking instead of
+ * sorting by timestamp. One case is special. If shard A starts a transfer and shard B commits it, A
+ * books it last, but nothing that A booked meanwhile depends on the outcome. So it may be yielded
+ * as soon as all that A booked before starting it has been.
  */
 export async function* oldTransfers(
   old: OldCluster,
@@ -119,8 +123,9 @@ class RowQueue {
   readonly #crossings: CrossingRows;
   readonly #rows: Iterator<TransferPart, undefined>;
   /**
-   * Booking times of transfers further back in this queue that were already yielded, with a
-   * cross-unit chain that was in flight earlier. They are skipped when they reach the front.
+   * Booking times of transfers further back in this queue that were already yielded, as members of
+   * a cross-shard group of linked transfers that came up earlier. They are skipped when they reach
+   * the front.
    */
   readonly #yielded = new Set<bigint>();
 
@@ -194,9 +199,9 @@ function* pagesOf(unit: OldUnit): Generator<TransferPart[], undefined> {
 }
 
 /**
- * Adds a unit's records of cross-unit transfers to `crossings`: booked transfers, requests in its
- * Raft log, and transfers in flight. The last two only complete a chain of which some unit has
- * booked a part; any other is never yielded.
+ * Adds to `crossings` all that one shard (unit) knows about cross-shard transfers: those that it
+ * booked, other shards' requests in its Raft log, and those that it has in flight. The last two
+ * kinds only fill gaps: linked transfers of which no shard has booked any are never rebooked.
  */
 async function addCrossings(crossings: CrossingRows, unit: OldUnit, pause: Pause): Promise<void> {
   let count = 0;

@@ -72,8 +72,9 @@ export async function* salvage(
 }
 
 /**
- * Yields a line for each ledger that is missing or different in the successor cluster, and with
- * `book` creates the missing ones. Adds to `usable` the ledgers in which accounts may be created.
+ * Yields a report line for each of the lost cluster's ledgers that is missing or different in the
+ * new (successor) cluster. If `book` is true, it creates the missing ones that were committed.
+ * `usable` is an output: it collects the ledgers in which lost accounts may be created again.
  */
 async function* salvageLedgers(
   ledgers: readonly OldLedger[],

@@ -1,6 +1,9 @@
 import { ArchivedError, type EvenkeelClient, type Transfer } from '../../client/index.ts';
 
-/** The client methods with which salvage reads and books in the successor cluster. */
+/**
+ * The client methods needed to rebook, in the new (successor) cluster, the writes that a forced
+ * failover lost.
+ */
 export type Successor = Pick<
   EvenkeelClient,
   | 'ledgers'

@@ -36,8 +36,9 @@ export class TransferSalvager {
   readonly #bank = new BankChains();
 
   /**
-   * `takenAccounts` are ids under which the new cluster has a different account. Further transfers
-   * whose remittance texts it must erase are added to `erased`.
+   * `takenAccounts` are ids under which the new cluster has a different account, so transfers that
+   * use them are not rebooked. `erased` is an output: it collects the ids of transfers whose
+   * remittance texts the caller must then erase in the new cluster.
    */
   constructor(
     successor: Successor,
@@ -52,8 +53,9 @@ export class TransferSalvager {
   }
 
   /**
-   * Compares lost chains with the successor cluster, rebooks them if so configured, and returns a
-   * verdict for each transfer. The chains must be in order of booking, and fit in one request.
+   * Looks up lost groups of linked transfers (chains) in the new cluster and, with the option
+   * `book`, rebooks the missing ones. Returns each transfer with what was found and done. The
+   * groups must be in order of booking, and fit in one request.
    */
   async settle(lost: readonly Lost[]): Promise<(ChainMember<LostTransfer> & SalvageVerdict)[]> {
     const chains: Lost[] = [];
@@ -81,8 +83,9 @@ export class TransferSalvager {
   }
 
   /**
-   * Sends the chains that pass a dry run. After a refusal the batch size restarts at 1 chain, and
-   * then doubles.
+   * Rebooks these groups of linked transfers (chains) in order. Each request is first tried in a
+   * dry run, and a group that would be refused is left out. After a refusal the next request has 1
+   * group, and the size then doubles.
    */
   async #book(batch: SalvageBatch<LostTransfer>, chains: readonly Lost[]): Promise<void> {
     const eventsOf = (chain: Lost): LostTransfer[] =>

@@ -13,14 +13,15 @@ import { RESOLVING } from '../../ledger/fields.ts';
 type Range = { readonly from: bigint; readonly to: bigint; readonly notes: true };
 
 /**
- * Timeout for fetching the remittance information (notes) that posts and voids inherit from their
- * pending transfers, which may be in a unit that is down. The list then continues without it.
+ * A post or void inherits the remittance information (note) of its pending transfer, which may be
+ * in a shard that is down. After this timeout, transfers are listed without those inherited notes.
  */
 const HOLDS_WAIT_MS = 2_000;
 
 /**
- * Adds their notes (remittance information) to a stream of transfers. `read` must repeat the query
- * that produced them, for a narrower time range and with notes.
+ * Yields `rows`, which were read without remittance information (notes), with their notes added.
+ * For each chunk that may have any it calls `read`, which must repeat the original query for the
+ * given time range and with notes.
  */
 export async function* withNotes<Row extends BookedTransfer>(
   rows: AsyncIterable<Row>,

@@ -15,9 +15,9 @@ const NAMES_WAIT_MS = 2_000;
 const WITHOUT_NAMES = new WeakSet<EvenkeelClient>();
 
 /**
- * Returns how many of a ledger's accounts (with undefined, any ledger's) the caller may read. It
- * checks the grants, because a refused attempt would be entered in the access log, once per
- * transfer for a mere writer.
+ * Returns whether the caller may read all, some or none of a ledger's accounts. An undefined
+ * `ledger` means any ledger. It checks the caller's roles instead of trying a read, because the
+ * server logs each refusal: a caller that may only write would cause one per transfer.
  */
 export function readableIn(
   client: EvenkeelClient,

@@ -16,8 +16,9 @@ import { addCheckpoint, forkError, isWitnessRefusal, type Witness } from './prot
 import type { WitnessState, WitnessStateFile } from './state.ts';
 
 /**
- * Attempts per round of cosigning. The first may only learn the log sizes that the witness knows,
- * and another job may overtake the second.
+ * Maximum number of attempts to have a witness cosign all audit logs. A witness refuses a request
+ * that does not start at the log size that it last saw, and reports that size. So the first attempt
+ * may only learn the sizes, and a concurrent job may change them before the second.
  */
 const ATTEMPTS_MAX = 3;
 
@@ -59,9 +60,9 @@ const headOf = (note: string): SignedCheckpoint => parseCheckpoint(Buffer.from(n
 const clusterOf = (note: string): string => note.split('/')[1]!;
 
 /**
- * Has one external witness cosign the newest checkpoint of every audit log. `bundled` is an earlier
- * audit export's checkpoint of the cluster-wide log, which the consistency proofs must then cover
- * too.
+ * Has one external witness cosign the newest checkpoint of every audit log, and records that in
+ * `file`. To produce evidence for an earlier audit export, pass that export's checkpoint of the
+ * cluster-wide log as `bundled`. The result then also proves that the cosigned log extends it.
  */
 export async function witnessOnce(
   witness: Witness,
@@ -146,8 +147,9 @@ async function cosignNewest(
 }
 
 /**
- * Asks the witness to cosign a checkpoint again. Returns null unless it is the newest that the
- * witness knows of that log.
+ * Asks the witness for a fresh cosignature on a signed checkpoint (`note`), and returns the
+ * cosigned text. Returns null unless that checkpoint is the newest that the witness has seen of its
+ * log.
  */
 async function cosignAgain(witness: Witness, note: string): Promise<string | null> {
   try {
@@ -160,8 +162,9 @@ async function cosignAgain(witness: Witness, note: string): Promise<string | nul
 }
 
 /**
- * Builds a checkpoint with a dummy signature, for requesting a consistency proof. An export reads
- * no signature and, for its own cluster, only the size, which is all that a witness reports.
+ * Builds a stand-in checkpoint with a dummy signature, to ask the servers for a Merkle consistency
+ * proof from `size`. A witness reports only the size that it last saw. That is enough, because the
+ * servers ignore the signature, and need `root` only for an earlier cluster's log.
  */
 function unsigned(origin: string, size: number, root: Uint8Array = new Uint8Array(32)): string {
   const signatures = [{ name: 'none', keyId: 0, signature: new Uint8Array(1) }];

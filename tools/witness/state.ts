@@ -21,8 +21,9 @@ const schema = z.object({
   /** When the witness last cosigned all logs, in ms since 1970, or 0 if never. */
   cosignedMs: z.int(),
   /**
-   * The last checkpoint of each log that the witness cosigned. Those of predecessor clusters are
-   * kept nowhere else.
+   * The last checkpoint of each log that the witness cosigned. It includes the logs of earlier
+   * clusters that this one replaced after a disaster, whose cosigned checkpoints are kept nowhere
+   * else.
    */
   cosigned: checkpoints,
   /**

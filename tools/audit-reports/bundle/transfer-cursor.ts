@@ -117,8 +117,9 @@ export function* legsByTime(bundle: Bundle): Generator<TransferCursor, void, und
 }
 
 /**
- * Returns the start of an audit bundle's period in ns: the time of its opening balances. It is the
- * first transfer's time instead if there are no opening balances, or an import has backdated it.
+ * Returns the start of an audit export's period in ns, which is normally the time of its opening
+ * balances. If there are no opening balances, or an imported transfer has an earlier time, it
+ * returns the first transfer's time.
  */
 export function periodStart(bundle: Bundle): bigint {
   const { fromTime, toTime } = bundle;

@@ -15,15 +15,17 @@ interface ControlRecords {
   readonly timeZone: ControlRecord[];
   calendar?: { readonly timeZone: string; readonly openedOn: Day } | null;
   /**
-   * By unit, the cut-off timestamps of the closed days, ascending. A day without an entry shares
-   * the previous cut-off, and has no transfers.
+   * For each shard (unit), the cut-off timestamp (ns) of each closed business day, in ascending
+   * order. A closed day that is not listed had no transfers in that shard, and has the previous
+   * day's cut-off.
    */
   readonly cuts: Map<number, { readonly day: Day; readonly timestamp: bigint }[]>;
 }
 
 /**
- * Codes of the zero-amount transfers that store a bank's first day, time zone and day closes, and
- * of those that are booked atomically with them.
+ * The transfer codes to pick from an audit export in order to reconstruct a bank's business days.
+ * The bank stores its first day, its time zone and each day's close as zero-amount transfers. The
+ * list includes the codes that are booked atomically with those.
  */
 export const DAY_CODES: readonly number[] = [
   TransferCode.opening,

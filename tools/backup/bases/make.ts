@@ -36,8 +36,9 @@ import { firstBodyOf } from '../unit-records.ts';
 import { type BaseListeners, BaseWriter } from './write.ts';
 
 /**
- * A rule for the transfers (by account and code) that archiving keeps on the servers, without its
- * start time.
+ * A rule that exempts transfers, by ranges of account and code, from being archived and deleted
+ * from the servers. Its start time (`since`) is set when a full (base) backup first includes the
+ * rule.
  */
 export type NewKeepRule = Omit<KeepRule, 'since'>;
 
@@ -117,9 +118,9 @@ export async function makeBase(backup: Backup, options: MakeBaseOptions): Promis
 }
 
 /**
- * Chooses the increments from which a new base (full) backup is built. Normally they start at the
- * previous base. If the cluster has not archived up to that base, and it omits transfers or ids
- * that must now be kept, they start where a restore would.
+ * Chooses the increments to replay for a new full (base) backup. Normally they start at the
+ * previous base. But that base may omit transfers or ids that the cluster still has, and that the
+ * new base must keep. The replay then starts earlier, where a restore would.
  */
 async function chooseStart(
   backup: Backup,

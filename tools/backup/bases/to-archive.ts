@@ -20,10 +20,12 @@ export interface ArchivingCluster {
 }
 
 /**
- * Returns the base backup up to which the cluster would archive: the one at the last increment up
- * to `point`. It is not verified.
+ * Finds the full (base) backup that the cluster needs in order to delete (archive) its transfers up
+ * to `point`: the one made at the last increment up to then. It is not verified.
+ *
  * Throws `horizon_too_near`, `backup_foreign`, `horizon_beyond_backup`, `horizon_goes_back`,
- * `no_cut`, and `no_base`, whose message suggests a command with these `flags`.
+ * `no_cut` and `no_base`. The message of `no_base` suggests a command that makes the base, with
+ * `flags` added.
  */
 export async function baseToArchive(
   backup: Backup,

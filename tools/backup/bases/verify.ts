@@ -16,9 +16,10 @@ import { buildUnits, inWorkFolder } from '../replay/threads.ts';
 type OnProgress = (done: number, total: number) => void;
 
 /**
- * Checks each base backup along a chain against its signed seal (balance snapshot). With `isDeep`
- * it also rebuilds each from the records and compares, unless the chain is missing the increments
- * before it. Returns how many were checked and rebuilt. Throws `base_differs`.
+ * Checks each full (base) backup within a sequence of increments against the balances that the
+ * cluster signed at that point. With `isDeep` it also rebuilds each base by replaying the
+ * increments before it, where those are available, and compares. Returns how many bases were
+ * checked and rebuilt. Throws `base_differs`.
  */
 export async function verifyBases(
   chain: BackupChain,
@@ -45,11 +46,12 @@ export async function verifyBases(
 }
 
 /**
- * Verifies a base (full) backup before the cluster deletes the transfers up to it, and all records
- * since `current`, the base up to which it has archived so far. Returns the number of records.
- * Archiving makes the cluster sign the base, so `isDeep` also rebuilds it from the last signed base
- * and compares.
- * Throws `base_differs`, and the errors of reading a backup.
+ * Verifies a backup before the cluster deletes (archives) its transfers up to the full backup
+ * `base`. It checks `base` and all increments since `current`, the base up to which transfers are
+ * already deleted. Returns the number of audit-log records in those increments.
+ *
+ * Archiving makes the cluster sign `base`, so `isDeep` also rebuilds it from the last signed base
+ * and compares. Throws `base_differs`, and the errors of reading a backup.
  */
 export async function verifyToArchive(
   backup: Backup,

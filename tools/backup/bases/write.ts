@@ -38,8 +38,9 @@ export class BaseWriter {
   }
 
   /**
-   * Copies the increment's metadata files from `files`, and writes base.json and, if encrypted, the
-   * index. `readers` are the public keys that can decrypt the whole backup.
+   * Completes the full (base) backup. Copies the metadata of the increment at which it is made from
+   * `files`, and writes `manifest` as base.json. An encrypted base also gets a plaintext
+   * index.json, which lists `readers`, the public keys whose owners can decrypt the whole backup.
    */
   async finish(
     files: StoreReader,

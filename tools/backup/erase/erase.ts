@@ -16,12 +16,14 @@ import { idTest } from './note-copies.ts';
 const DRAFT = /\/(notes|books)-[^/]*\.tmp$/;
 
 /**
- * Erases these transfers' remittance texts (notes) from all increments and base backups, and
- * returns the ids that had one. `unbooked` are ids without a transfer: an increment can still have
- * the text of one that was in flight then, and refused later.
+ * Erases these transfers' remittance texts (notes) from all increments and full (base) backups, and
+ * returns the ids that had one. `unbooked` are further ids to erase, under which no transfer was
+ * booked: a backup can have the text of a transfer that was in flight when it was taken, and was
+ * refused later.
+ *
  * Each file is replaced atomically and is valid by itself, so a killed run can simply be repeated.
- * `recipients` must have passed `Backup.assertRecipients`. Throws `backup_foreign`, and the errors
- * of reading a backup.
+ * Encrypted files are encrypted again to `recipients`, which must have passed
+ * `Backup.assertRecipients`. Throws `backup_foreign`, and the errors of reading a backup.
  */
 export async function eraseInBackup(
   scope: EraseScope,

@@ -20,8 +20,9 @@ export async function unfinishedRun(backup: Backup): Promise<string | undefined>
 }
 
 /**
- * Returns the folder of a base backup that was started between two listings, if any. It may contain
- * just-erased note texts, because it copies them from the backup and not from the cluster.
+ * Given a backup as listed before and after an erasure of remittance texts, returns the folder of a
+ * full (base) backup that was started in between, if any. That base may still contain the texts,
+ * because it is built from the backup's files and not from the cluster.
  */
 export function baseSince(before: Backup, after: Backup): string | undefined {
   const known = new Set(basesOf(before).map(({ folder }) => folder));

@@ -16,8 +16,9 @@ export interface RestoreOptions {
 }
 
 /**
- * One unit's restored SQLite books, ready to be copied to each server of the new cluster. The
- * unit's new Raft log must begin after `index`, which the books have applied.
+ * One shard's (unit's) SQLite database, rebuilt from a backup and ready to be copied to each server
+ * of the new cluster. It counts as having applied the Raft log up to `index`, so the new log must
+ * begin after that.
  */
 export type RestoredBooks = Pick<BuiltUnit, 'unit' | 'file' | 'index' | 'keyGeneration'>;
 

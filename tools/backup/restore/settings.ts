@@ -25,7 +25,8 @@ export interface CarriedSettings {
 type Setting = readonly [path: string, value: unknown];
 
 /**
- * The settings with listen addresses, which a restore moves along with each server's new address.
+ * The settings that hold a listen address. A restore adapts each to the server's new address, and
+ * keeps its port at the same offset from the server's main port.
  */
 const PORTS = ['consoleListen', 'httpListen'] as const;
 const isPort = (path: string): boolean => PORTS.some((port) => port === path);
@@ -134,8 +135,9 @@ function groupsOf(settings: CutSettings, given: ConfigInput): [string, Setting[]
 }
 
 /**
- * Returns the configurations with this group of settings added, or the reason why the group is
- * dropped.
+ * Adds a group of backed-up settings, which are only valid together, to each new server's
+ * configuration, and returns the changed copies. If the group can't be restored, returns the reason
+ * as text.
  */
 function carryGroup(
   configs: readonly ConfigInput[],
