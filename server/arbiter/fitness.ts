@@ -3,8 +3,8 @@ import { EvenkeelError } from '../core/error.ts';
 import type { ArbiterStore } from './objects.ts';
 
 /**
- * Number of object names that the servers race to create in a probe, each server with RACERS
- * concurrent requests.
+ * Number of object names used to test that a bucket's create-if-absent is atomic. All servers race
+ * to create each name, and only one request may win.
  */
 const RACES = 4;
 const RACERS = 2;

@@ -9,18 +9,25 @@ import { type ArbiterStore, bucketOf } from './objects.ts';
 export interface ArbiterHostOptions {
   readonly self: number;
   readonly objects: ArbiterStore;
-  /** Runs a callback as an input to the server core, and schedules an event-loop iteration. */
+  /**
+   * Runs a callback that changes the server's state, such as a response from the bucket, and
+   * schedules an event-loop iteration to process its effects.
+   */
   readonly input: (run: () => void) => void;
-  /** Stops this server for good, because another server was promoted to a successor cluster. */
+  /**
+   * Stops this server for good, because another server has founded a new cluster that replaces this
+   * one after a disaster.
+   */
   readonly supersede: (cause: string) => void;
   readonly log: LogLine;
 }
 
 /**
- * Connects the core's arbiter protocol to the bucket. When a `promoted` record appears, all servers
- * stop except the promoted one, which sees that record only if its promotion was interrupted. It
- * may keep running: every commit still needs it, and the resumed promotion starts from the data
- * that it has then.
+ * Connects the server core to the arbiter, a bucket that decides which of two cities may go on
+ * alone. If the bucket says that a surviving server is founding a new cluster (promotion), all
+ * other servers stop. The survivor itself sees this only if its promotion was interrupted. It may
+ * keep running, because every commit still needs it, and the resumed promotion starts from its
+ * latest data.
  */
 export function arbiterHost({
   self,
@@ -43,8 +50,9 @@ export function arbiterHost({
 }
 
 /**
- * Whether this server should honour a request to stop for its disaster promotion: it has heard no
- * peer for over HEARD_MS, or the arbiter already records a promotion.
+ * Whether this server should obey a request to stop so that it can found a new cluster after a
+ * disaster (promotion). True if it has heard no peer for over HEARD_MS, or the tie-breaker bucket
+ * (arbiter) already records a promotion.
  */
 export function isPromotionDue({ arbiter }: Server): boolean {
   return arbiter !== null && (arbiter.aloneMs > HEARD_MS || arbiter.newest?.says === 'promoted');

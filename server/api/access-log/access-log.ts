@@ -68,8 +68,9 @@ export class AccessLog {
   readonly #chains = new Map<ChainName, HashChain>();
   readonly #problems = new Map<ChainName, string>();
   /**
-   * Counts waiting to be written: of refusals, and under `calls` of the records that `write` failed
-   * to store.
+   * Events that are counted in memory, and written as summary lines about once a second. `refusals`
+   * counts refused requests. `calls` counts records that could not be stored, so that the log shows
+   * the gap.
    */
   readonly #tallies = { calls: new RecordTally(), refusals: new RecordTally() };
   readonly #measureTimer = setInterval(() => void this.#measure(), MEASURE_MS).unref();
@@ -94,8 +95,8 @@ export class AccessLog {
   }
 
   /**
-   * How full the log of calls is, or the fullest caller's quota if that is higher. At 1, calls are
-   * refused.
+   * How close the log is to refusing calls: the used fraction of its capacity, or of any one
+   * caller's quota, whichever is highest. At 1, some caller is refused.
    */
   get usedRatio(): number {
     return this.#quotas.usedRatio;
@@ -114,8 +115,9 @@ export class AccessLog {
   }
 
   /**
-   * Counts a refusal, to be written within a second. Never waits or throws. A flood of refusals may
-   * displace such lines, so use `write` for the outcome of an administrative call.
+   * Logs a refused request in the background, within a second. Equal refusals share one line with a
+   * count. Never waits or throws. A flood of refusals may displace such lines, so use `write` for
+   * the outcome of an administrative call.
    */
   countRefusal(record: AccessRecord): void {
     this.#tallies.refusals.add(entryOf(record));
@@ -123,9 +125,9 @@ export class AccessLog {
   }
 
   /**
-   * Appends a record to the log of calls, and resolves once it is durable. Rejects only with
-   * `access_log_failed`. Set `isOwed` for the outcome of a call whose `begun` line is written: it
-   * bypasses the limit on queued lines.
+   * Appends a record about a call, and resolves once it is durable. Rejects only with
+   * `access_log_failed`. A call is logged before it runs, and again with its outcome. Set `isOwed`
+   * for that second record, so that it is accepted even if the caller has too many lines queued.
    */
   async write(record: AccessRecord, isOwed = false): Promise<void> {
     const entry = entryOf(record);
@@ -158,8 +160,9 @@ export class AccessLog {
   }
 
   /**
-   * Returns the newest durable line of each hash chain. It bypasses the limit on readers, so that
-   * they can't crowd out the peers that witness these heads.
+   * Returns the number and hash of the newest durable line of each hash chain. Other servers record
+   * these to detect a later rewrite of this log. The limit on concurrent reads doesn't apply, so
+   * that other readers can't prevent that.
    */
   heads(): Promise<ChainHeads> {
     this.#heads ??= this.#read(async () => ({
@@ -191,9 +194,9 @@ export class AccessLog {
   }
 
   /**
-   * Deletes the archived files of calls up to the one named `storedThrough`, as far as retention
-   * allows, and returns the remaining finished files. Quotas reflect the freed space when it
-   * resolves.
+   * Frees disk space after a backup has stored the files of logged calls up to the one named
+   * `storedThrough`. Deletes those files as far as retention allows, and returns the finished files
+   * that remain. The callers' quotas reflect the freed space when it resolves.
    */
   async trim(storedThrough: string): Promise<FinishedFile[]> {
     const files = await this.#read(() => this.#chain('calls').trim(storedThrough));

@@ -78,8 +78,9 @@ export class ChainCheck {
   }
 
   /**
-   * Finishes the check and returns its result. Missing first lines are a finding unless the chain
-   * still has `keepBytes`, the minimum that retention keeps.
+   * Finishes the check and returns its result. Retention may delete old lines, but always keeps at
+   * least `keepBytes`. So a chain that lacks its first lines is reported only if it is smaller than
+   * that.
    */
   end(keepBytes: number): CheckedChain {
     if (this.#firstLine > 1 && this.#bytes < keepBytes) this.#missing(1, this.#firstLine - 1);

@@ -123,9 +123,9 @@ export class HashChain {
   }
 
   /**
-   * Whether the next lines can go into the current segment. Not if it is empty or full, or was
-   * changed from outside: it is then left alone, and the chain continues from the head in memory so
-   * that the gap is detectable.
+   * Whether the next lines can go into the current segment file. False if it is empty or full, or
+   * if something else has changed its size. A changed file is left alone, and the next file
+   * continues from the last hash in memory, so that a verifier detects the change.
    */
   async #canAppend({ path, offset }: ChainEnd): Promise<boolean> {
     if (offset === 0 || offset >= this.#retention.segmentBytes) return false;

@@ -20,8 +20,9 @@ export interface ChainRetention {
 
 export const CALLS_BYTES_MAX = 1_024 * MIB;
 /**
- * Part of the log of calls that is reserved for administrative roles. A lender or writer that has
- * logged less than QUOTA_BYTES_MIN may use half of it.
+ * Space in the access log that only callers with an administrative or compliance role may fill. As
+ * an exception, a caller that has logged less than QUOTA_BYTES_MIN, such as the end-of-day job, may
+ * use the first half of it.
  */
 export const STAFF_RESERVE_BYTES = 128 * MIB;
 /**

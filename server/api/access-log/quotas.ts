@@ -1,16 +1,17 @@
 import { CALLS_BYTES_MAX, QUOTA_BYTES_MIN, STAFF_RESERVE_BYTES } from './limits.ts';
 
 /**
- * Divides the access log's capacity among caller names. A name may write until its total equals the
- * space still free, which is half of what the other names leave. Totals restart with the server.
+ * Divides the access log's disk space among callers, so that one of them can't fill it. A caller
+ * may write until it has used as much as is still free, so it gets at most half of what the others
+ * leave. The usage per caller starts at 0 when the server restarts.
  */
 export class LogQuotas {
   readonly #byName = new Map<string, number>();
   #usedBytes = 0;
 
   /**
-   * How full the log is, or the fullest caller's quota if that is higher. At 1, some caller is
-   * refused.
+   * How close the access log is to refusing calls: the used fraction of its capacity, or of any one
+   * caller's quota, whichever is highest. At 1, some caller is refused.
    */
   get usedRatio(): number {
     const most = this.#byName.values().reduce((a, b) => Math.max(a, b), 0);
@@ -35,8 +36,8 @@ export class LogQuotas {
   }
 
   /**
-   * Sets the used space to the measured size of the files. Space freed by archiving is credited to
-   * all names in proportion.
+   * Sets the used space to the measured size of the access log's files. If they have shrunk because
+   * old ones were archived, each caller's usage shrinks in proportion.
    */
   setUsedBytes(bytes: number): void {
     if (bytes < this.#usedBytes)

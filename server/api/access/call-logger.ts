@@ -22,9 +22,15 @@ export class CallLogger {
   readonly #deps: CallLoggerDeps;
   readonly #caller: Caller;
   #request: string | null = null;
-  /** Whether the call's `begun` line is on disk, so that its outcome must be logged too. */
+  /**
+   * Whether the line that announces this call is on disk while rights are enforced. The call's
+   * outcome must then be logged even if the log's queue is full.
+   */
   #owesOutcome = false;
-  /** The pending write of the call's `begun` line, or null if none is pending. */
+  /**
+   * The write in progress of the line that announces this call, or null. The line with the outcome
+   * waits for it, to keep their order.
+   */
   #beginning: Promise<void> | null = null;
   #hasEnded = false;
 
@@ -34,8 +40,9 @@ export class CallLogger {
   }
 
   /**
-   * Whether this is an administrative call by staff, which `begin` must log before it runs. A trial
-   * balance taken by a mere writer counts as an ordinary read.
+   * Whether the call must be logged before it runs: its method is administrative, and the caller
+   * has an administrative or compliance role. For other callers the same method, such as a trial
+   * balance, counts as an ordinary read.
    */
   get isAdministrative(): boolean {
     const { logged, isRepeat } = this.#caller.rule;
@@ -135,8 +142,8 @@ export class CallLogger {
   }
 
   /**
-   * Whether an operator, auditor or administrator made a call that is open to any named caller.
-   * Such calls are logged too.
+   * Whether an operator, auditor or administrator called a method that needs authentication but no
+   * role. Such calls are logged for these roles only.
    */
   get #isStaffQuery(): boolean {
     const { who, isRepeat } = this.#caller.rule;

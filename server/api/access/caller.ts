@@ -49,7 +49,8 @@ export class Caller {
   /** When the handler began work on the request, by `performance.now()`. Null until then. */
   begunMs: number | null = null;
   /**
-   * Wire size of the request, or of a stream's latest message. A refusal is charged by this size.
+   * Wire size of the request, or of a stream's latest message. If the request is refused, this size
+   * counts towards throttling the caller.
    */
   requestBytes = 0;
   /**

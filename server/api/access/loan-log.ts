@@ -83,8 +83,9 @@ const DECISIONS = new Map<number, string>([
   [TransferCode.closed, 'close a day'],
 ]);
 /**
- * Access-log wording for transfer codes that are logged only when backdated, which a day in
- * `userData32` indicates. An instalment loan has no separate codes for such corrections.
+ * Access-log wording for loan transfers that are logged only when backdated, by transfer code. An
+ * instalment loan uses the same codes for ordinary and backdated bookings. A backdated one has its
+ * day in `userData32`, and an ordinary one has 0.
  */
 const WITH_DAY = new Map<number, string>([
   [TransferCode.limit, 'backdate a draw'],

@@ -7,8 +7,8 @@ import type { Caller } from './caller.ts';
 const LINES_TOGETHER = 128;
 
 /**
- * Logs each decision of a call twice in the access log: a `begun` line before it runs, and a line
- * with its outcome afterwards.
+ * Logs the sensitive actions of one call, such as account freezes or loan write-offs, in the access
+ * log. Each action gets a `begun` line before it runs, and a line with its outcome afterwards.
  */
 export class PairedLines {
   /** Resolves once all `begun` lines are written, or rejects with `access_log_failed`. */
@@ -16,8 +16,8 @@ export class PairedLines {
   readonly #caller: Caller;
   readonly #details: readonly string[];
   /**
-   * Indexes of the details whose `begun` line was written. Only these get an outcome line, so that
-   * a caller over its quota adds nothing to the log.
+   * Indexes of the actions whose start was logged. Only these get a line with their outcome, so
+   * that a caller over its quota adds nothing to the log.
    */
   readonly #written: number[] = [];
 

@@ -38,7 +38,10 @@ export class RateLimits {
 interface WaitingMessage {
   readonly stream: object;
   readonly transfers: number;
-  /** The value of `#batchedTransfers` when the message began to wait. */
+  /**
+   * The rate limiter's running total of transfers released in batches, when this message began to
+   * wait. Its growth since then is the number of batched transfers that the message waited behind.
+   */
   readonly since: number;
 }
 
@@ -59,13 +62,14 @@ export class RateLimit {
    */
   readonly #waiting = new Map<() => void, WaitingMessage>();
   /**
-   * Running total of the transfers that left the wait queue in messages of more than one transfer.
+   * Running total of the transfers released from the wait queue in batches (messages of more than
+   * one transfer). Used to compensate the streams that waited behind them.
    */
   #batchedTransfers = 0;
   /**
-   * By stream, how many more transfers it may send without queueing again. A stream earns the
-   * number of batched transfers that it waited behind, up to 1 second's worth. With plain round
-   * robin, a stream of single transfers would starve next to batches.
+   * For each stream, how many more transfers it may send without queueing. If streams simply took
+   * turns, one that sends single transfers would starve next to one that sends batches. So a stream
+   * is credited with the batched transfers that it waited behind, up to 1 second's worth.
    */
   readonly #credit = new WeakMap<object, number>();
   /**

@@ -22,8 +22,8 @@ export function readinessOf(config: ServerConfig): AccessReadiness {
 }
 
 /**
- * Awaits a server's reply. Rejects with `servers_not_ready` if it fails or comes from another
- * server than `id`.
+ * Awaits the security settings that server `id` was asked for. Rejects with `servers_not_ready` if
+ * the call fails, or another server answers at its address.
  */
 export async function replyFrom(
   id: number,

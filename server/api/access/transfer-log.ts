@@ -16,10 +16,10 @@ const STATUS_NAMES = new Map<number, string>(
 );
 
 /**
- * Runs `create` for a request of transfers, and logs the sensitive ones in the access log: those
- * that set or lift an account block (freeze), or book a loan decision. Each gets a line before the
- * request starts and one with its outcome, without its note. `partial` returns the results that a
- * coalesced request has produced so far.
+ * Books a request's transfers through `create`, and records the sensitive ones in the access log:
+ * account freezes, their lifting, and loan decisions such as write-offs. Each is logged before the
+ * request starts and again with its outcome, without its remittance information. If the request
+ * fails or is cancelled midway, `partial` supplies the results so far.
  */
 export function withDecisionsLogged(
   caller: Caller,

@@ -26,8 +26,8 @@ import { SERVICING_CALLS } from './servicing.ts';
 interface RunningJob {
   readonly ask: AskMain<LedgerCall, LedgerAnswer>;
   /**
-   * The errors of this job's ledger calls, each with the number under which the main (logic) thread
-   * keeps its full gRPC status.
+   * Maps each error of this job's ledger calls to an id. If the job fails with such an error it
+   * returns the id, by which the main thread finds the original gRPC status for the client.
    */
   readonly failures: Map<unknown, number>;
 }

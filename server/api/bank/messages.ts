@@ -8,8 +8,8 @@ export interface BankJob {
 }
 
 /**
- * The result of a Bank job: the encoded response, or the `number` of the `LedgerFailure` that ended
- * it.
+ * What the worker thread returns for a call of the Bank service: the encoded response or, if a
+ * failed ledger call ended it, the id under which the main thread keeps that call's gRPC status.
  */
 export type BankResult = Uint8Array | number;
 

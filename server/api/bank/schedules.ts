@@ -34,8 +34,9 @@ export function scheduleIn(terms: ScheduleTerms | undefined): NewSchedule & { pr
 }
 
 /**
- * Returns an error handler that rethrows a `BankError` with its field renamed as in the request.
- * Fields of the nested message `part` get the prefix `name`.
+ * Returns an error handler that rethrows a `BankError` with the field names of the API request
+ * instead of the bank library's. `part` is the schema of a message nested in the request's field
+ * `name`. Its fields are reported with that prefix, as in `schedule.count`.
  */
 export function withNamesOf(name: string, part?: DescMessage): (error: unknown) => never {
   return (error) => {

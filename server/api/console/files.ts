@@ -10,8 +10,9 @@ import { CONSOLE_MAIN, CONSOLE_STYLE } from '../../../package/files.ts';
  */
 const EXTENSION = extname(CONSOLE_MAIN.pathname);
 /**
- * The folders that contain `/console` and `/proto`. Both are served at the root, which works
- * because browsers drop a `..` that leads above it.
+ * The folders on disk against which the URL paths `/console/…` and `/proto/…` are resolved. They
+ * are at different depths on disk. Relative imports between them still work, because browsers drop
+ * a `..` that leads above the root.
  */
 const PARENTS = {
   console: new URL('../', CONSOLE_MAIN),

@@ -10,7 +10,10 @@ import { endingSoon } from '../../system/tls/expiry.ts';
 import type { MetricSources as Scraped } from '../metrics/metrics.ts';
 import { PROBLEMS_MAX } from './limits.ts';
 
-/** The inputs of the console's live metrics: what a Prometheus scrape reads, plus two more. */
+/**
+ * The inputs of the console's live metrics: what a Prometheus scrape reads, plus the state of each
+ * local replica and the histogram of write latencies.
+ */
 export interface ConsoleSources extends Scraped {
   readonly unitOf: (unit: number) => Pick<LedgerUnit, 'machine' | 'transfersApplied'> | undefined;
   readonly writeTimes: readonly number[];

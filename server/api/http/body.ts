@@ -47,8 +47,9 @@ export class BodyBuffers {
   }
 
   /**
-   * Processes one caller's large bodies serially, so that each refusal is charged before the next
-   * body is checked against the caller's quota.
+   * Runs `use` after the caller's earlier large bodies are done. Callers whose large requests keep
+   * being refused are throttled, and they could evade that if several bodies were checked before
+   * the first refusal is counted.
    */
   #serially<T>(caller: string, use: () => Promise<T>): Promise<T> {
     const used = (this.#lastUses.get(caller) ?? Promise.resolve()).then(use, use);

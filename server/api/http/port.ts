@@ -199,8 +199,9 @@ class JsonApi {
   }
 
   /**
-   * Runs a translation in a worker, charging its time to `caller`. Errors and the OpenAPI document,
-   * which anybody can cause, share the default caller.
+   * Converts between JSON and protobuf in a worker thread, whose time is shared fairly by `caller`.
+   * Omit `caller` for work that anybody can cause, such as errors and the OpenAPI document, so that
+   * all of it shares one quota.
    */
   #translate(job: TranslationJob, caller = ''): Promise<Uint8Array> {
     // Copy the bytes, because posting a view would clone its whole buffer.

@@ -38,8 +38,9 @@ export function protoToJson(schema: DescMessage, bytes: Uint8Array): string {
 }
 
 /**
- * Whether a JSON response includes the field even at its default value. Exceptions are optional
- * fields, the fields of a transfer note, and `chain_exists`, which `ok` covers for most clients.
+ * Whether a JSON response includes the field even at its default value. True except for optional
+ * fields and rarely used ones: those of a transfer's remittance information (`Note`), and
+ * `chain_exists`, which marks a retry of linked transfers or accounts.
  */
 export function isAlwaysSent(field: DescField): boolean {
   const isRare = field.parent.name === 'Note' || field.name === 'chain_exists';

@@ -15,7 +15,8 @@ type DaysBehind = Pick<InstitutionInfo, 'ledger' | 'overdueDays' | 'unworkedDays
 export interface BacklogReport {
   readonly institutions: readonly DaysBehind[];
   /**
-   * Ledgers whose control records can't be read, so that their backlog of business days is unknown.
+   * Ledgers whose stored bank settings and closed days can't be read, so that their backlog of
+   * business days is unknown.
    */
   readonly unreadableLedgers: readonly number[];
 }

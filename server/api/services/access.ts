@@ -122,8 +122,9 @@ async function carryOut(
 }
 
 /**
- * Describes to the approver the cluster change that continues after the response. Target placements
- * are read from the registry, not from the plan, so that a retried approval gets them too.
+ * Builds the part of an approval's response that describes the approved cluster change, which may
+ * still be in progress. The servers that units move to are read from the current `topology`, so
+ * that a retried approval reports them too.
  */
 function changeMessage(
   operation: RightsChange | GuardedOperation,

@@ -35,8 +35,9 @@ type Gone = Promise<'left'>;
 type Opener = (request: Buffer) => (audit: Exporter, gone: Gone) => Promise<Started>;
 
 /**
- * Maximum size of a text field in an export request. A witness's request names a checkpoint of
- * about 130 bytes for each audit log, including those of predecessor clusters.
+ * Maximum size of a text field in an export request. The longest comes from an outside witness of
+ * the audit logs. It has a checkpoint of about 130 bytes for each log, including those of clusters
+ * that this one replaced after a disaster.
  */
 const EXPORT_BYTES_MAX = 512 << 10;
 
@@ -51,8 +52,9 @@ const readExport: Opener = (bytes) => {
 };
 
 /**
- * Receives the time of a backup increment (cut) once its last chunk is sent. Used only for backup
- * jobs that don't call ConfirmBackup.
+ * Called after the last chunk of a backup increment is sent, with the time up to which the backup
+ * is now complete. Used only for backup clients that don't report this themselves through
+ * ConfirmBackup.
  */
 type OnCutSent = (timeMs: number) => Promise<void>;
 
@@ -90,8 +92,9 @@ export class ExportStreams {
   readonly #report: OnDefect;
   readonly #slots: FairSlots<Call>;
   /**
-   * Whether the streams send single units to other servers. These have no per-caller quota or
-   * timeout, because the exporting server applies its own.
+   * Whether these streams serve other servers, each of which fetches one unit's (shard's) data for
+   * an export of its own. They then have no per-caller quota or timeout, because the fetching
+   * server applies those.
    */
   readonly #isForUnits: boolean;
 
@@ -193,8 +196,8 @@ async function withFirstChunk(chunks: ExportChunks, gone: Gone): Promise<Started
 }
 
 /**
- * Starts an audit export and fetches its first chunk. If no epoch seal (balance snapshot) covers
- * the requested end yet, it first takes one, or waits for the one in progress.
+ * Starts an audit export and fetches its first chunk. An export ends at a snapshot of all balances.
+ * If none covers the requested end yet, this first takes one, or waits for the one in progress.
  */
 async function begin(audit: Exporter, request: BundleRequest, gone: Gone): Promise<Started> {
   const { to } = request;

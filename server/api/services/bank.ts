@@ -232,8 +232,9 @@ export async function runJob(
 }
 
 /**
- * Fetches a unit's events from the servers named in `refusal`, the error for a unit with no replica
- * here. Returns the first response or "archived" error, or else the original refusal.
+ * Reads a unit's change events from another server, after the local read failed for lack of a
+ * replica. `refusal` is that error, and lists the servers to try. Returns the first response, or
+ * the first error that says the events are archived. If no server gives either, returns `refusal`.
  */
 export async function eventsFromPeer(
   calls: BankDeps['calls'],

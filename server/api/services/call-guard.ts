@@ -28,8 +28,10 @@ export interface CallLimits {
 const CLIENT_FAULTS = [status.INVALID_ARGUMENT, status.PERMISSION_DENIED, status.UNAUTHENTICATED];
 
 /**
- * Authorizes one call, and counts it against the server's limits. Each stage calls `pass` if the
- * call may continue, or else `refuse`, which must lead to `end`.
+ * Authorizes one call, and counts it against the server's limits. Call `enter` when the headers
+ * arrive, and `begin` when the request is complete. Each runs its `pass` callback if the call may
+ * continue, or else the constructor's `refuse`. Call `end` when the call is over, even after a
+ * refusal.
  */
 export class CallGuard {
   readonly caller: Caller;

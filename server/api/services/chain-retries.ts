@@ -27,8 +27,9 @@ import { ArchivedError } from '../../core/reads/archived.ts';
 import { concat } from '../../core/words.ts';
 
 /**
- * Lookups on the unrestricted gateway, because writers need not be readers. A writer learns only
- * about accounts and transfers that it sent itself.
+ * The lookups that check whether a retried chain of linked accounts or transfers is already stored.
+ * They bypass read rights, which a writer may lack. It learns only about records that it sent
+ * itself.
  */
 export type ChainLookups = Pick<Gateway, 'lookupAccounts' | 'lookupTransfers'>;
 
@@ -133,8 +134,9 @@ function byId(rows: Uint32Array, words: number): Map<bigint, Uint32Array> {
 }
 
 /**
- * Whether a stored transfer equals the requested one. A stored post or void contains its pending
- * transfer's values, so it stands in for that in the comparison.
+ * Whether a stored transfer equals the one in a retried request. Comparing a post or void normally
+ * needs its pending transfer. The stored post or void is used instead, because it contains the same
+ * values.
  */
 function isSameTransfer(request: Uint32Array, stored: Uint32Array): boolean {
   const { exists } = TransferStatus;

@@ -5,20 +5,23 @@ import type { Predecessor } from '../../core/registry/predecessor.ts';
 import type { ConnectionLimiter } from './connection-limiter.ts';
 import { toCallStatus } from './status.ts';
 
-/** A server's cluster, and the predecessor clusters that it replaced in disaster promotions. */
+/**
+ * A server's cluster id, and the earlier clusters that this one replaced. After a disaster, a
+ * surviving server can found a new cluster, which still accepts the old one's clients.
+ */
 export interface Lineage {
   readonly clusterId: string;
   /**
-   * Returns the predecessor clusters, oldest first, or null while the server has not loaded the
-   * cluster registry.
+   * Returns the clusters that this one replaced after disasters, oldest first. Null until the
+   * server has loaded the cluster's metadata.
    */
   readonly formers: () => readonly Predecessor[] | null;
 }
 
 /**
- * Returns an interceptor that refuses calls addressed to another cluster, before their requests are
- * read. A caller that names a predecessor cluster, or `any`, gets this cluster's id in the
- * response. The usual call costs one comparison.
+ * Returns an interceptor that checks the cluster id in a call's headers, and refuses a call for
+ * another cluster before its request is read. It accepts `any`, and the id of a cluster that this
+ * one replaced after a disaster. The response then reports the current id.
  */
 export function clusterCheck(limiter: ConnectionLimiter, lineage: Lineage): ServerInterceptor {
   return (_method, call) => {
@@ -52,8 +55,10 @@ export function clusterCheck(limiter: ConnectionLimiter, lineage: Lineage): Serv
 }
 
 /**
- * Checks the cluster id that a call names. Returns an error for a foreign cluster, the headers to
- * respond with for a predecessor or `any`, or null if it names this cluster or none.
+ * Checks the cluster id that a client expects (`wanted`). Returns:
+ * - null if it is this cluster's id, or missing;
+ * - response headers with the current id if it is `any`, or a cluster that this one replaced;
+ * - otherwise an error.
  */
 export function checkCluster(
   { clusterId, formers }: Lineage,

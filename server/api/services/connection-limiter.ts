@@ -74,9 +74,15 @@ interface Connection {
    */
   name: string | null;
   calls: number;
-  /** Number of sweeps since the connection's certificate was refused. */
+  /**
+   * Number of periodic checks (sweeps) that found the connection's certificate refused. The
+   * connection is closed after a few.
+   */
   refusedSweeps: number;
-  /** Number of sweeps since the server destroyed the session, while its socket is still open. */
+  /**
+   * Number of periodic checks (sweeps) that found the HTTP/2 session destroyed but its socket still
+   * open. Above a limit the socket is destroyed too.
+   */
   sweeps: number;
 }
 
@@ -167,8 +173,9 @@ export class ConnectionLimiter {
   }
 
   /**
-   * Returns the gRPC server options with this class's interceptor added. Required if `guard` is
-   * used.
+   * Adds this limiter's interceptor to the options for a new gRPC server. Every server that the
+   * limiter protects must be created with them, so that it can find the gRPC call of each HTTP/2
+   * stream.
    */
   options(options: ServerOptions): ServerOptions {
     // It is the last interceptor, so that a status that it sends passes through all the others.
@@ -288,8 +295,9 @@ export class ConnectionLimiter {
   }
 
   /**
-   * Evicts an unauthenticated connection to free call slots for `connection`, and returns whether
-   * it could. If that is unauthenticated too, the victim must have at least as many calls.
+   * Closes another, unauthenticated connection to free call slots for `connection`, and returns
+   * whether it found one. If `connection` is unauthenticated too, it can only displace one with at
+   * least as many open calls.
    */
   #evictsFor(connection: Connection): boolean {
     const callsMin = this.#anonymous.has(connection.conn) ? connection.calls : 1;

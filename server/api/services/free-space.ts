@@ -11,9 +11,9 @@ type Unit = GetTopologyResponse['units'][number];
 type ViewOf = (server: number) => Promise<GetTopologyResponse>;
 
 /**
- * Checks that each server that gains a replica under the plan has disk space for all the books that
- * it has yet to fetch. Throws `no_room` if not, or `server_silent` if it doesn't answer. Replicas
- * that move away don't count as free space, because they may go last.
+ * Checks, before replicas are moved or added, that each receiving server has disk space for the
+ * databases that it has yet to fetch. Throws `no_room` if not, or `server_silent` if it doesn't
+ * answer. Replicas that leave a server don't count as free space, because they may go last.
  */
 export async function assertFreeSpace(
   local: GetTopologyResponse,

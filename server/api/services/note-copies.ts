@@ -23,15 +23,19 @@ export interface NoteCopies {
   readonly isArchived: boolean;
 }
 
-/** Maximum span of the timestamps within a linked chain, whose transfers have consecutive ones. */
+/**
+ * Upper bound on how far apart the timestamps within one chain of linked transfers can be, in ns.
+ * They are consecutive, and a chain fits into one request.
+ */
 export const CHAIN_NS = BigInt(EVENTS_PER_REQUEST_MAX);
 
 /** Where to search for the copies of a transfer note: the cluster or a backup. */
 export interface CopySource {
   lookUp(ids: readonly bigint[]): Promise<Uint32Array[]>;
   /**
-   * Returns the transfers with a note in the chain of a loan order. `head` is the transfer that has
-   * the order's id.
+   * A command on a loan, such as a repayment, is booked as several linked transfers. Returns those
+   * that carry remittance information (a note). `head` is the transfer whose id is the command's
+   * id.
    */
   membersOf(head: Uint32Array): Promise<NoteCopies>;
 }
@@ -55,9 +59,9 @@ export function findNoteCopies(
 }
 
 /**
- * Finds, for each id, all transfers that store its note. A post or void without a note shows its
- * pending transfer's, and a loan order copies its note to several transfers whose ids the lender
- * never sees.
+ * Finds, for each id, all transfers that store its remittance information (note), so that an
+ * erasure covers them all. A post or void without a note shows that of its pending transfer. A
+ * command on a loan copies its note to several transfers, whose ids the caller never sees.
  */
 export async function copiesIn(source: CopySource, ids: readonly bigint[]): Promise<NoteCopies[]> {
   const rows = new Map((await source.lookUp(ids)).map((row) => [fieldsOf(row).id, row]));

@@ -12,8 +12,9 @@ import { bytesAt } from '../../core/codec/values.ts';
 import { CROSSING_WORDS, CrossingWord } from '../../core/unit/open-crossings.ts';
 
 /**
- * Builds the response that lists unfinished cross-unit transfers, from the first `limit` rows of
- * CROSSING_WORDS each. Accounts and amounts are hidden where the caller may not read them.
+ * Builds the response that lists the cross-unit transfers in flight, at most `limit` of them.
+ * `rows` has CROSSING_WORDS words for each transfer. Accounts and amounts are hidden where the
+ * caller may not read them.
  */
 export function openCrossingsPage(
   rows: Uint32Array,

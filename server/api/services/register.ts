@@ -60,8 +60,8 @@ export const SERVER_OPTIONS: ServerOptions = {
 };
 
 /**
- * Creates the gRPC server for clients, with its interceptors. It must be bound with the `guard` of
- * its connection limiter.
+ * Creates the gRPC server for clients, with its interceptors. When binding it to a port, pass the
+ * underlying HTTP/2 server to `auth.limiter.guard`, which enforces the connection limits.
  */
 export function createUserServer(
   auth: Authorizer,

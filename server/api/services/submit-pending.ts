@@ -8,8 +8,8 @@ import { hasResult, isAboutOne, type RouteGroup } from '../../core/gateway/coale
 import { isAccessError } from '../access/refusals.ts';
 
 /**
- * When a stream message was read, and its trace contexts, the first of which belongs to sequence
- * number `first`.
+ * When a stream message was read, and its W3C trace contexts, for latency logging. `first` is the
+ * sequence number in the stream to which `traceparents[0]` belongs.
  */
 interface MessageArrival {
   readonly ms: number;
@@ -18,14 +18,15 @@ interface MessageArrival {
 }
 
 /**
- * Transfers of a SubmitTransfers stream that get one response. Either an ordinary message, which
- * has one sequence number however many transfers it has, or a part of a message that the client
- * coalesced, with one number per transfer.
+ * Transfers of a SubmitTransfers stream that await one common response. Usually that is a whole
+ * message, which has one sequence number. A client may also pack independent transfers into a
+ * message, each with its own sequence number. Such a message is split by the units (shards) that
+ * they need, into one of these for each group.
  */
 export interface PendingMessage extends RouteGroup {
   /**
-   * Number of transfers. `count`, `numbers` and `bytes` shrink when some transfers of a coalesced
-   * part finish early, while `records` keeps them all.
+   * Number of transfers. If they are independent and some end early, those are split off: `count`,
+   * `numbers` and `bytes` then shrink, while `records` keeps them all.
    */
   count: number;
   numbers: readonly number[];
@@ -37,8 +38,9 @@ export interface PendingMessage extends RouteGroup {
   readonly anyOrder: boolean;
   request: StreamRequest | null;
   /**
-   * Set if a coalesced request ended without a result for this transfer. It may have been booked,
-   * so it is resent through this gateway even if the caller has lost its rights since.
+   * The gateway through which this transfer was already sent together with others, without getting
+   * a result. Otherwise null. The transfer may have been booked, so it is resent through that
+   * gateway even if the caller has lost its rights since.
    */
   begunBy: LedgerGateway | null;
   response: Buffer | null;
@@ -53,12 +55,16 @@ export interface StreamRequest {
   members: PendingMessage[];
   readonly cost: number;
   /**
-   * The sequence numbers that the request began with. `open` has the indexes of those that have not
-   * ended.
+   * The stream's sequence numbers for the messages or independent transfers in this request. The
+   * list stays fixed once the request has begun, and `open` has the indexes of those still in
+   * progress.
    */
   numbers: readonly number[];
   open: readonly number[];
-  /** The results so far, if the request is coalesced. */
+  /**
+   * The results that the gateway has reported so far for a request of independent transfers. If the
+   * request then fails, the access log takes their outcomes from here.
+   */
   results: Uint32Array;
   ticket: AdmissionTicket | null;
   /** Cancels the request while it is in the gateway. Null before and afterwards. */
@@ -72,8 +78,9 @@ export function isCoalesced({ numbers }: StreamRequest): boolean {
 }
 
 /**
- * Marks the transfers at the ascending indexes `events` as ended in the request. Splits them into
- * those with a result in `words` (`finished`) and those without.
+ * Records that the gateway is done with the request's transfers at the ascending indexes `events`.
+ * Returns those indexes in two lists: `finished` have a result in `words`, and `unfinished` have
+ * none.
  */
 export function closeSome(
   request: StreamRequest,
@@ -90,8 +97,9 @@ export function closeSome(
 }
 
 /**
- * Shrinks a part of a client's coalesced message to the transfers that are still open. Returns the
- * bytes freed.
+ * Updates a pending message of independent transfers after some have ended, so that its count,
+ * sequence numbers and size cover only those still in progress. Returns the bytes by which its size
+ * fell.
  */
 export function shrinkToOpen(part: PendingMessage, { numbers, open }: StreamRequest): number {
   const bytesLeft = Math.floor((part.records.byteLength * open.length) / numbers.length);

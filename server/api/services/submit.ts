@@ -98,19 +98,26 @@ export class SubmitStream {
   /** The messages whose responses are not written yet, in order of arrival. */
   #waiting = new Set<PendingMessage>();
   /**
-   * Whether a split has appended messages to `#waiting` out of order. The next flush sorts them in.
+   * Whether `#waiting` must be sorted again before responses are sent. That happens when transfers
+   * are taken out of a message to be retried singly, because they are appended at the end.
    */
   #hasSplit = false;
   /**
-   * The single-transfer messages read in this event-loop iteration, grouped into coalesced
-   * requests.
+   * The single-transfer messages read in this event-loop iteration, grouped by the units (shards)
+   * that they need. Each group will be sent to the gateway as one request.
    */
   #groups: PendingMessage[][] = [];
   #groupedMessages = 0;
   #groupedBytes = 0;
-  /** For each route, the newest group of messages that is being coalesced. */
+  /**
+   * The group that the next single-transfer message can join to share a gateway request, keyed by
+   * the units (shards) that its transfers need.
+   */
   #byRoute = new Map<number, PendingMessage[]>();
-  /** Messages waiting for admission beyond the one per request that the admission queue counts. */
+  /**
+   * The admission queue counts a request as 1, even if it combines several messages. This counts
+   * the additional messages in this stream's queued requests, so that backpressure sees them all.
+   */
   #moreWaiting = 0;
   /** Finished messages whose responses may be sent out of order. */
   #outOfOrder: PendingMessage[] = [];
@@ -361,8 +368,9 @@ export class SubmitStream {
   }
 
   /**
-   * Handles transfers that have ended in a coalesced request. Those without a result are resent on
-   * their own.
+   * Called when the gateway is done with some transfers of a request that combines independent
+   * ones. `events` are their indexes. Those with a result in `words` are answered, and the others
+   * are resent one by one.
    */
   #endSome(
     request: StreamRequest,
@@ -417,8 +425,9 @@ export class SubmitStream {
   }
 
   /**
-   * Removes the transfers at the ascending indexes `events` from a coalesced request. Answers those
-   * with a result in `words`, and returns the others as separate messages.
+   * Takes some transfers out of a request that combines independent ones. `events` are their
+   * indexes, in ascending order. Answers those with a result in `words`, and returns the others as
+   * single-transfer messages to resend.
    */
   #takeOut(
     request: StreamRequest,
@@ -435,8 +444,10 @@ export class SubmitStream {
   }
 
   /**
-   * Splits ended transfers off a part of a client's coalesced message. The finished ones get one
-   * joint response, and each unfinished one is returned as a separate message.
+   * Splits up a message in which the client sent many independent transfers, when the gateway is
+   * done with some of them. Those at the indexes `finished` have a result in `words`, and share one
+   * response. Those at `unfinished` have none, and are returned as single-transfer messages to
+   * resend.
    */
   #split(
     request: StreamRequest,

@@ -17,7 +17,8 @@ import { trialBalancePage, trialBalanceQuery } from './trial-balance-page.ts';
 
 /**
  * Minimum interval between new trial balances for a caller that is neither operator nor auditor.
- * Each one snapshots all units and drops their oldest epoch, which others may be reading.
+ * Each one takes a snapshot of all balances and drops the oldest snapshot, which others may be
+ * reading.
  */
 const NEW_EPOCH_MS = 1_000;
 

@@ -197,7 +197,10 @@ class WatchStream {
     call.on('close', () => this.#end());
   }
 
-  /** Schedules a send if the stream is idle and has new events, or a leader's position to check. */
+  /**
+   * Schedules a send if the stream is idle and has new events, or may be able to report that it has
+   * caught up with the unit's leader.
+   */
   poll(): void {
     if (this.#state !== 'idle') return;
     if (performance.now() >= this.#askDueMs) this.#askForEnd();

@@ -44,9 +44,9 @@ interface AcceptedCall {
 
 /**
  * Accepts peers' streams: it validates each handshake, and then decodes and delivers the messages.
- * For each peer and traffic class, a new call replaces the older ones of the same process only once
- * it sends a message. That is because a peer that still dials the previous server at this address
- * also completes a handshake, and then hangs up.
+ * A peer needs one stream per traffic class, so a new one replaces the old. If both come from the
+ * same process, that happens only at the new stream's first message. A peer may be dialling a
+ * removed server that had this address, and then hangs up after the handshake.
  */
 export class IncomingStreams {
   readonly #options: IncomingStreamsOptions;
@@ -161,9 +161,9 @@ export class IncomingStreams {
   }
 
   /**
-   * Whether a message is a relayed request from a server whose release is too old. Such a server
-   * takes its refused link for a network fault, and routes requests through a peer that still
-   * accepts it.
+   * Whether a message is a request that a peer forwards for a server whose release is too old, and
+   * so must be dropped. Such a server mistakes its refused handshake for a network fault, and sends
+   * its requests through a peer that still accepts it.
    */
   #isFromRefused(relay: PeerMessage): boolean {
     if (relay.type !== 'relay' || relay.message.type !== 'request') return false;

@@ -19,7 +19,10 @@ export interface PeerLinksOptions extends Omit<HelloRules, 'peerOf'> {
   readonly zone: string;
   /** A random number that identifies this run of the server's process. */
   readonly epoch: number;
-  /** The highest cluster version that this server supports. */
+  /**
+   * The highest version of cluster behaviour and file formats that this server supports. Peers
+   * learn it in the handshake.
+   */
   readonly ruleVersion: number;
   /** The id of this server's data folder, by which peers detect a wiped disk. */
   readonly disk: string;
@@ -95,7 +98,10 @@ export class PeerLinks {
   readonly #self: LinkServer;
   readonly #peers = new Map<ServerId, Peer>();
   #started = false;
-  /** Whether messages were queued since the last flush, or are still waiting for their due time. */
+  /**
+   * Whether `flush` may have work: messages were queued since the last one, or some are still held
+   * back by an emulated network delay.
+   */
   #hasQueued = false;
   readonly #versions = new PeerVersions();
   readonly #incoming: IncomingStreams;
@@ -135,8 +141,8 @@ export class PeerLinks {
   }
 
   /**
-   * Stops dialling a removed server if a current member has its address. It stays known, so that if
-   * it connects with a wiped disk it is still told to exit.
+   * Stops dialling the removed server `id` if one of the current members now has its address. Its
+   * handshakes are still checked, so that it is told to exit if it connects with a wiped disk.
    */
   retire(id: ServerId, membersAddresses: readonly string[]): void {
     const peer = this.#peers.get(id);

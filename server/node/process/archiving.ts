@@ -152,8 +152,9 @@ export class Archiving {
   }
 
   /**
-   * Reports a change feed's progress to the cluster registry, which tracks it in steps of 1 day, or
-   * of 1/35 of the horizon's minimum age if that is less.
+   * Records in the cluster's metadata how far a change feed or backup has read, so that archiving
+   * deletes nothing unread. Progress is tracked in steps of 1 day. The steps are proportionally
+   * shorter if transfers may be archived before they are 35 days old.
    */
   #report(mark: FeedProgress, signal: AbortSignal): Promise<void> {
     const stepMs = Math.round(Math.min(this.#minimumDays / HORIZON_DAYS_MIN, 1) * DAY_MS);
@@ -162,8 +163,9 @@ export class Archiving {
 }
 
 /**
- * Checks that a new archive horizon matches this cluster's own audit log at its epoch (balance
- * snapshot): the time, and each unit's Merkle root and last row. Throws `base_differs`.
+ * Checks that a request to archive transfers was made from this cluster's own backup. The request
+ * names a snapshot of all units (`epoch`). Its time, and each unit's Merkle root and last stored
+ * transfer, must match the audit log at that snapshot. Throws `base_differs`.
  */
 async function assertSealed(audit: Audit, { epoch, time, units }: ClusterHorizon): Promise<void> {
   const differs = (why: string): EvenkeelError =>

@@ -13,9 +13,9 @@ import { ElsewhereError } from '../../system/net/elsewhere.ts';
 
 /**
  * Returns the source of clients' event streams (change feeds), which read directly from this
- * server's replicas. A stream whose unit is not here, moves away or is corrupt ends with `no_copy`,
- * which names other servers. An unexpected error while reading events is a broken invariant, and
- * also goes to `fatal`.
+ * server's replicas. If a replica is missing, moves away or is corrupt, its streams end with
+ * `no_copy`, which lists other servers to try. An unexpected error while reading events is a broken
+ * invariant, and is also passed to `fatal`.
  */
 export function feedsOf(
   config: ServerConfig,

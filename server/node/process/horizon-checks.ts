@@ -15,9 +15,11 @@ import { type ClusterHorizon, covers } from '../../core/registry/horizon.ts';
 const NAMED_LEDGERS_MAX = 32;
 
 /**
- * Checks that a new archive horizon deletes nothing that the bank still needs. Throws
- * `base_differs` if the base backup's keep rules or retired ids are wrong, `day_open` if an earlier
- * business day is not closed, and `unavailable` if the ledger can't be read.
+ * Checks that archiving the transfers up to a new time (horizon) deletes nothing that the bank
+ * still needs. Throws:
+ * - `base_differs` if its rules for which transfers to keep, or which old ids to refuse, are wrong;
+ * - `day_open` if a business day before that time is not closed;
+ * - `unavailable` if the ledger can't be read.
  */
 export async function assertBooksAllow(
   { horizon, ignoredLedgers = [] }: ArchiveOperation,
@@ -35,7 +37,8 @@ export async function assertBooksAllow(
 }
 
 /**
- * Returns what is wrong with a new archive horizon's rules for which transfers to keep, or null.
+ * Archiving deletes the transfers up to a time (horizon), except those that its rules keep. Returns
+ * what is wrong with a new horizon's rules, such as losing the history of loans, or null.
  * `Horizon.follows` checks separately that no earlier rule is dropped.
  */
 function rulesProblem(
@@ -51,9 +54,10 @@ function rulesProblem(
 }
 
 /**
- * Returns what is wrong with the range of time-based transfer ids that a new archive horizon
- * retires, or null. It should run from a day before the first account up to a day before the
- * horizon.
+ * Transfer ids may begin with a time. Archiving forbids new transfers with ids in an old range of
+ * times, because it can't detect duplicates of deleted ones. Returns what is wrong with that range,
+ * or null. It should run from a day before the first account up to a day before the archive's
+ * cut-off (horizon).
  */
 async function idsProblem(
   { idsFromMs, idsToMs }: ClusterHorizon,

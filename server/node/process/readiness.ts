@@ -11,7 +11,10 @@ import type { LedgerUnit } from '../../core/unit/unit.ts';
 export const CAUGHT_UP_MS_MAX = 5_000;
 /** Interval at which a replica confirms with its leader (ReadIndex) that it is caught up. */
 export const CONFIRM_MS = 1_000;
-/** Maximum extra delay of a replica's catch-up check while no peer writes to its log. */
+/**
+ * Longest time by which a replica may postpone asking its leader whether it is caught up. It
+ * postpones that while no peer's log has grown, because nothing new was committed then.
+ */
 export const IDLE_DEFER_MS = 2_500;
 
 export type ReadinessCore = Pick<

@@ -53,7 +53,8 @@ export class ServerPeers {
   #members: readonly NamedServer[];
 
   /**
-   * Number of files with records on peers (disks and log positions) that were corrupt at startup.
+   * Number of files found corrupt at startup, among those in which this server remembers its peers'
+   * disk ids and log positions.
    */
   corruptions = 0;
   readonly #logCorruption: LogLine = (...line) => {

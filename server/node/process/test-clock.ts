@@ -9,8 +9,9 @@ const LAST_MS = Date.UTC(2200, 0);
 const EXPIRY_MS_MAX = 60_000;
 const POLL_MS = 2;
 /**
- * Tolerance when comparing a cross-unit transfer's age with the clock, because the two are read at
- * different moments.
+ * After a clock jump, the server waits for the cross-unit transfers that expired holds have
+ * started, but not for later ones. This is the tolerance in deciding which started in time, because
+ * their age and the clock are read at different moments.
  */
 const SLACK_MS = 1_000;
 

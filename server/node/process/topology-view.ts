@@ -128,9 +128,9 @@ export function baseTopologyOf(
 }
 
 /**
- * Returns the cluster's current time in ms since 1970: this server's clock, corrected by its error
- * relative to its peers. It is never before a time that the timestamps of all local units have
- * reached.
+ * Returns the cluster's current time in ms since 1970: this server's clock, corrected by its offset
+ * from its peers. If the latest timestamp of every local replica is later than that, it returns the
+ * earliest of those timestamps.
  */
 export function clusterTimeMs(core: Server, units: number): number {
   const bookedMs = Array.from({ length: units }, (_, i) => core.unit(i + 1)).flatMap((unit) =>
@@ -141,8 +141,9 @@ export function clusterTimeMs(core: Server, units: number): number {
 }
 
 /**
- * Returns the ledgers that have an institution but are not reserved, so that any writer can book on
- * the bank's accounts. An institution is recognized by its control account.
+ * Returns the ledgers that hold a bank (institution) whose accounts any writer can book on, because
+ * the ledger is not reserved for the role `lender`. A bank is recognized by the account that stores
+ * its settings.
  */
 function unprotectedLedgers({ registry, isInside }: Server): number[] {
   const reserved = new Set(registry.access.isInForce ? registry.access.reserved : []);

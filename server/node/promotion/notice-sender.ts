@@ -27,8 +27,9 @@ export const NOTICE_ACCEPTED = 'noted: this server is superseded, and stops';
 type SendNotice = (address: string, notice: string) => Promise<string | null>;
 
 /**
- * Notifies the servers of predecessor clusters that a disaster promotion has superseded them, and
- * retries until each has confirmed.
+ * After a disaster, a surviving server may found a new cluster (promotion). This tells the old
+ * cluster's servers to stop, in case they come back. It retries until each has confirmed, for up to
+ * 90 days.
  */
 export class NoticeSender {
   readonly #send: SendNotice;

@@ -13,8 +13,8 @@ export interface PromotionNotice {
 }
 
 /**
- * Maximum signatures on a promotion notice, one for each of the newest audit secrets. The notice
- * must fit into a refusal's text.
+ * Maximum signatures on the notice that tells a replaced cluster's servers to stop. It is signed
+ * once with each of the newest audit secrets, and must fit into the text of a refused handshake.
  */
 const SIGNATURES_MAX = 8;
 const SIGNATURE_BYTES = 16;

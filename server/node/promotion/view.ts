@@ -4,8 +4,10 @@ import type { Server } from '../../core/server/server.ts';
 import { holdersOf, isRemote } from '../../core/topology.ts';
 
 /**
- * Returns the part of GetTopology's response about disaster promotion: candidate servers, this
- * server's readiness and predecessor clusters. Undefined until the server has the cluster registry.
+ * Returns the part of GetTopology's response about disaster recovery, in which one surviving server
+ * founds a new cluster (promotion). It lists the remote servers that have every unit, whether this
+ * one could be promoted, and the clusters replaced earlier. Undefined until the cluster's metadata
+ * is loaded.
  */
 export function promotionView({
   registry: { topology, formers },
