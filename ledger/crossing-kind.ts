@@ -47,8 +47,9 @@ export function isChainMember(kind: number): boolean {
 }
 
 /**
- * Returns the word offset, within its record, of the id that an in-flight cross-unit operation of
- * this kind locks: that of the pending transfer that it ends, or of the account that it creates.
+ * An in-flight post, void or expiry locks its pending transfer's id, and an in-flight account
+ * creation locks the account's id. Returns the word offset of that id in the record of an operation
+ * of this kind (CrossingKind).
  */
 export function claimedWordOf(kind: number): number {
   const isOwn = kind === CrossingKind.expiry || kind === CrossingKind.account;

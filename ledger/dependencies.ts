@@ -16,8 +16,9 @@ import { BALANCING, flagsOf, hasAny, highHalf, lowHalf, packHalves } from './fie
 import { TransferFlag, TransferWord } from './layout.ts';
 
 /**
- * The strongest effect that a request's earlier, unfinished transfers may have on an account, which
- * determines whether a later one must wait for them. Each value includes the lower ones.
+ * A request's transfers run in parallel, so one may reach an account before earlier ones have
+ * finished. This says what those may still do to the account besides debiting or crediting it,
+ * which determines whether it must wait. Each value includes the lower ones.
  */
 export const DependencyKind = {
   ordinary: 0,
@@ -39,35 +40,38 @@ export const DependencyKind = {
 } as const;
 
 /**
- * Each transfer carries bounds on what its request's earlier, unfinished transfers may still debit
- * or credit. This value replaces bounds that were lost in a restart: it assumes the worst, so the
- * transfer is retried.
+ * Each transfer carries a word that bounds what earlier, unfinished transfers of its request may
+ * still debit or credit to its accounts. This is the word's worst-case value, which makes the
+ * transfer be retried. It is used when a restart has lost the real one.
  */
 export const DEPENDENCIES_UNKNOWN = 0xffff_ffff;
 /**
- * Maximum bit length of an amount that is assumed not to overflow a balance. A request's transfer
- * with a larger amount must finish before its later ones on that account run.
+ * Amounts of up to this many bits are assumed not to overflow a u128 balance. A larger transfer
+ * might, so later transfers of its request on the same account wait until it has finished.
  */
 export const ORDINARY_BITS_MAX = 120;
 /**
- * The sum of a request's earlier debits or credits is sent as an upper bound 2^n, with n in 7 bits.
- * This n means "unbounded", and is also the field's mask.
+ * Each transfer carries an upper bound 2^n on what earlier, unfinished transfers of its request may
+ * still debit or credit to an account. This is the largest n, which means "unbounded", and also the
+ * mask of its 7 bits.
  */
 export const EXPONENT_MAX = 127;
 
 /**
- * Size in words of a tally, which bounds what a request's unfinished transfers may do to one
- * account. Words 0 and 1 are for debits and credits: the bit length of the largest amount (high
- * half) and a count (low half). Word 2 is their strongest other effect (DependencyKind).
+ * Size in words of a tally: a summary of a request's unfinished transfers on one account, which
+ * determines whether its later transfers must wait.
+ * - Word 0, for debits: their count (low half), and the bit length of the largest (high half).
+ * - Word 1: the same for credits.
+ * - Word 2: their strongest other effect, such as closing the account (DependencyKind).
  */
 export const TALLY_WORDS = 3;
 const KIND = 2;
 const F = TransferFlag;
 
 /**
- * Counts the debit or credit side of the unfinished transfer at `r` in the account's tally at `at`,
- * which tells the request's later transfers whether they must wait for it. `blocking` has the
- * account-freeze flags that the rules in force allow.
+ * Adds one side of the unfinished transfer at `r` to the tally at `at`. A tally summarises a
+ * request's unfinished transfers on one account, to determine whether its later ones must wait.
+ * `blocking` is the transfer flags that count as freezing the account.
  */
 export function addToTally(
   tally: Int32Array,
@@ -94,8 +98,9 @@ export function addToTally(
 }
 
 /**
- * Compresses the tally at `at`, of a request's unfinished transfers on one account, into a 16-bit
- * hint for its later transfers: upper bounds of what may still be debited and credited.
+ * Returns 16 bits (a hint) with upper bounds on what a request's unfinished transfers may still
+ * debit and credit to one account. The request's later transfers carry it. The input at `at` of
+ * `tally` has the count and largest size of those debits and credits.
  */
 export function hintOf(tally: Int32Array, at: number): number {
   return exponentOf(tally[at]!) | (exponentOf(tally[at + 1]!) << 7) | (tally[at + KIND]! << 14);

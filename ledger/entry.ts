@@ -54,8 +54,8 @@ export interface SubBatch {
   readonly flags: number;
   readonly count: number;
   /**
-   * For a step of cross-unit transfers, the other unit. For the command that initialises a unit,
-   * that unit. Otherwise 0.
+   * For a command of the two-phase commit between units (shards), the number of the other unit. For
+   * the command that initialises a unit, that unit's number. Otherwise 0.
    */
   readonly unit: number;
   /** Word offset of the sub-batch's body in the entry's payload. */
@@ -142,8 +142,9 @@ export function concernsNotes({ kind, flags }: Pick<SubBatch, 'kind' | 'flags'>)
 }
 
 /**
- * Whether a log command of this kind decides on new accounts, and so can refuse them when memory is
- * full. False for commands that only add accounts on which another unit has already decided.
+ * Whether a log command with this kind and these flags may create accounts that can still be
+ * refused when memory is full. False if it only adds the local sub-balances of sharded accounts,
+ * which another unit has already accepted.
  */
 export function mayAddAccounts(kind: number, flags: number): boolean {
   const isRequested = kind === SubBatchKind.createAccounts && !hasAny(flags, SubBatchFlag.parts);

@@ -41,10 +41,10 @@ export interface KeepRule {
 }
 
 /**
- * A marker among the rules that exempt transfers from archiving. It matches no account, and instead
- * keeps the remittance information (notes) of transfers that were booked only in other units. The
- * first unit of a linked chain stores all its notes, and can't know which of those transfers are
- * kept. Needs RuleVersion.keptNotes.
+ * A special exemption from archiving, which keeps the remittance information (notes) of transfers
+ * that were booked only in other units (shards). A linked chain's first unit stores the notes of
+ * all its transfers, and can't know which of them the other units keep. Its account range is empty,
+ * so it keeps no transfer. Needs RuleVersion.keptNotes.
  */
 export const REMOTE_NOTES: Omit<KeepRule, 'since'> = {
   accountFrom: 1,
@@ -60,8 +60,9 @@ export function isRemoteNotesRule({ accountFrom, accountTo }: Omit<KeepRule, 'si
 export interface HorizonFields {
   readonly epoch: number;
   /**
-   * Time (ns) at which the last unit took the cluster-wide snapshot up to which transfers are
-   * archived. No unit archives a later transfer.
+   * Transfers are archived up to a cluster-wide snapshot, which each unit (shard) takes at a
+   * slightly different time. This is the latest of those times (ns), so no unit archives a later
+   * transfer.
    */
   readonly time: bigint;
   /**
@@ -150,9 +151,9 @@ export class Horizon implements HorizonFields {
   }
 
   /**
-   * Whether the transfer id at `at` is too old to be used, because archiving has forgotten the ids
-   * of its time (its leading 48 bits). An id whose time is exactly midnight UTC never is, because
-   * it names a day and may be derived from that day years later.
+   * Whether the transfer id at `at` must be refused as too old. Most ids begin with a 48-bit time,
+   * and archiving forgets which old ones were used, so a duplicate could not be detected. Ids with
+   * a time of exactly midnight UTC are exempt, because they may be derived from a date years later.
    */
   retires(id: Uint32Array, at: number): boolean {
     const ms = id[at + 3]! * 0x1_0000 + (id[at + 2]! >>> 16);

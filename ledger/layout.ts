@@ -92,8 +92,9 @@ export const TransferFlag = {
 } as const;
 
 /**
- * Size in words of a log entry's header, which its commands (sub-batches) follow. Operation i of
- * the entry, counted over all commands, gets the header's timestamp plus i.
+ * Size in words of a log entry's header. The entry's commands (sub-batches) follow it. Their
+ * accounts, transfers and other items get consecutive timestamps, starting with the one in the
+ * header.
  */
 export const ENTRY_HEADER_WORDS = 4;
 export const EntryWord = {
@@ -108,16 +109,16 @@ export const EntryWord = {
 } as const;
 
 /**
- * Versions of the state machine's behaviour, named after the features that they introduce. A unit's
- * version is that of its last entry. It never falls, and rises only once all servers support the
- * next one, so that two releases compute the same results. Versions that no code tests have no name
- * here; docs/reference/compatibility.md lists all.
+ * Versions of the state machine's behaviour, named after the features that they introduce. Each log
+ * entry says under which version it is applied, so that different releases compute the same
+ * results. The version never falls, and rises only once all servers support the next one. Only
+ * versions that the code tests are named here; docs/reference/compatibility.md lists all.
  */
 export const RuleVersion = {
   /**
-   * The oldest version of the rules, which the first release used for a new unit until it had heard
-   * from all replicas. It has no cluster-wide snapshots. Linked chains, imports and transfers that
-   * are capped at both accounts' balances can't cross units.
+   * The oldest version of the rules. The first release started each new unit (shard) on it, until
+   * it had heard from all replicas. It has no cluster-wide snapshots, and these can't span units:
+   * linked chains, imports, and transfers that are capped at both accounts' balances.
    */
   first: 8,
   /** The version of release 0.1.0, which every release can apply. */
@@ -128,8 +129,8 @@ export const RuleVersion = {
    */
   closedFirst: 16,
   /**
-   * From this version, a unit opens a further clearing account when an amount would overflow the
-   * current one.
+   * A clearing account takes the remote side of transfers to another unit. From this version, a
+   * unit opens a further one when an amount would overflow the current one.
    */
   moreClearing: 16,
   /**
@@ -153,9 +154,9 @@ export const RuleVersion = {
   /** From this version, old transfers may be archived and deleted from the servers. */
   horizon: 24,
   /**
-   * From this version, archiving can keep the remittance information (notes) that a unit stores for
-   * other units' transfers, and notes can also be erased if they are older than the archived
-   * transfers.
+   * A unit may store the remittance information (notes) of transfers that were booked only in other
+   * units. From this version, such notes can be exempt from archiving. Notes from before the time
+   * up to which transfers are archived can also be erased.
    */
   keptNotes: 25,
   /**
@@ -164,9 +165,9 @@ export const RuleVersion = {
    */
   overdrawing: 25,
   /**
-   * On an upgrade to this version, each unit tells the others once which of its cross-unit
-   * transfers are complete, so that they discard the commit decisions that they still store for
-   * those.
+   * A unit stores its two-phase commit decisions until the requesting unit acknowledges them. On an
+   * upgrade to this version, each unit acknowledges all its finished cross-unit transfers once, so
+   * that leftover decisions are discarded.
    */
   reminders: 25,
   /**
@@ -221,8 +222,8 @@ export const SubBatchWord = {
   count: 1,
   bodyWords: 2,
   /**
-   * For a step of cross-unit transfers, the other unit. For the command that initialises a unit,
-   * that unit. Otherwise 0.
+   * For a command of the two-phase commit between units (shards), the number of the other unit. For
+   * the command that initialises a unit, that unit's number. Otherwise 0.
    */
   unit: 3,
 } as const;
@@ -238,8 +239,9 @@ export const SubBatchKind = {
   /** Creates transfers. The body has `count` transfer records. */
   createTransfers: 3,
   /**
-   * Second step of a two-phase commit: books or refuses the cross-unit transfers that another unit
-   * has prepared. The body has DECIDE_HEADER_WORDS, then `count` items of DECIDE_ITEM_WORDS.
+   * Another unit (shard) has prepared cross-unit transfers, and asks this one to book or refuse
+   * them. That is the commit point of their two-phase commit. The body has DECIDE_HEADER_WORDS,
+   * then `count` items of DECIDE_ITEM_WORDS.
    */
   decide: 4,
   /**
@@ -271,8 +273,9 @@ export const SubBatchKind = {
    */
   keys: 9,
   /**
-   * Reserves contended accounts for the oldest waiting requests until the end of this log entry, to
-   * prevent starvation. The body has `count` items of PRIORITY_ITEM_WORDS.
+   * Prevents starvation: each item reserves a contended account for the request that has waited
+   * longest for it, until the end of this log entry. The body has `count` items of
+   * PRIORITY_ITEM_WORDS.
    */
   priorities: 10,
   /**
@@ -301,17 +304,18 @@ export const SubBatchFlag = {
    */
   overUnits: 1 << 2,
   /**
-   * The batch creates this unit's share of accounts that are sharded over all units. The unit that
-   * owns each id has already accepted the account.
+   * Some accounts have a sub-balance in every unit (shard). The unit that owns such an account's id
+   * creates it first. A batch with this flag then creates the sub-balances in another unit.
    */
   parts: 1 << 3,
   /**
-   * The batch has a further amount (u128) per item, after its items and hints. It is for transfers
-   * whose amount is capped at an account's balance (balancing), when several units are involved:
-   * - in a `complete` (commit), the amount that the other unit booked;
-   * - in a `createTransfers`, a guess at the capped amount of a linked transfer, from an earlier
+   * The batch has an extra amount (u128) per item, after its items and scheduling data. A balancing
+   * transfer books at most what an account has, so units must exchange its amount. The extra amount
+   * is:
+   * - in a client's batch (`createTransfers`), a guess at what will be booked, from an earlier
    *   attempt;
-   * - in a `decide` (request to another unit), the amount that the client requested.
+   * - in a request to commit (`decide`), what the client requested;
+   * - in the answer to that request (`complete`), what the other unit booked.
    */
   amounts: 1 << 4,
   /**
@@ -320,16 +324,18 @@ export const SubBatchFlag = {
    */
   long: 1 << 5,
   /**
-   * The batch carries scheduling data: the request's age, and what its earlier, unfinished
-   * transfers may still debit or credit. It follows a client's transfer records, or is in the
-   * header and items of another unit's request. Needs RuleVersion.serializable.
+   * A request's transfers run in parallel on several units, but must get the same results as in
+   * sequence. With this flag the batch carries the data for that: the request's age, and bounds on
+   * what its earlier, unfinished transfers may still debit or credit. In a client's batch the data
+   * follows the records. In another unit's request it is in the header and items. Needs
+   * RuleVersion.serializable.
    */
   hints: 1 << 6,
   /**
-   * A batch of transfers ends with the remittance information (note) of each record that has the
-   * flag `noted`, in order. Without this flag such a record is refused with `reserved_flag`.
-   * Another unit's request carries no notes: there the flag only makes the receiver upgrade to
-   * RuleVersion.notes first.
+   * The batch's transfers may have remittance information (notes). It ends with one note for each
+   * record that has the flag `noted`, in order. In a batch without this flag, such a record is
+   * refused with `reserved_flag`. A request from another unit never carries notes, and sets the
+   * flag only so that the receiver first upgrades to RuleVersion.notes.
    */
   notes: 1 << 7,
   /**
@@ -346,37 +352,41 @@ export const SubBatchFlag = {
 } as const;
 
 /**
- * Word offsets of the scheduling data that the receiving server adds to a client's transfers, so
- * that they get the same results on several units as they would on one. Results depend on it.
+ * Word offsets of the scheduling data in a batch of transfers. A request's transfers run in
+ * parallel on several units (shards), and the server that took it adds this data so that they get
+ * the same results as on one unit. Results depend on it.
  */
 export const HintWord = {
   /**
-   * The request's age: a 16-bit time at which a unit first saw it. Older requests go first on
-   * contended accounts. 0: the request is new.
+   * The request's arrival time: when a unit first saw it, as 16 bits in steps of 17 ms. The oldest
+   * waiting request goes first on a contended account. 0: no unit has seen it yet.
    */
   ticket: 0,
   /**
-   * Nonzero if one unit has refused the transfer or chain, and it is sent again only so that its
-   * other units can check for a refusal of higher precedence. Packs the first refusal's status,
-   * unit and index in the chain.
+   * A cross-unit transfer that breaks several rules must report the first, but each unit (shard)
+   * checks only its own accounts. So a refused transfer or linked chain is sent again, for its
+   * other units to check. This word then packs the refusal's status, unit and index in the chain.
+   * Otherwise 0.
    */
   provisional: 1,
   /**
-   * Start of one word per transfer, which bounds what the request's earlier, unfinished transfers
-   * may still debit or credit to its accounts (dependencies.ts).
+   * Start of an array with one word per transfer. Each word bounds what earlier, unfinished
+   * transfers of the same request may still debit or credit to that transfer's accounts, so that
+   * the unit can tell whether it must wait for them (dependencies.ts).
    */
   dependencies: 2,
 } as const;
 
 /**
- * Size in words of one reservation of a contended account for the oldest waiting request, in a log
- * entry: the account's index, and the request's age.
+ * Size in words of a log item that reserves a contended account for the request that has waited
+ * longest, to prevent starvation. It has the account's index and the request's arrival time.
  */
 export const PRIORITY_ITEM_WORDS = 2;
 
 /**
- * Size in words of the header of one unit's request that another commit its cross-unit transfers.
- * It begins with the sequence number (u64) up to which the sender has completed all of them.
+ * Size in words of the header of a two-phase commit request, in which one unit (shard) asks another
+ * to commit transfers. The header begins with an acknowledgement: the sequence number (u64) up to
+ * which the sender has applied the receiver's earlier decisions.
  */
 export const DECIDE_HEADER_WORDS = 4;
 /**
@@ -385,9 +395,10 @@ export const DECIDE_HEADER_WORDS = 4;
  */
 export const DECIDE_EPOCH_WORD = 2;
 /**
- * Word offset, in the header of a cross-unit request, of a refusal that one unit has already found.
- * The transfers are then only checked for a refusal of higher precedence, and never booked. The
- * word is 0 in an ordinary request.
+ * Word offset in the header of a two-phase commit request between units (shards). The word is
+ * normally 0. Otherwise it packs a refusal that one unit has already found. The receiver then books
+ * nothing, and only checks whether the transfers break an earlier rule, which the client must be
+ * told instead.
  */
 export const DECIDE_PROVISIONAL_WORD = 3;
 /** The kinds of operations that one unit prepares and then asks another unit to commit. */
@@ -398,9 +409,9 @@ export const CrossingKind = {
    */
   transfer: 0,
   /**
-   * The debit unit has already posted or voided a cross-unit pending transfer, and the credit unit
-   * must do so too. From RuleVersion.serializable on, only imports use this kind: other posts and
-   * voids can be refused, and are sent as kind `chain`.
+   * A post or void of a cross-unit pending transfer that the debit account's unit has already
+   * booked, so the credit account's unit can't refuse it. From RuleVersion.serializable on, only
+   * imports use this kind. Other posts and voids use the kind `chain`, which can be refused.
    */
   resolution: 1,
   /**
@@ -428,8 +439,9 @@ export const DECIDE_ITEM_WORDS = 4 + RECORD_WORDS;
 export const DecideItemWord = {
   sequence: 0,
   /**
-   * The kind of cross-unit operation (CrossingKind) in bits 0 to 7, its flags (OpenFlag) in 8 to
-   * 15, and the client request's age, for fairness on contended accounts, in 16 to 31.
+   * Packs three fields. Bits 0 to 7: the kind of cross-unit operation (CrossingKind). Bits 8 to 15:
+   * its flags (OpenFlag). Bits 16 to 31: the client request's arrival time, by which the oldest
+   * request goes first on a contended account.
    */
   kind: 2,
   /**
@@ -494,11 +506,15 @@ export const ResultWord = {
    */
   timestamp: 1,
   /**
-   * The amount (u128) of a transfer that is capped at a balance, if the result has the flag
-   * `amount`. It then overlays the timestamp, the unit and the low word of the sequence.
+   * The amount (u128) of a balancing transfer, which books at most what an account has. Valid only
+   * if the result has the flag `amount`. It then replaces the fields in the same words:
+   * `timestamp`, `unit` and the low word of `sequence`.
    */
   amount: 1,
-  /** The other unit, if this is the result of a step of a cross-unit transfer. Otherwise 0. */
+  /**
+   * If this is the result of preparing, committing or aborting a transfer between two units
+   * (shards), the number of the other unit. Otherwise 0.
+   */
   unit: 3,
   /**
    * Sequence number (u64) that identifies a cross-unit transfer among those from one unit to the
@@ -506,8 +522,9 @@ export const ResultWord = {
    */
   sequence: 4,
   /**
-   * ResultFlag bits. If the result carries an amount instead of a timestamp, and the transfer must
-   * be retried, the high 16 bits are the request's age, which the retry needs for fairness.
+   * ResultFlag bits. A retried request must keep its arrival time, or it would lose its place on
+   * contended accounts. So if the transfer must be retried, and an amount has replaced the result's
+   * timestamp, the high 16 bits have that arrival time.
    */
   flags: 6,
   /**
@@ -568,9 +585,10 @@ export const TransferRowWord = {
    */
   pendingState: 37,
   /**
-   * The booking time in this unit (u64, ns), which is the stored transfer's key. An import has its
-   * given timestamp, or the next free one if newer transfers were booked while it crossed units.
-   * Differs from the record's timestamp only for cross-unit transfers and expiries.
+   * The time (u64, ns) at which this unit booked the transfer, which is the row's key. It equals
+   * the record's own timestamp, except for cross-unit transfers and expiries. An import is booked
+   * at the timestamp that the client gave. If newer transfers were booked while it waited for
+   * another unit, it gets the next timestamp after them.
    */
   rowTimestamp: 38,
 } as const;
@@ -621,10 +639,12 @@ export const RowKind = {
 } as const;
 export const RowKindFlag = {
   /**
-   * The transfer was booked without first being held as pending by a `reservation` row, and its
-   * record has the timestamp from the unit where it started. Set for all transfers of linked chains
-   * that span units. Also set for a single cross-unit transfer in the unit where it started, unless
-   * it is imported or capped at both accounts' balances, which never had a reservation.
+   * Tells code that recomputes balances that no row of kind `reservation` held this transfer's
+   * amount as pending before it was booked. Its record has the timestamp from the unit (shard)
+   * where it started. Set for:
+   * - all transfers of linked chains that span units;
+   * - a single cross-unit transfer, in the unit where it started. Imports and transfers that are
+   *   capped at both accounts' balances don't need the flag, because they never have such a row.
    */
   chained: 1 << 8,
 } as const;
@@ -708,8 +728,9 @@ export const TimeoutRowWord = {
 export const REQUESTED_ROW_WORDS = 8;
 export const RequestedRowWord = {
   /**
-   * The transfer's key: its booking time (u64), or the time at which its amount was first held as
-   * pending while it crossed units. Followed by 2 zero words.
+   * The key of the transfer that this row belongs to: its booking time (u64, ns). For a cross-unit
+   * transfer whose amount was booked as pending until the other unit answered, the time of that
+   * pending booking. Followed by 2 zero words.
    */
   timestamp: 0,
   amount: 4,
@@ -753,9 +774,9 @@ export const OpenRowWord = {
    */
   requesterSequence: 38,
   /**
-   * For a post, void or expiry: the amount (u128) that the pending transfer held in this unit. In a
-   * linked chain it stays held until the chain commits, and is 0 if neither of the pending
-   * transfer's accounts is here.
+   * For an in-flight post, void or expiry: the amount (u128) of the pending transfer that it ends.
+   * In a linked chain that amount is released only when the chain commits, and the field is 0 if
+   * neither of the pending transfer's accounts is in this unit.
    */
   released: 40,
   /**
@@ -770,9 +791,9 @@ export const OpenRowWord = {
 export const OpenFlag = {
   balances: 1 << 0,
   /**
-   * Earlier transfers of the same request were unfinished, so the other unit must be told what they
-   * may still debit or credit. If a restart loses those bounds, this flag makes the unit assume the
-   * worst.
+   * When this transfer was prepared, earlier transfers of its request were unfinished. Bounds on
+   * what they may still debit or credit are sent with it to the other unit, but are not stored.
+   * After a restart this flag shows that the bounds were lost, so that the worst is assumed.
    */
   dependent: 1 << 1,
   /**
@@ -791,15 +812,16 @@ export const OpenFlag = {
    */
   noId: 1 << 4,
   /**
-   * This unit's account is not in the transfer's ledger, and the forwarded record has the account's
-   * ledger instead. From that the next unit can tell whether the two accounts' ledgers differ from
-   * each other, or only from the transfer's, which are different refusals.
+   * The transfer is refused, because its account in this unit (shard) belongs to another ledger.
+   * The forwarded record's `ledger` is replaced by that account's. The next unit needs it to choose
+   * the status: either the two accounts' ledgers differ, or they agree and only the transfer's
+   * differs.
    */
   otherLedger: 1 << 5,
   /**
-   * The transfer is capped at its accounts' balances, and the forwarded amount is a guess below
-   * what this unit's account allows. The other account's unit must verify that its own balance
-   * gives exactly that amount.
+   * The transfer books at most what its accounts have (balancing), and one such account is in
+   * another unit. The forwarded amount is a guess at that account's cap, and is below this unit's
+   * own cap. So the other unit must verify that its cap is exactly that amount.
    */
   guessed: 1 << 6,
   /**
@@ -809,9 +831,9 @@ export const OpenFlag = {
   undelivered: 1 << 7,
 } as const;
 /**
- * Size in words of an in-flight cross-unit transfer in memory: its stored row, then 3 words of
- * scheduling data (HintWord) that the leader forwards to the other unit. Those affect no result in
- * this unit, and are lost in a restart.
+ * Size in words of an in-flight cross-unit transfer in memory: its stored row, plus 3 words
+ * (HintWord) that the other unit needs to schedule it, such as its request's arrival time. Those 3
+ * words affect no result in this unit, and are not stored.
  */
 export const OPEN_HINTED_WORDS = OPEN_ROW_WORDS + 3;
 
@@ -832,8 +854,9 @@ export const DecisionRowWord = {
   /** The kind of cross-unit operation that was decided (CrossingKind), followed by a zero word. */
   kind: 6,
   /**
-   * The amount (u128) that was booked, if the transfer is capped at both accounts' balances, so
-   * that the other unit can't know it. Otherwise 0.
+   * The amount (u128) that this unit booked, if the transfer is capped at the balances of both its
+   * accounts. The requesting unit knows only its own account's balance, and so must be told.
+   * Otherwise 0.
    */
   amount: 8,
 } as const;
@@ -853,8 +876,9 @@ export const ChannelRowWord = {
    */
   forgottenThrough: 4,
   /**
-   * Number (u64) of cross-unit operations sent to the other unit that stored no transfer row when
-   * they were prepared. Verification adds those that did, and must get `lastSequence`.
+   * Counter (u64) for the consistency check of the database: how many operations were sent to the
+   * other unit without storing a transfer row at their prepare step. Together with those that did
+   * store one, they must number `lastSequence`.
    */
   chained: 6,
 } as const;
@@ -890,8 +914,8 @@ export const SEAL_HEADER_WORDS = 12;
 export const SealWord = {
   epoch: 0,
   /**
-   * Number of the previous cluster-wide snapshot that the unit took. A unit may skip numbers: this
-   * snapshot serves for all after that one, up to its own.
+   * Number of the previous cluster-wide snapshot for which the unit recorded its balances. A unit
+   * may skip numbers, and this record then also serves for the skipped ones.
    */
   after: 1,
   /** Log index (u64) of the entry at which the unit took this balance snapshot. */
@@ -934,8 +958,9 @@ export const EventRowWord = {
   /** The kind of audit record (RECORD_KIND) that the event becomes. */
   kind: 4,
   /**
-   * If the event frees the unposted rest of a pending transfer: the post's `TransferRowWord.kind`,
-   * which says which sides are in this unit. Otherwise 0.
+   * Used when a post books less than its pending transfer held, and this event records the released
+   * remainder. It is then a copy of the post's `TransferRowWord.kind`, which says which of its
+   * accounts are in this unit. Otherwise 0.
    */
   rowKind: 5,
   /** Number of consecutive rows over which the event's content is split. */

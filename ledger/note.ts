@@ -89,9 +89,9 @@ export const ErasureReason = {
    */
   notBooked: 1,
   /**
-   * A user erased remittance information that other units store. Failed attempts at its transfer
-   * may have left the text in this unit's log, which must therefore be purged. Such an erasure
-   * names no transfer: its other words are 0.
+   * The remittance information being erased is stored in other units (shards). But a failed attempt
+   * at its transfer may have left the text in this unit's Raft log, so this erasure only makes the
+   * unit purge that log. It names no transfer: its other words are 0.
    */
   elsewhere: 2,
 } as const;

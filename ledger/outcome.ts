@@ -7,9 +7,15 @@ export class EventOutcome {
   /** Low word of the result's timestamp (ns). Both words are held as signed 32-bit integers. */
   timestampLo = 0;
   timestampHi = 0;
-  /** The other unit, if the event is a step of a cross-unit transfer. Otherwise 0. */
+  /**
+   * The number of the other unit (shard), if the operation prepares, commits or aborts a cross-unit
+   * transfer. Otherwise 0.
+   */
   unit = 0;
-  /** The cross-unit transfer's sequence number, or 0 if the result is not that of a step of one. */
+  /**
+   * The number that identifies a cross-unit transfer among those from one unit (shard) to another.
+   * 0 if the operation is not part of a cross-unit transfer.
+   */
   sequence = 0;
   /** The debit account whose balances the result may include, or NO_ACCOUNT. */
   debit: AccountHandle = NO_ACCOUNT;

@@ -29,8 +29,9 @@ const S = TransferStatus;
 const UNIT_SHIFT = 8;
 const MEMBER_SHIFT = 19;
 /**
- * Marks a result's status as a refusal that other units must still confirm. It goes in the high
- * bits, which otherwise hold the transfer's index in its linked chain.
+ * Tag in the high bits of a status, which marks a refusal that is not final until the transfer's
+ * other units (shards) have checked their rules. When the transfer is sent again for that check,
+ * its index in its linked chain replaces the tag.
  */
 const AS_STATUS = 0x800;
 
@@ -43,8 +44,9 @@ const RANKS = new Map<number, number>(Object.values(S).map((status, i) => [statu
 const rank = (status: number): number => RANKS.get(status)!;
 
 /**
- * The precedence (rank) of the last rule in each group of transfer rules. Lower ranks are checked
- * first.
+ * A transfer's rules are checked in a fixed order, and a rule's position is its rank. These are the
+ * ranks of the last rule in each group: timestamp, flags and id range (`head`), duplicate id, other
+ * fields, missing accounts, and closed or frozen accounts.
  */
 export const RuleRank = {
   head: rank(S.id_must_not_be_int_max),
@@ -99,8 +101,9 @@ export function refusedStatus(provisional: number): number {
 }
 
 /**
- * Returns the precedence of the refusal `status` for the transfer record at `at`: lower ranks are
- * checked first. `isHome`: the unit of the debit side found the refusal.
+ * Returns the position (rank) of the refusal `status` in the order in which the rules are checked
+ * for the transfer at `at`. If two units (shards) refuse it, the client gets the lower rank.
+ * `isHome`: the debit account's unit found this refusal.
  */
 export function rankOf(status: number, record: Uint32Array, at: number, isHome: boolean): number {
   const own = RANKS.get(status) ?? RuleRank.head;
@@ -113,8 +116,8 @@ export function rankOf(status: number, record: Uint32Array, at: number, isHome: 
 }
 
 /**
- * Whether a post or void has no usable account ids. The receiving server copies them from the
- * pending transfer, so this means that it found none.
+ * Whether the post or void at `at` lacks usable account ids. The server that takes the request
+ * fills them in from the pending transfer, so this means that it could not find that transfer.
  */
 export function lacksAccounts(record: Uint32Array, at: number): boolean {
   const debit = at + TransferWord.debitAccountId;
@@ -133,8 +136,9 @@ export function omitsAccount(record: Uint32Array, at: number): boolean {
 }
 
 /**
- * Whether a refusal is final only after all units have been searched: a post's or void's pending
- * transfer was not found here, and it omits an account id that would say which unit has it.
+ * Whether `status` is "pending transfer not found" for a post or void that omits an account id. The
+ * pending transfer could then be in any unit (shard), so all must be searched before the refusal is
+ * final.
  */
 export function isSearch(status: number, record: Uint32Array, at: number): boolean {
   return status === S.pending_transfer_not_found && omitsAccount(record, at);

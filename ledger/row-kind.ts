@@ -17,9 +17,9 @@ export function rowKindOf(rows: Uint32Array, at = 0): number {
 }
 
 /**
- * Whether the stored transfer at `at` has the flag `chained`. That marks linked transfers whose
- * chain spans units, and most cross-unit transfers that started here without being held as pending
- * first.
+ * Whether the stored transfer at `at` has the flag `chained`, which says that its amount was not
+ * held as pending while it waited for another unit (shard). All transfers of linked chains that
+ * span units have it. So do most single cross-unit transfers, in the unit where they started.
  */
 export function isChained(rows: Uint32Array, at = 0): boolean {
   return (rows[at + TransferRowWord.kind]! & RowKindFlag.chained) !== 0;
@@ -65,9 +65,9 @@ export function resolvesPending(rows: Uint32Array, at = 0): boolean {
 }
 
 /**
- * Whether a look-up by transfer id finds the stored row at `at`. It does not find the credit side
- * of a cross-unit post or void, which must be booked even if a client has used the id in that unit
- * for something else.
+ * Whether a look-up by transfer id finds the stored row at `at`. False for internal rows such as
+ * expiries. Also false for the credit side of a cross-unit post or void, which must be booked even
+ * if another transfer in that unit has the same id.
  */
 export function hasOwnId(rows: Uint32Array, at = 0): boolean {
   return (
@@ -93,9 +93,9 @@ export function startsAtCredit(records: Uint32Array, at = 0): boolean {
 }
 
 /**
- * Whether a new cross-unit transfer's amount is reserved only internally (an earmark) even under
- * the old rules that book others as pending while in flight. True for imports and transfers capped
- * at both accounts' balances. Not for posts and voids.
+ * Under old rules, a new cross-unit transfer's amount is booked as pending until the other unit
+ * answers. Returns whether this transfer is an exception, whose amount is only reserved internally
+ * (an earmark): an import, or one capped at both accounts' balances. Not for posts and voids.
  */
 export function isEarmarked(records: Uint32Array, at = 0): boolean {
   return isImported(records, at) || balancesBoth(records, at);
@@ -122,8 +122,9 @@ export function isBalancing(records: Uint32Array, at = 0): boolean {
 }
 
 /**
- * Whether the stored row at `at` is this unit's side of a new cross-unit transfer (not a post or
- * void) that started here. False for rows with the flag `chained`, which callers test separately.
+ * Whether the stored row at `at` books a new cross-unit transfer (not a post or void) that this
+ * unit prepared, as opposed to one that another unit sent here. Always false for rows with
+ * RowKindFlag.chained, wherever they started, so callers must handle those separately.
  */
 export function startedHere(rows: Uint32Array, at = 0): boolean {
   const kind = startsAtCredit(rows, at) ? RowKind.creditSide : RowKind.debitSide;

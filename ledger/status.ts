@@ -178,14 +178,15 @@ export const InternalStatus = {
    */
   undecided: 0xffff_ff08,
   /**
-   * A chain of linked transfers that spans units has one whose amount is capped at a balance, and
-   * an earlier unit assumed the wrong amount for it. Nothing was done, and the sender retries with
-   * the corrected amount.
+   * A transfer in a linked chain is capped at an account's balance in another unit (shard), so its
+   * amount had to be guessed, and the guess was wrong. Nothing was done, and the sender retries
+   * with the corrected amount.
    */
   amount_differs: 0xffff_ff09,
   /**
-   * A refused transfer was sent through its other units to make the refusal final, but its cause
-   * has gone meanwhile. Nothing was done, and the sender retries.
+   * A refused cross-unit transfer was sent again, so that its other units could check for an
+   * earlier failure. Meanwhile the reason for the refusal has gone, as when funds have arrived.
+   * Nothing was done, and the sender retries.
    */
   refusal_gone: 0xffff_ff0a,
   /**

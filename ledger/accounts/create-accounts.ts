@@ -56,9 +56,9 @@ export function createAccount(
 }
 
 /**
- * Creates an account that belongs to this unit, if its id is free and its fields are valid, and
- * returns its status. The caller, or the first unit of its linked chain, has checked the timestamp,
- * the reserved fields and the id's range.
+ * Creates the account at `at`, which belongs to this unit, if its id is free and its fields are
+ * valid. Returns its status. It must already have passed `statusBeforeId`, which checks the
+ * timestamp, reserved fields and id range, here or in another unit.
  */
 export function createOwned(
   state: LedgerState,
@@ -93,7 +93,10 @@ function ownsId(state: LedgerState, words: Uint32Array, at: number): boolean {
   return state.owns(words, at);
 }
 
-/** Checks the rules that precede the look-up of a new account's id. Returns a refusal or OK. */
+/**
+ * Runs the first checks on the new account at `at`, which precede the check for a duplicate id:
+ * timestamp, reserved field and flags, and id range. Returns a refusal or OK.
+ */
 export function statusBeforeId(state: LedgerState, words: Uint32Array, at: number): number {
   const flags = flagsOf(words, at);
   const timestamp = timestampStatus(state, words, at, hasAny(flags, AccountFlag.imported), S);

@@ -26,10 +26,12 @@ import type { ChainMembers } from './members.ts';
 const W = TransferWord;
 
 /**
- * Determines the amount of a linked transfer (in `state.draft`) that is capped at its accounts'
- * balances, in a chain that spans units. Writes it to the draft and to `members.amounts`.
- * `isSecond`: the other account's unit has already assumed an amount. Returns false if that amount
- * was wrong.
+ * Computes the amount of a balancing transfer, which books at most what its accounts have. The
+ * transfer is in `state.draft`, and is number `member` of a linked chain across units (shards).
+ * Writes the amount to the draft and to `members.amounts`.
+ *
+ * `isSecond`: the unit of the transfer's other account came first, and had to assume an amount.
+ * Returns false if that was wrong, so that the chain must be retried.
  */
 export function fixAmount(
   state: LedgerState,
@@ -59,8 +61,9 @@ export function fixAmount(
 }
 
 /**
- * Asks the leader to reserve, for this request alone, the local accounts whose balances cap the
- * transfer in `state.draft`. Then they don't change before its retry with a corrected amount.
+ * Called when a linked chain must be retried, because it guessed wrongly how much the balancing
+ * transfer in `state.draft` can move. Asks the leader to keep newer requests off the local accounts
+ * whose balances cap that amount, so that the corrected guess stays right.
  */
 export function claimBalanced(state: LedgerState): void {
   for (const handle of [cappingAccount(state, true), cappingAccount(state, false)]) {
@@ -69,9 +72,10 @@ export function claimBalanced(state: LedgerState): void {
 }
 
 /**
- * Returns the booked amount (u128) to store with the commit decision on a linked transfer that
- * spans units. Null unless it was booked and is capped at both accounts' balances, in which case
- * auditors read its amount from the decision.
+ * Returns the amount (u128, at `at` of `amount`) to store with this unit's decision on a transfer
+ * of a linked chain across units, or null if none is needed. It is needed only for a booked
+ * transfer that is capped at both accounts' balances, because auditors read its amount from the
+ * decision.
  */
 export function amountToReport(
   kind: number,

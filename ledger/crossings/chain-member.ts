@@ -36,9 +36,11 @@ import { settleResolution } from './resolve-in-chain.ts';
 const W = TransferWord;
 
 /**
- * What this unit knows about the ledger of a linked transfer's account in another unit: that unit
- * has not checked it yet, has found it to be the transfer's, or has found another and written that
- * into the record.
+ * A linked chain visits its units (shards) in turn. This is what one unit knows about a transfer's
+ * other account, which is in another unit:
+ * - 'untested': that unit has not checked the account yet;
+ * - 'tested': the account is in the transfer's ledger;
+ * - 'other ledger': it is not, and that unit has replaced the record's ledger by the account's.
  */
 export type OtherSide = 'untested' | 'tested' | 'other ledger';
 
@@ -157,9 +159,10 @@ export function tryMember(
 }
 
 /**
- * Checks that a linked transfer and both its accounts have the same ledger. An account in another
- * unit is represented by a clearing account, which always has the transfer's ledger, so `other`
- * says what that unit has found.
+ * Checks that a linked transfer and both its accounts have the same ledger, and returns a refusal
+ * or OK. This unit can't see the ledger of an account in another unit, and is passed a clearing
+ * account in its place. `other` says whether that unit has checked the real account, and what it
+ * found.
  */
 function statusOfLedgers(
   { accounts }: LedgerState,

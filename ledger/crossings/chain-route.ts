@@ -5,10 +5,6 @@
 // failure, and ends in the unit that refused it.
 
 import { CrossingKind, TransferWord } from '../layout.ts';
-/**
- * Means "no unit", before the first and after the last of the units that a chain of linked
- * transfers visits.
- */
 import {
   isSearch,
   RuleRank,
@@ -23,6 +19,10 @@ import type { LedgerState } from '../state/state.ts';
 import { isReservedId } from '../transfers/field-rules.ts';
 import type { ChainMembers } from './members.ts';
 
+/**
+ * Means "no unit", before the first and after the last of the units that a chain of linked
+ * transfers visits.
+ */
 export const NO_UNIT = 0;
 
 type Records = Pick<ChainMembers, 'words' | 'at' | 'stride'>;
@@ -70,9 +70,10 @@ export function nextUnit(state: LedgerState, members: ChainMembers): number {
 }
 
 /**
- * A refusal (packed in `provisional`) is final only once the linked chain's other units have
- * checked their rules of higher precedence. Returns the unit that checks next after `after`, or the
- * first for NO_UNIT. The unit that refused comes last.
+ * Routes a refused chain of linked transfers through its other units (shards), which check whether
+ * it breaks an earlier rule that must be reported instead. Returns the unit to visit after the unit
+ * `after`, or the first if that is NO_UNIT. `provisional` packs the refusal. The unit that refused
+ * is visited last.
  */
 export function confirmingUnitAfter(
   after: number,
@@ -123,9 +124,9 @@ export function hasChecked(state: LedgerState, members: ChainMembers, unit: numb
 }
 
 /**
- * Unit `finder` refuses transfer number `member` of a linked chain with `status`. Returns the units
- * that could find a refusal of higher precedence, and so must check the chain before that one is
- * final.
+ * A linked chain must report the first rule that it breaks, but each unit (shard) checks only its
+ * own accounts. Given that the unit `finder` refuses transfer number `member` with `status`,
+ * returns the units that could find an earlier failure.
  */
 function unitsBefore(
   { words, at, stride }: Records,

@@ -6,9 +6,9 @@ import { CREATED } from '../status.ts';
 
 /**
  * Records this unit's decision to commit or refuse another unit's transfer, so that a repeated
- * request gets the same answer. A committed single transfer is recorded with its booking time, and
- * all else with the current time. `amount` is what was booked of a transfer that is capped at both
- * accounts' balances.
+ * request gets the same answer. Pass the booked `amount` if the transfer is capped at both
+ * accounts' balances. The decision gets the current time, except that a committed transfer outside
+ * a linked chain gives it its booking time.
  */
 export function recordDecision(
   state: LedgerState,

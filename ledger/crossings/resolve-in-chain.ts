@@ -55,10 +55,12 @@ export function tryResolve(
 }
 
 /**
- * Prepares the two-phase commit of a single post or void whose pending transfer spans two units.
- * The caller has checked this unit's rules, and its last look-up in `state.ids` found the pending
- * transfer. It is sent as a linked chain of one, so that the credit unit can refuse it if its
- * account is closed.
+ * Starts the two-phase commit of a single post or void whose credit account is in another unit
+ * (shard), and returns its status. It is sent like a linked chain of one transfer, so that the
+ * other unit can refuse it if that account is closed.
+ *
+ * The caller must have checked this unit's rules, and left the pending transfer in
+ * `state.ids.foundWords`.
  */
 export function openResolution(
   state: LedgerState,
@@ -83,9 +85,9 @@ export function openResolution(
 }
 
 /**
- * Copies the pending transfer's amount and ledger into the in-flight post or void at `slot`.
- * Balance snapshots list what is in flight, and can't look these up. The pending transfer may
- * itself still be in flight, in the same linked chain.
+ * A post or void may omit its amount and ledger, but balance snapshots list in-flight transfers and
+ * need both. So this copies them from the pending transfer into the in-flight post or void at
+ * `slot`. The pending transfer may itself be in flight, in the same linked chain.
  */
 export function describeResolution(
   { ids, channels }: LedgerState,
@@ -103,8 +105,9 @@ export function describeResolution(
 }
 
 /**
- * Commits or aborts the prepared cross-unit post or void at `slot`: restarts the pending transfer's
- * paused expiry timer, and books the post or void if `decided` is CREATED.
+ * Commits or aborts the prepared cross-unit post or void at `slot`: books it if the status
+ * `decided` is CREATED. Either way it first restarts the pending transfer's expiry timer, which may
+ * have been paused meanwhile.
  */
 export function settleResolution(
   state: LedgerState,

@@ -91,8 +91,9 @@ export function prepareChain(
 }
 
 /**
- * If a linked chain that spans units must be retried, and transfer number `member` is capped at a
- * balance, puts the amount computed here into its result. The retry starts from that amount.
+ * A linked chain across units (shards) must guess the amount of a transfer that is capped at
+ * another unit's balance. If the chain has failed and will be sent again, this puts the amount
+ * computed here for transfer number `member` into its result, as the next guess.
  */
 function reportGuess(
   state: LedgerState,
@@ -158,9 +159,9 @@ function repeatDecision(
 }
 
 /**
- * Returns the status of item `member` of a linked chain that this unit has booked (`failure` is
- * null) or failed, rather than forwarded. After a transient refusal, such as insufficient funds,
- * records the transfer's id as failed.
+ * Returns the status of transfer or account number `member` of a linked chain that has ended in
+ * this unit. `failure` is the chain's first failure, or null if it was booked. After a transient
+ * refusal, such as insufficient funds, also records the transfer's id as failed.
  */
 function outcomeOf(
   state: LedgerState,

@@ -84,9 +84,11 @@ export function createTransfer(
 }
 
 /**
- * Whether this unit is where the transfer starts: it owns the debit account, or the credit account
- * if that one's balance caps the amount. A post or void without a debit account may start in any
- * unit. Within a linked chain, the unit also takes invalid account ids, in order to refuse them.
+ * Whether the transfer was routed to the right unit (shard). That is normally the debit account's,
+ * with these exceptions:
+ * - a single transfer that is capped at the credit account's balance starts in that account's unit;
+ * - a single post or void that omits its debit account may start in any unit;
+ * - so may a linked transfer with an invalid debit account id, which is then refused.
  */
 function ownsStart(state: LedgerState, words: Uint32Array, at: number, flags: number): boolean {
   const debit = debitHome(words, at);

@@ -186,9 +186,10 @@ export class Machine {
   }
 
   /**
-   * Applies one committed log entry. The caller must first have called `missing` for it, which
-   * lists transfers to read from disk, by id and by booking time. `found` and `rows` are what those
-   * two lists yielded, in order. The results are valid until the next call.
+   * Applies one committed log entry, and returns its results, which are valid until the next call.
+   * The state machine does no I/O, so first call `missing`, which lists the stored transfers that
+   * the entry needs. Read them from disk, and pass them in the listed order: in `found` those
+   * looked up by id, and in `rows` those looked up by booking time.
    */
   apply(
     index: number,
@@ -337,8 +338,9 @@ export class Machine {
   }
 
   /**
-   * For the transfer booked at `rowTimestamp`, which is not yet written to the database, returns
-   * the amount (u128) that the client requested. Null if that amount was booked.
+   * A transfer may book a different amount than the client requested, as when it is capped at a
+   * balance. Returns the requested amount (u128) of the transfer booked at `rowTimestamp`, or null
+   * if the two are equal. Only for transfers that are not yet written to the database.
    */
   dirtyRequested(rowTimestamp: bigint): Uint32Array | null {
     return dirtyRequested(this.#state, rowTimestamp);
@@ -397,10 +399,11 @@ export class Machine {
   }
 
   /**
-   * When a cluster is rebuilt from one surviving server, its units must be at mutually consistent
-   * log positions, which is checked by the sequence numbers of cross-unit transfers. This is the
-   * last log index since startup that depends on another unit in a way that those don't show: it
-   * created shares of sharded accounts, or postponed a commit decision. 0: none.
+   * Disaster recovery must leave all units (shards) at mutually consistent log positions, and
+   * checks that by the sequence numbers of cross-unit transfers. That check misses two dependencies
+   * on another unit: creating the local sub-balance of an account that is sharded over all units,
+   * and postponing a commit decision. This is the last log index since startup that did either, or
+   * 0.
    */
   get untracedIndex(): number {
     return this.#state.untracedIndex;
@@ -446,8 +449,9 @@ export class Machine {
   }
 
   /**
-   * The contended accounts on which requests had to wait in the last log entry, or stopped waiting.
-   * From these the leader reserves accounts for the oldest requests, to prevent starvation.
+   * Feedback from the last log entry: the contended accounts for which requests had to wait, or no
+   * longer had to. The leader uses it to reserve each account for its oldest waiting request, which
+   * prevents starvation.
    */
   get priorities(): PriorityChanges {
     return this.#state.priorities;
@@ -502,8 +506,9 @@ export class Machine {
   }
 
   /**
-   * The complete two-phase commit state of cross-unit transfers at each recent cluster-wide
-   * snapshot, by snapshot number. Only for snapshots taken since startup.
+   * The unit's two-phase commit state (in-flight transfers, decisions and sequence counters) as it
+   * was at each recent cluster-wide snapshot, by snapshot number. Backups need it. Covers only
+   * snapshots taken since startup.
    */
   get sealedCrossings(): ReadonlyMap<number, CrossingRows> {
     return this.#state.seals.crossings;

@@ -112,9 +112,10 @@ export function tryChain(
 }
 
 /**
- * A refused linked chain may be sent again with that refusal (`provisional`), so that its other
- * units check for one of higher precedence. Returns false if that refusal is missing, as after a
- * restart of the forwarding unit, or invalid, as from a faulty peer. True for an ordinary chain.
+ * A refused linked chain may be sent again, so that its other units (shards) check whether it
+ * breaks an earlier rule. It must then carry the first refusal (`provisional`). Returns false if a
+ * restart of the forwarding unit has lost that refusal, or if it is malformed. True otherwise, also
+ * for a chain that was never refused.
  */
 function isConfirmable(
   { slots }: LedgerState,
@@ -130,9 +131,10 @@ function isConfirmable(
 }
 
 /**
- * Returns the status to report when transfer number `member` of a linked chain across units fails.
- * Waiting becomes an abort and retry, except in the chain's first unit. A refusal is marked as not
- * final if another unit could still find one of higher precedence.
+ * Returns the status to report when transfer number `member` of a linked chain across units
+ * (shards) fails with `status`. It differs in two cases:
+ * - "must wait" becomes "abort and retry" after the chain's first unit, to avoid deadlock;
+ * - a refusal is marked as not final if another unit could still find an earlier failure.
  */
 function statusToReport(
   state: LedgerState,
@@ -175,9 +177,10 @@ function tryOne(
 }
 
 /**
- * Rechecks the linked transfer that one unit has refused, while its chain visits the other units to
- * make that refusal final. In the unit that refused it, it never passes. In the others it passes
- * unless a rule of higher precedence fails.
+ * A refused linked chain is sent through its units (shards) again, because the client must get the
+ * first rule that it breaks. This is one unit's check of the refused transfer, and returns its
+ * status. The unit that refused it never passes it. Any other returns CREATED, unless an earlier
+ * rule fails there or it must wait.
  */
 function tryRefused(
   state: LedgerState,
@@ -213,9 +216,10 @@ function tryRefused(
 }
 
 /**
- * A post or void (in `state.draft`) that omits its accounts is refused as "not found" only after
- * all units were searched. This is one unit's step: it checks that it has neither the pending
- * transfer, nor a transfer with the post's or void's id.
+ * If a post or void omits its accounts, its pending transfer could be in any unit (shard), so all
+ * are searched before it is refused as "not found". This searches one unit for the post or void in
+ * `state.draft`, and returns its status. CREATED means that the search goes on: neither the pending
+ * transfer nor a transfer with the same id is here.
  */
 function trySearch(state: LedgerState, members: ChainMembers, member: number): number {
   const { draft } = state;

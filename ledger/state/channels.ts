@@ -29,9 +29,9 @@ import { SequenceWindow } from './sequence-window.ts';
 export const DecidedWord = {
   status: 0,
   /**
-   * Time (u64, ns) of the decision. If this unit has forwarded the transfer to a third unit and
-   * still waits for it, the first word is instead the forwarded transfer's slot in the in-flight
-   * pool.
+   * Time (u64, ns) of the decision. A linked chain that this unit has forwarded to a third unit has
+   * no decision yet. The first word then has the index of the forwarded transfer in the pool of
+   * in-flight transfers.
    */
   timestamp: 1,
 } as const;
@@ -57,8 +57,9 @@ export interface Channel {
   /** The last sequence number that this unit assigned to a transfer to the other unit. */
   lastSequence: number;
   /**
-   * Number of cross-unit operations sent to the other unit that stored no transfer row when they
-   * were prepared. Verification adds those that did, and must get `lastSequence`.
+   * Counter for the consistency check of the database: how many operations were sent to the other
+   * unit without storing a transfer row at their prepare step. Together with those that did store
+   * one, they must number `lastSequence`.
    */
   chained: number;
   /**

@@ -8,9 +8,9 @@ import type { AccountStore } from './account-store.ts';
 const W = TransferWord;
 
 /**
- * The transfers of the current batch that had to wait, and will be retried by their sender. The
- * batch's later transfers must not overtake them where the order matters. The sender can't ensure
- * that, because it expects a batch to be applied in order.
+ * The transfers of the current batch that were not applied because they must wait, and that their
+ * sender will retry. A batch must behave as if applied in order, so its later transfers wait too if
+ * overtaking these could change a result.
  */
 export class DeferredTransfers {
   isEmpty = true;

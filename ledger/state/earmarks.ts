@@ -5,9 +5,9 @@ import { copyWords, WordBuffer } from '../words.ts';
 import { type AccountStore, accountFlagsAt, HotWord, setAccountFlags } from './account-store.ts';
 
 /**
- * Word offsets in an account's reservations (earmarks): what in-flight cross-unit transfers may
- * still do to it. Its debit headroom is its posted credits minus all its debits, and its credit
- * headroom the reverse. Balance limits depend on these. Each sum is a u160.
+ * Word offsets in an account's reservations (earmarks), which sum up what in-flight cross-unit
+ * transfers may still do to it. They bound its headroom: the amount that can still be debited
+ * (posted credits minus all debits), or credited (the reverse). Each sum is a u160.
  */
 export const EarmarkWord = {
   /**
@@ -34,21 +34,23 @@ export const EarmarkWord = {
    */
   sweeps: 22,
   /**
-   * Number of in-flight cross-unit debits that may take at most the account's available balance,
-   * and got their full amount. Other debits must not overdraw the account meanwhile, even if it has
-   * no limit.
+   * Number of in-flight cross-unit debits that are capped at the account's available balance
+   * (balancing), and for which that balance sufficed. It must still suffice when they commit, so
+   * other debits must not overdraw the account meanwhile, even if it has no limit.
    */
   debitFloors: 23,
   creditFloors: 24,
   /**
-   * Age (16-bit arrival time) of the waiting request for which the account is reserved during this
-   * log entry, to prevent starvation. With the bit EXCLUSIVE, newer requests may not use it at all.
-   * 0: not reserved.
+   * To prevent starvation, a contended account can be reserved for the request that has waited
+   * longest, for one log entry. This is that request's 16-bit arrival time, or 0 if there is none.
+   * Newer requests can't start cross-unit transfers on the account, or use it at all if the bit
+   * EXCLUSIVE is set.
    */
   priority: 25,
   /**
-   * Number of in-flight new transfers on the account whose amount is not booked as pending. Needed
-   * only to reproduce the hash of results under old rules.
+   * Number of in-flight new transfers that have reserved an amount on the account without booking
+   * it as pending. Before RuleVersion.serializable, the hash that replicas compare depends on
+   * whether there are any. Nothing else uses it.
    */
   newSides: 26,
 } as const;
@@ -148,9 +150,9 @@ export class Earmarks {
   }
 
   /**
-   * Returns the array that holds the account as the transfer rules must see it, at
-   * `offsetOf(handle)`. For a clearing account it is a copy with the amounts of in-flight transfers
-   * added as pending, so that they can't overflow it when they commit. Before
+   * Returns the array from which the transfer rules must read the account, at `offsetOf(handle)`.
+   * Normally that is the account's own. For a clearing account it is a copy in which in-flight
+   * cross-unit transfers count as pending, so that the overflow check leaves space for them. Before
    * RuleVersion.serializable that applies to all accounts.
    */
   pageOf(handle: AccountHandle, side: 'debit' | 'credit'): Uint32Array {

@@ -91,9 +91,9 @@ export function eraseNote(
 }
 
 /**
- * Erases the remittance information (note) of the aborted cross-unit transfer whose in-flight row
- * is at `row`, if this unit stores it. No booked transfer would lead to the note, so nobody could
- * request its erasure later.
+ * Erases the remittance information (note) of an aborted cross-unit transfer, if this unit stored
+ * it at the prepare step. Users request erasure by transfer, so a note without a booked transfer
+ * could never be erased later. `row` is the offset of the transfer's in-flight row.
  */
 export function dropNote(state: LedgerState, words: Uint32Array, row: number): void {
   const at = row + OpenRowWord.record;

@@ -21,9 +21,9 @@ import type { EventTime } from './event-time.ts';
  */
 export const TICKET_NS = 1 << 24;
 /**
- * While a contended account is reserved for the oldest waiting request, newer ones normally only
- * can't start cross-unit transfers on it. With this bit in the reservation they can't use it at
- * all.
+ * To prevent starvation, a contended account can be reserved for the oldest waiting request.
+ * Normally that only stops newer requests from starting cross-unit transfers on it. With this bit
+ * in the reservation, it stops all their transfers on it.
  */
 export const EXCLUSIVE = 1 << 16;
 
@@ -57,8 +57,8 @@ export function olderBy(first: number, second: number): number {
  */
 export interface PriorityChanges {
   /**
-   * The contended accounts that were reserved for a waiting request, which now did not have to
-   * wait. The leader can end those reservations.
+   * The contended accounts that were reserved for a waiting request, and on which that request has
+   * now been able to proceed. The leader can end those reservations.
    */
   readonly served: ReadonlySet<number>;
   /**

@@ -114,9 +114,10 @@ export class LedgerState {
   /** Log index of the entry being applied. */
   index = 0;
   /**
-   * The last log index since startup that depends on another unit in a way that the sequence
-   * numbers of cross-unit transfers don't show, or 0. Disaster recovery needs it to tell whether
-   * the units' states are mutually consistent.
+   * Disaster recovery checks that units (shards) are mutually consistent by the sequence numbers of
+   * their cross-unit transfers. This is the last log index since startup with a dependency that
+   * those miss: it created the local sub-balance of a sharded account, or postponed a commit
+   * decision. 0: none.
    */
   untracedIndex = 0;
 
@@ -132,8 +133,8 @@ export class LedgerState {
   readonly batchTime = new EventTime();
   isImport = false;
   /**
-   * Whether the current batch creates this unit's share of accounts that are sharded over all
-   * units, and that another unit has already accepted.
+   * Whether the current batch creates this unit's sub-balances (parts) of accounts that are sharded
+   * over all units. The unit that owns each account's id has already accepted it.
    */
   isParts = false;
   /**

@@ -23,9 +23,9 @@ import { sum3Overflows } from '../u128.ts';
 /** The account code of all clearing accounts, because every account needs a nonzero code. */
 const CLEARING_CODE = 1;
 /**
- * A ledger's clearing accounts for another unit are numbered from 0, and the next is opened when
- * one would overflow. Those up to this number take any amount. Later ones take ever smaller
- * amounts, so that huge transfers can't fill them all.
+ * A clearing account takes the remote side of transfers to another unit (shard). When one would
+ * overflow, the next is opened, numbered from 0. This is the last number that takes any amount.
+ * Later ones take ever smaller amounts, so that huge transfers can't fill them all.
  */
 const LAST_FOR_ALL = 63;
 
@@ -65,10 +65,12 @@ export function needClearing(
 }
 
 /**
- * Chooses the clearing account for a new cross-unit transfer, normally the newest for this ledger
- * and other unit. Returns NO_ACCOUNT if a further one must be created, because there is none or the
- * amount would overflow its `side`. Later accounts take only smaller amounts, so a huge amount gets
- * the last that may take it, even if it overflows there and is refused.
+ * Chooses the clearing account that takes the remote side of a new cross-unit transfer: normally
+ * the newest for this ledger and other unit. Returns NO_ACCOUNT if the caller must create one,
+ * because there is none or the amount would overflow its `side`.
+ *
+ * The later clearing accounts are kept for small amounts. So a huge amount may get an older one
+ * that it overflows, and is then refused.
  */
 export function chooseClearing(
   state: LedgerState,
@@ -142,9 +144,10 @@ function fits(
 }
 
 /**
- * Returns the number of the last clearing account that may take the amount: 63, plus 1 for each of
- * its leading zero bits, up to 127. Later ones are kept for smaller amounts, so that huge transfers
- * can't fill them all.
+ * Returns the highest number of a clearing account that may take the u128 at `amount`. A further
+ * clearing account is opened whenever one would overflow, and the later ones are kept for smaller
+ * amounts, so that huge transfers can't fill them all. The result is 63 plus the amount's leading
+ * zero bits, and at most 127.
  */
 function lastFor(words: Uint32Array, amount: number): number {
   const high = words[amount + 3]!;

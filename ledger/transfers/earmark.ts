@@ -15,9 +15,9 @@ const W = TransferWord;
 const E = EarmarkWord;
 
 /**
- * Takes the locks of the in-flight cross-unit transfer at `slot`, when it is prepared or reloaded:
- * on its id, on a pending transfer that it ends, and on its amount in this unit's accounts (an
- * earmark).
+ * Takes the locks that the cross-unit transfer at `slot` holds between prepare and commit. It locks
+ * the transfer's id and any pending transfer that it ends, and reserves (earmarks) its amount on
+ * this unit's accounts. Called when the transfer is prepared, and again after a restart.
  */
 export function addEarmark(state: LedgerState, slot: OpenSlot): void {
   const words = state.channels.pool.pageOf(slot);

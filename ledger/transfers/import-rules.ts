@@ -7,7 +7,10 @@ import { AccountStatus, TransferStatus } from '../status.ts';
 import { readU64 } from '../words.ts';
 import { OK } from './amount-rules.ts';
 
-/** The refusals for an event's timestamp, whose numbers differ between accounts and transfers. */
+/**
+ * The status codes for an invalid timestamp. Accounts and transfers number them differently, so the
+ * check that they share takes them as a parameter.
+ */
 export interface TimestampStatuses {
   readonly timestamp_must_be_zero: number;
   readonly imported_event_expected: number;
@@ -58,10 +61,10 @@ export function importedAccountStatus(
 }
 
 /**
- * Checks that an imported transfer's timestamp is newer than all of the unit's transfers, and
- * equals no account's. Both units of a cross-unit transfer check this, or old dates could reach a
- * unit with live traffic through another. Imports are stored under their own time, because one
- * transfer with today's time would end all further imports.
+ * Checks that an imported (backdated) transfer's timestamp is newer than all of this unit's
+ * transfers, and equals no account's. Returns a refusal or OK. Both units of a cross-unit transfer
+ * check this, so that it can't be backdated in either. Imports are stored under their given time,
+ * because one stored under today's would make all further imports fail this check.
  */
 export function importedRegressStatus(
   state: LedgerState,

@@ -156,10 +156,10 @@ export function bookWithoutId(
 }
 
 /**
- * Returns the booking time under which to store the current transfer: the current time, or for an
- * import its given timestamp (in `state.outcome`). If newer transfers were booked while an import
- * crossed units, it gets the next timestamp after them, so that booking times ascend and further
- * imports still fit.
+ * Returns the booking time under which to store the transfer being applied: normally the current
+ * time. An import gets the timestamp that the client gave (in `state.outcome`). Booking times must
+ * ascend, so if newer transfers were booked while it waited for another unit, it gets the next
+ * timestamp after them.
  */
 export function rowTime(state: LedgerState, isImport: boolean): EventTime {
   const { importTime, outcome, time } = state;

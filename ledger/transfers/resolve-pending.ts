@@ -63,9 +63,10 @@ const EXCLUDED = F.pending | BALANCING | CLOSING | F.overdrawing;
 const NOT_OF_LIFTS = F.postPendingTransfer | F.imported;
 
 /**
- * Applies a post or void whose id is new, and returns its status. Returns OK, with nothing booked,
- * if the rules here pass but the credit account is in another unit, which must still decide. The
- * pending transfer is then in `state.ids.foundWords`.
+ * Applies a post or void whose id is new, and returns its status. OK means that nothing is booked
+ * yet: it passed this unit's rules, but the credit account is in another unit (shard), which may
+ * still refuse it. The caller must then start a two-phase commit, and finds the pending transfer in
+ * `state.ids.foundWords`.
  */
 export function resolvePending(
   state: LedgerState,
@@ -109,8 +110,9 @@ export function resolvePending(
 }
 
 /**
- * Checks whether this unit may handle a post or void of the pending transfer at `p` now, given that
- * it may span units. Returns an internal status that precedes all other rules, or OK.
+ * Checks a post or void for the case that its pending transfer, at `p`, spans two units (shards).
+ * Returns an internal status if it came to the wrong unit, must wait for another post, void or
+ * expiry of that transfer, or can't span units here. Otherwise OK.
  */
 function statusAcrossUnits(
   state: LedgerState,

@@ -210,9 +210,10 @@ function isClearlyDecided(
 }
 
 /**
- * Whether one side of a transfer must wait, because it and an unfinished transfer on the account
- * could affect each other's results. Those are the in-flight cross-unit transfers, and the
- * request's earlier ones, whose amounts `hint` bounds.
+ * The exact check whether one side of a transfer must wait, because it and an unfinished transfer
+ * on the account could change each other's results. Unfinished transfers are the in-flight
+ * cross-unit ones, and earlier ones of the same request. `hint` packs upper bounds on the amounts
+ * of the latter.
  */
 function isUndecided(
   state: LedgerState,
