@@ -35,9 +35,10 @@ export const WRITE_BACK_BYTES = 8 << 20;
  */
 export const WRITE_BACK_AGE_MS = 500;
 /**
- * A unit that applies this many bytes of changes while it postpones writing them to SQLite counts
- * as busy, and postpones the write again by up to WRITE_BACK_AGE_MS. Batching pays, because a few
- * hundred rows with scattered ids or user data already make each commit rewrite whole indexes.
+ * A unit that has postponed its periodic write to SQLite postpones it again, by up to
+ * WRITE_BACK_AGE_MS, if this many bytes of changes were added meanwhile. Larger batches pay,
+ * because a few hundred rows with scattered ids or user data already make each commit rewrite whole
+ * indexes.
  */
 export const WRITE_BACK_BUSY_BYTES = 64 << 10;
 /**
@@ -52,10 +53,9 @@ export const WRITE_BACK_DELAYS_MAX = 3;
  */
 export const WRITE_BACK_STEADY_BYTES = 2 << 10;
 /**
- * A server in a remote city polls all leaders for their commit indexes before it writes applied
- * entries to SQLite, so that it can restore a consistent state of all units after a disaster
- * (promotion/hold.ts). The minimum interval between its polls is this value times the number of
- * units.
+ * Minimum interval, per unit in the cluster, at which a standby server in a remote city polls all
+ * leaders for their commit indexes. It writes to SQLite only what a poll has shown to be consistent
+ * across units, so that it can take over after a disaster (promotion/hold.ts).
  */
 export const HOLD_ROUND_MS_PER_UNIT = 5;
 /**
@@ -142,14 +142,15 @@ export const READS_SMALL = { each: 2, reserve: 4 } as const;
  */
 export const WRITES_BESIDE_SMALL_BYTES = 256 << 10;
 /**
- * While a small (low-volume) caller is active, a request sends its part for a further unit only
- * while it has fewer bytes than this in flight. No server then applies a whole full-size request in
- * one event-loop iteration.
+ * A write request is sent as one message per unit. While a low-volume caller is active, the next
+ * message waits as long as the request has this many bytes in flight. Otherwise a server could
+ * apply a whole large request in one event-loop iteration, and delay that caller.
  */
 export const PARTS_BESIDE_SMALL_BYTES = 128 << 10;
 /**
- * Maximum pause between a large request's parts for different units when they are sent one by one.
- * Each pause is as long as the previous part took, up to this limit.
+ * To protect low-volume callers, the gateway may send a large write request's messages to the units
+ * one by one. After each response it pauses for as long as that message took, but no longer than
+ * this.
  */
 export const PART_PAUSE_MS_MAX = 40;
 /**
@@ -178,8 +179,8 @@ export const LEDGERS_MAX = 4_096;
  */
 export const ID_FILTER_BYTES_MAX = 64 << 20;
 /**
- * Number of transfer ids per window in which a unit counts its duplicate checks in SQLite, to
- * decide whether to build an in-memory filter of existing ids.
+ * A unit builds an in-memory filter of existing transfer ids if too many of its duplicate checks
+ * have to query SQLite. It measures that over windows of this many ids.
  */
 export const ID_FILTER_WINDOW_IDS = 65_536;
 /**
@@ -310,8 +311,9 @@ export const RESEND_MS_MIN = 1_000;
 /** Upper bound of the timeout after which an unanswered request to a unit is resent. */
 export const RESEND_MS_MAX = 20_000;
 /**
- * Time that a server without a replica of a unit waits for a response from an unreachable leader,
- * before it tries the unit's other servers.
+ * A server that has no replica of a unit may be redirected to a leader that has just died. If the
+ * target is unreachable and has not responded within this time, the request goes to the unit's
+ * other servers.
  */
 export const OUT_OF_TOUCH_ANSWER_MS = 200;
 /**
@@ -359,9 +361,9 @@ export const UNDECIDED_MS_MAX = 10_000;
  */
 export const PROMPT_ROUNDS_MAX = 32;
 /**
- * A balancing transfer moves only what a balance allows, so in a chain of linked transfers over
- * several units its amount is guessed and then corrected. This many corrections per such transfer
- * count as progress, and need no backoff.
+ * A balancing transfer moves only as much as a balance allows. If it is linked with transfers in
+ * other units, the gateway must guess its amount, and retry with a corrected one. Up to this many
+ * corrections per balancing transfer count as progress, and so cause no backoff or timeout.
  */
 export const ATTEMPTS_PER_GUESS = 4;
 /**
@@ -370,8 +372,9 @@ export const ATTEMPTS_PER_GUESS = 4;
  */
 export const ROUND_SIZE_MIN = 64;
 /**
- * Retry budget of a request in the gateway: it earns this many sends for each of its transfers (or
- * chains of linked transfers) at the start, and again for each result.
+ * Bounds how much the gateway resends of a write request whose transfers keep conflicting. The
+ * request starts with a budget of this many sends per transfer (linked transfers count as one), and
+ * earns as many again for each one that gets its result.
  */
 export const ROUND_SENDS_PER_RESULT = 4;
 /**
@@ -565,9 +568,9 @@ export const SNAPSHOT_SILENCE_MS_MAX = 20_000;
  */
 export const SNAPSHOT_REFUSED_MS = 5_000;
 /**
- * Number of immutable rows in one part of a snapshot. Each part is stored durably, so that a
- * transfer can resume. It also limits the immutable rows in the final part, which pins the source's
- * SQLite WAL and Raft log while it is sent.
+ * A snapshot is sent in parts, each stored durably, so that an interrupted transfer can resume.
+ * This is the number of append-only rows, such as transfers, per part. It also limits those in the
+ * last part, during which the sender can't truncate its SQLite WAL and Raft log.
  */
 export const SNAPSHOT_PART_ROWS = 1_048_576;
 /**
@@ -716,11 +719,14 @@ export const FEEDS_PER_CALLER_MAX = 32;
 export const FEED_NAME_CHARS_MAX = 256;
 
 /**
- * Interval at which a replica compares the fingerprint of its results with the other replicas, as
- * long as it applies entries.
+ * Interval at which a replica that is applying entries compares a hash of their results with the
+ * other replicas, to detect diverging state machines.
  */
 export const COMPARE_MS = 1_000;
-/** Interval at which a fingerprint comparison is resent to replicas that have not responded. */
+/**
+ * Interval at which a replica resends a hash of its results, which detects diverging state
+ * machines, to replicas that have not responded.
+ */
 export const COMPARE_AGAIN_MS = 100;
 /**
  * Number of recent entries for which a replica keeps the fingerprint of its results, at 8 bytes

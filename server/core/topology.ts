@@ -17,8 +17,8 @@ export interface Topology {
   /** Number of units (shards). They are numbered from 1. */
   readonly units: number;
   /**
-   * Number of spare units: the last units, which own a single hash slot each and are kept for
-   * growth. The default is 0.
+   * Number of units (shards) that are kept nearly empty for future growth. They are the last ones,
+   * and each owns only one of the hash slots that map accounts to units. The default is 0.
    */
   readonly spareUnits?: number;
   /** Ids of removed servers, which are never reused. */
@@ -71,9 +71,9 @@ export interface ArbiterSetting {
   readonly city: string;
   readonly generation: number;
   /**
-   * A pending change of the configuration: the failure that commits must survive next, and the next
-   * arbiter's bucket (none without `url`). It takes effect once no permission that this arbiter
-   * gave to commit in one city can be used any more.
+   * An operator's change that is not in force yet: the failure that commits are to survive, and the
+   * bucket of the new tie-breaker (no `url` removes it). It waits until no Raft group can use a
+   * permission of the current tie-breaker to commit in one city.
    */
   readonly next?: { readonly survives: Survives; readonly url?: string };
 }
@@ -81,9 +81,9 @@ export interface ArbiterSetting {
 const RECORDS_PER_GENERATION = 2 ** 28;
 
 /**
- * Returns the fencing token (waiver) that lets a Raft group commit in one city alone. It combines
- * the version of the arbiter's configuration (`generation`) with the number of the record in its
- * bucket that gave the permission.
+ * Returns the fencing token (waiver) for a tie-breaker's permission to commit in one city alone.
+ * `record` is the permission's number in the tie-breaker's bucket, and `generation` the version of
+ * its configuration. Later permissions get higher tokens, even across configurations.
  */
 export function waiverOf(generation: number, record: number): number {
   return generation * RECORDS_PER_GENERATION + record;
@@ -270,8 +270,8 @@ function zoneRotation({ zones, servers }: Pick<Topology, 'zones' | 'servers'>): 
 }
 
 /**
- * Whether the server is remote: some zones have a leader weight, and all of them are in other
- * cities. A remote server campaigns last.
+ * Whether the server is in a standby city: no zone of its city is configured to lead units (leader
+ * weight above 0), but some zone elsewhere is. Such a server campaigns last in elections.
  */
 export function isRemote(topology: PlacementTopology, server: ServerId): boolean {
   const zone = zoneOfServer(topology, server);

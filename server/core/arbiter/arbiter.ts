@@ -80,7 +80,10 @@ export interface ArbiterOptions {
   readonly log: LogLine;
 }
 
-/** What this server last learned from the arbiter's bucket. */
+/**
+ * What this server last read from the arbiter: the S3 bucket that decides which of two cities may
+ * continue when they lose contact.
+ */
 export interface ArbiterView {
   readonly setting: ArbiterSetting;
   /** The newest record read from the bucket, or null if there is none or nothing was read yet. */
@@ -103,8 +106,9 @@ export class Arbiter implements ArbiterView {
   problem: string | null = null;
   aloneMs = 0;
   /**
-   * The quorum rule (whether commits need both cities) that the leader of the cluster's metadata
-   * group should put into its Raft membership, or null for no change.
+   * Whether commits should need both cities now, according to the tie-breaker protocol, or null for
+   * no change. The leader of the cluster's metadata group writes it into that group's Raft
+   * membership, and the other groups follow.
    */
   rule: CommitRule | null = null;
   readonly #options: ArbiterOptions;
@@ -116,8 +120,8 @@ export class Arbiter implements ArbiterView {
    */
   readonly #reported = new Map<number, Membership>();
   /**
-   * By unit, the log index that the server in the other city is waiting to receive, and since when.
-   * Detects that it delays commits. Never iterated.
+   * Measures how long the second city's server delays commits. By unit: the last log index at the
+   * time `ms`, which stays here until it is committed or that server has it. Never iterated.
    */
   readonly #awaited = new Map<number, { readonly index: number; readonly ms: number }>();
   #isRead = false;
@@ -177,16 +181,18 @@ export class Arbiter implements ArbiterView {
   }
 
   /**
-   * The fencing token of the newest record in the arbiter's bucket. Raft groups suspend or restore
-   * the rule that commits need two cities under this number.
+   * The fencing token that corresponds to the newest record in the tie-breaker bucket. A Raft group
+   * stores it when it starts or stops committing in one city alone, so that it can't act on the
+   * same record, or an older one, again.
    */
   get #waiver(): number {
     return waiverOf(this.generation, this.newest?.number ?? 0);
   }
 
   /**
-   * The lowest fencing token of the arbiter's next configuration. A Raft group that commits it can
-   * no longer use any record of this one as permission to commit in one city.
+   * A fencing token above all that this tie-breaker configuration can issue. Before the tie-breaker
+   * is removed or replaced, every Raft group commits this token, which voids all earlier
+   * permissions to commit in one city alone.
    */
   get #floor(): number {
     return waiverOf(this.generation + 1, 0);
@@ -207,9 +213,9 @@ export class Arbiter implements ArbiterView {
   }
 
   /**
-   * Whether to ask the arbiter for permission to commit in one city: a Raft group that this server
-   * leads is blocked by `far` (the second city's server), has a quorum in its own city, and has no
-   * such permission that it can use.
+   * Whether this server should ask the tie-breaker for permission to commit in the primary city
+   * alone. It should if a Raft group that it leads is held up by `far`, the second city's server,
+   * and has a quorum without it, unless a usable permission exists already.
    */
   #isBlocked(far: ServerId): boolean {
     const { self, setting, groups, registry, siteOf, silentMs, isHeard } = this.#options;
@@ -259,10 +265,10 @@ export class Arbiter implements ArbiterView {
   }
 
   /**
-   * Completes the removal or replacement of the arbiter, once no Raft group can use its records any
-   * more. It first appends an `alone` record, so that the bucket doesn't claim for ever that the
-   * second city has every commit. Safety doesn't depend on that, so it is skipped if the bucket is
-   * failing.
+   * Completes an operator's removal or replacement of the tie-breaker bucket, once all Raft groups
+   * have fenced it off. If the bucket's last record says that the second city has every commit, it
+   * first appends one that withdraws this (`alone`), because nobody will update the bucket again.
+   * Safety doesn't depend on that record, so it is skipped if the bucket is failing.
    */
   #leave(topology: Topology, far: ServerId): void {
     if (!this.#haveAllCommitted(topology, ({ waiver }) => waiver === this.#floor)) return;

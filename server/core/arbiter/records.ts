@@ -26,7 +26,10 @@ export interface ArbiterHost extends Bucket {
   promoted(record: ArbiterRecord): void;
 }
 
-/** The content of an arbiter record: which of the two cities may commit. */
+/**
+ * A decision stored in the arbiter, the S3 bucket that acts as tie-breaker between two cities. It
+ * says which of them may commit.
+ */
 export interface ArbiterStatement {
   /**
    * `both`: the far server (in the second city) has every commit. `alone`: the first city may
@@ -37,8 +40,8 @@ export interface ArbiterStatement {
   /** The only server of the second city, or 0 while that city has none. */
   readonly far: ServerId;
   /**
-   * Only for `promoted`: `both` if the previous record said `both` of the same server, so that
-   * nothing is lost, and otherwise `alone`.
+   * Whether a failover to the second city (`promoted`) lost data. `both`: no, because the previous
+   * record said that this server had every commit. `alone`: it may have. Absent in other records.
    */
   readonly after?: 'both' | 'alone';
 }
@@ -46,7 +49,10 @@ export interface ArbiterStatement {
 export interface ArbiterRecord extends ArbiterStatement {
   readonly cluster: string;
   readonly generation: number;
-  /** The record's sequence number, from 1 and without gaps. */
+  /**
+   * The record's position in the tie-breaker bucket's sequence of decisions, from 1 and without
+   * gaps.
+   */
   readonly number: number;
 }
 
@@ -57,8 +63,10 @@ export interface ArbiterRecord extends ArbiterStatement {
 export type RecordCallback = (error: Error | null, newest: ArbiterRecord | null) => void;
 
 /**
- * The append-only sequence of numbered records in the arbiter's bucket, for one cluster and one
- * setting (generation) of the arbiter.
+ * Reads and appends the decisions of the tie-breaker between two cities (arbiter). Each is a
+ * numbered object in an S3 bucket that can be created only once, so an append is a
+ * compare-and-swap. An instance serves one cluster and one configuration (generation) of the
+ * arbiter.
  */
 export class ArbiterRecords {
   readonly #bucket: Bucket;
@@ -74,9 +82,10 @@ export class ArbiterRecords {
   }
 
   /**
-   * Finds the newest record in the bucket. `waiver`, the fencing token in a Raft membership,
-   * encodes the number of the record at which to start. That record is known to say `alone`, so it
-   * need not be read, and earlier ones may have been deleted.
+   * Finds the newest record in the tie-breaker bucket, whose oldest records may have been deleted.
+   * The search starts at the last one that let a Raft group commit in one city. Its number is
+   * encoded in that group's fencing token `waiver`, and it need not be read. Without a token of
+   * this configuration, the search starts at the first record.
    */
   findFromWaiver(waiver: number, done: RecordCallback): void {
     const number = waiver - waiverOf(this.#generation, 0);
@@ -140,7 +149,10 @@ export class ArbiterRecords {
   }
 }
 
-/** Parses the JSON of an arbiter record. Returns null if the text is not one. */
+/**
+ * Parses the JSON of a decision stored in the tie-breaker bucket between two cities. Returns null
+ * if the text is not one.
+ */
 export function decodeRecord(text: string): ArbiterRecord | null {
   try {
     const record = JSON.parse(text) as ArbiterRecord;

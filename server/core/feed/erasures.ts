@@ -35,12 +35,21 @@ export interface Erasure {
  */
 export class Erasures {
   readonly #source: ReadSource;
-  /** The time at which the feed began. Erasures up to this time are skipped. */
+  /**
+   * The time of the position from which the change feed started. Erasures of remittance information
+   * up to this time are not reported.
+   */
   readonly #after: bigint;
   readonly #waiting: Erasure[] = [];
-  /** The sequence number up to which all erasures have been read. */
+  /**
+   * The sequence number of the last erasure of remittance information that was loaded. Loading
+   * continues after it.
+   */
   #sequence: number;
-  /** The Raft log index up to which all erasures have been read, or -1 at first. */
+  /**
+   * The Raft log index up to which all erasures of remittance information have been loaded, or -1
+   * at first.
+   */
   #index = -1;
 
   constructor(source: ReadSource, { account, row, erasure = 0 }: FeedPosition) {
@@ -61,12 +70,18 @@ export class Erasures {
     return this.#waiting.length === 0;
   }
 
-  /** Whether the feed has passed all erasures up to this Raft log index and time. */
+  /**
+   * Whether the change feed has finished with all erasures of remittance information up to this
+   * Raft log index and time: they were loaded, and none is still queued.
+   */
   hasPassed(index: number, timestamp: bigint): boolean {
     return this.#index >= index && (this.isEmpty || this.#waiting[0]!.timestamp > timestamp);
   }
 
-  /** Whether every erasure before `timestamp` has been read. */
+  /**
+   * Whether all erasures of remittance information before `timestamp` have been loaded into the
+   * queue. Only then can the change feed merge them with its other events in time order.
+   */
   reaches(timestamp: bigint): boolean {
     return this.isRead || (this.#waiting.at(-1)?.timestamp ?? 0n) >= timestamp;
   }

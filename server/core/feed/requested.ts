@@ -18,9 +18,10 @@ const ADJUSTED =
   TransferFlag.balancingCredit;
 
 /**
- * Returns the originally requested amounts of those stored transfers that booked a different amount
- * (such as balancing transfers), keyed by their time of booking in this unit. For a cross-unit
- * transfer outside a chain, only the unit that started it knows the requested amount.
+ * A transfer may book another amount than the client requested, as a balancing transfer does.
+ * Returns the requested amounts of such transfers among `rows`, keyed by their time of booking in
+ * this unit. A cross-unit transfer may be missing, because usually only the unit that started it
+ * stores that amount.
  */
 export function requestedAmounts(
   { machine, books }: ReadSource,
@@ -51,10 +52,10 @@ function isRequestedHere(row: Uint32Array): boolean {
 }
 
 /**
- * Returns the word offset, in a stored transfer, of the timestamp under which its requested amount
- * is stored. That is its time of booking in this unit, except for a cross-unit transfer that first
- * reserved its amount here: then it is the time of that reservation, which is the transfer's own
- * timestamp.
+ * The amount that a client originally requested is stored apart from its transfer, keyed by a
+ * timestamp. Returns the word offset of that key in the transfer's row. The key is the time of
+ * booking in this unit or, if a cross-unit transfer first reserved its amount here, the transfer's
+ * own timestamp.
  */
 function keyWordOf(row: Uint32Array): number {
   return hadReservation(row) ? TransferWord.timestamp : TransferRowWord.rowTimestamp;

@@ -24,10 +24,10 @@ export function farServersOf(topology: Topology, city: string): ServerId[] {
 }
 
 /**
- * Decides a request to add, replace or remove the arbiter (the tie-breaker bucket at `url`),
- * together with the failure that commits must survive. If there is an arbiter already, the change
- * is only recorded as pending, until no permission that it gave to commit in one city can be used
- * any more.
+ * Plans an operator's request to add, replace or remove (no `url`) the arbiter, the S3 bucket that
+ * acts as tie-breaker between two cities. `survives` is the failure that commits are to survive
+ * afterwards. If there is an arbiter already, the change is only recorded as pending, because all
+ * Raft groups must first fence the old one off.
  */
 export function withArbiter(
   situation: ClusterSituation,
@@ -44,9 +44,10 @@ export function withArbiter(
 }
 
 /**
- * Returns the layout change that completes the pending removal or replacement of an arbiter
- * (tie-breaker bucket). `generation` numbers its configurations. All Raft groups have used
- * generation + 1 as a fencing token against the old arbiter, so a new one gets generation + 2.
+ * Returns the metadata change that completes the pending removal or replacement of the tie-breaker
+ * between two cities (arbiter). Its configurations are numbered by `generation`, from which fencing
+ * tokens are derived. A replacement gets generation + 2, because generation + 1 was used to fence
+ * off the old one.
  */
 export function afterLeaving({ city, generation, next }: ArbiterSetting): LayoutRevision {
   const { survives, url } = next!;

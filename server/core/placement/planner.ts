@@ -52,9 +52,9 @@ export class Planner {
   }
 
   /**
-   * Returns a server list for every unit, such that replicas and leaders are spread evenly. Nearly
-   * empty units that are kept for growth fill up in order, so each is placed after all earlier
-   * units, and none of those moves for its sake.
+   * Returns a server list for every unit, such that replicas and leaders are spread evenly. Spare
+   * units, which are nearly empty and kept for growth, are placed last and one by one, so that they
+   * never cause another unit to move.
    */
   balanced(): ServerLists {
     const { units: count, spareUnits = 0 } = this.#topology;
@@ -77,8 +77,9 @@ export class Planner {
   }
 
   /**
-   * Places a unit that is not yet counted in the servers' loads on the emptiest servers, as far as
-   * that doesn't raise `cost`.
+   * Chooses the servers for a unit that is placed after the others, such as a spare one. It prefers
+   * those with the fewest replicas, unless that makes the list worse by `cost`. The unit must not
+   * be counted in `#load` yet.
    */
   #placeOnEmptiest(unit: number, cost: Cost): readonly ServerId[] {
     const quotas = new LeaderQuotas(this.#topology);

@@ -60,13 +60,14 @@ export interface UnitCut {
 export interface PromotionCut {
   readonly units: readonly UnitCut[];
   /**
-   * The timestamp (ns) from which clients must resend: everything acknowledged with an earlier one
-   * is kept. Imports have timestamps of their own, and are not covered.
+   * After the disaster, clients must resend the writes that were acknowledged with this timestamp
+   * (ns) or a later one, because those may be lost. It says nothing about imported records, whose
+   * timestamps the client chose.
    */
   readonly resendFrom: bigint;
   /**
-   * Whether this server is sure to have every acknowledged write, because, as far as it knows, no
-   * commit was possible without it.
+   * Whether the surviving server is sure to have every acknowledged write. That is so if, as far as
+   * it knows, every commit needed its acknowledgement.
    */
   readonly isLossless: boolean;
   /**
@@ -82,11 +83,12 @@ export interface PromotionCut {
 }
 
 /**
- * For disaster recovery: replays the surviving server's logs into its state machines, up to the
- * latest state that is consistent across all units (the cut), and returns it. Entries not known to
- * be committed are included, because they may have been acknowledged if commits needed both cities.
- * Throws `books_beyond_cut` if there is no such state, because some unit's database is ahead of the
- * other units' logs.
+ * Finds the state from which a surviving server can start a new cluster after a disaster. It
+ * replays each unit's (shard's) log in memory, and stops before any entry that depends on an entry
+ * which another unit's log lacks.
+ * Entries not known to be committed are replayed too, because clients may have got a response for
+ * them. Throws `books_beyond_cut` if some unit's database already holds changes whose counterparts
+ * the other units' logs lack.
  */
 export function findCut(survivor: Survivor): PromotionCut {
   const { self, units, registry, topology } = survivor;
@@ -147,9 +149,9 @@ function certaintyOf(machine: Machine): { readonly through: bigint; readonly bef
 }
 
 /**
- * Returns the earliest timestamp of anything that the lost cluster may have acknowledged after this
- * state: a later event of the unit, or a cross-unit transfer that is still in flight, and may now
- * end differently than it did.
+ * For disaster recovery: returns the earliest timestamp of a write that clients must resend if the
+ * unit restarts from this state. That is just after its last event, or the timestamp of its oldest
+ * unfinished cross-unit transfer, which may now end differently than it did in the lost cluster.
  */
 function firstUncertain(machine: Machine): bigint {
   let first = machine.lastTimestamp + 1n;

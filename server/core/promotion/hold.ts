@@ -25,8 +25,11 @@ export type Promotability =
    */
   | { readonly state: 'promotable'; readonly lossMs: number | null }
   /**
-   * Why the server couldn't found a new cluster after a disaster. `near`: it is in a city that
-   * leads units, where servers don't keep their databases consistent across units.
+   * The server couldn't found a new cluster after a disaster, because:
+   * - `near`: it is not in a remote standby city, and only servers there prepare for that;
+   * - `not_all_units`: it lacks a replica of some unit;
+   * - `catching_up`: its units' databases may be mutually inconsistent, or one is corrupt;
+   * - `log_damaged`: it is still recovering log entries that it lost.
    */
   | { readonly state: 'near' | 'not_all_units' | 'catching_up' | 'log_damaged' };
 
@@ -41,14 +44,15 @@ export interface HoldOptions {
   readonly arbiter: () => ArbiterView | null;
   readonly nowMs: () => number;
   /**
-   * Returns the time up to which no peer is known to have written to its log since `sinceMs` (see
-   * PeerViews).
+   * Returns a time up to which the cluster is known to have been idle: no peer's log grew between
+   * `sinceMs` and then. It returns `sinceMs` if one did grow. While the cluster is idle, this
+   * server can't fall behind.
    */
   readonly stillUntilMs: (sinceMs: number) => number;
   /**
-   * Overrides the memory limit on delaying writes to SQLite: a unit with `bytes` of unwritten
-   * changes writes them anyway if it leads, or if no poll of the leaders' commit indexes has
-   * completed for `stallMs`.
+   * A standby server delays its writes to SQLite for disaster recovery, and this overrides when it
+   * gives that up to save memory. A unit with `bytes` of unwritten changes writes them if it leads,
+   * or if the server has been unable to catch up with all leaders for `stallMs`.
    */
   readonly limits?: { readonly bytes: number; readonly stallMs: number } | undefined;
 }
@@ -67,7 +71,7 @@ interface Round {
    * once the local log has reached that index.
    */
   readonly commits: Map<Group, number | null>;
-  /** Each unit's applied index when the round began. */
+  /** Each unit's applied index when this poll of the leaders' commit indexes began. */
   readonly applied: readonly number[];
   hasFailed: boolean;
 }
@@ -116,9 +120,9 @@ export class WriteBackHold implements WriteBackGate {
    */
   #progressMs: number;
   /**
-   * After a write to SQLite that could not be delayed, the units' databases may be mutually
-   * inconsistent until the poll of all leaders' commit indexes with this number completes. 0 if no
-   * poll is needed.
+   * The number of the next round of catching up with all Raft leaders that must complete before
+   * this server is fit for disaster recovery, or 0 if none must. It is set at the start, and when a
+   * write to SQLite can't be delayed and so may leave the units' databases mutually inconsistent.
    */
   #neededRound = 1;
   #checkDueMs = 0;

@@ -7,9 +7,10 @@ import { type Topology, zoneOfServer } from '../topology.ts';
 import type { StoppedUnit, Survivor } from './survivor.ts';
 
 /**
- * Returns the changes that store a unit's state for the new cluster that a surviving server founds,
- * at one index past its last applied entry. That extra entry is in no log: it stands for the
- * membership change to `self` alone, in a new term.
+ * Prepares a unit's database for the new cluster that the surviving server `self` founds after a
+ * disaster. Returns the changes to write: the replayed state, and a Raft membership with `self` as
+ * the only voter. The applied index and term each advance by 1, as if a log entry had changed the
+ * membership.
  */
 export function successorWriteBatch(self: ServerId, { machine, books }: StoppedUnit): WriteBatch {
   machine.skip(machine.index + 1, machine.term + 1);
@@ -36,10 +37,12 @@ export function successorTopology({ self, topology }: Survivor): Topology {
 }
 
 /**
- * Returns the first metadata log entry of the new cluster that a surviving server founds. Ledgers,
- * grants and the four-eyes rule carry over; requests that wait for approval are dropped. So is the
- * archive cut-off (horizon), if some unit has lost the cluster-wide snapshot that defines it,
- * because the new cluster will reuse that snapshot's number for different transfers.
+ * Returns the first entry of the metadata log of the new cluster that a surviving server founds
+ * after a disaster. Ledgers, grants and the four-eyes rule carry over, but not the requests that
+ * wait for approval.
+ * The cut-off for archiving (horizon) names a numbered snapshot of all units. It carries over only
+ * if every unit has reached that snapshot, because otherwise the new cluster reuses the number for
+ * different transfers.
  */
 export function successionEntry(survivor: Survivor, predecessor: Predecessor): RegistryEntry {
   const { access, formers, horizon, feeds } = survivor.registry;

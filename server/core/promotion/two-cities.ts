@@ -3,12 +3,12 @@ import type { Membership, ServerId } from '../../../consensus/types.ts';
 import type { SiteOf, Topology } from '../topology.ts';
 
 /**
- * Whether no commit can have been made without this server. All `memberships` must require two
- * cities, and all other servers must be in a single city: a second server in this one's city could
- * have acknowledged in its place.
- * False with an arbiter (tie-breaker), which may have let one city commit alone. Also false if the
- * groups have different fencing tokens (`waiver`) from a removed arbiter, because a lagging group
- * may still have committed in one city.
+ * Whether every commit needed this server's acknowledgement, so that a failover to it loses
+ * nothing. That is so if all Raft groups (`memberships`) commit only with replicas in two cities,
+ * and all other servers are in one city.
+ * An arbiter (tie-breaker) can let that city commit alone, so the result is false if there is one.
+ * It is also false if the groups differ in the fencing token (`waiver`) that a removed arbiter
+ * left, because a lagging group may still have committed alone.
  */
 export function hasEveryCommit(
   self: ServerId,

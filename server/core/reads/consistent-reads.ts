@@ -69,9 +69,10 @@ export const ConsistentStep = {
    */
   report: 3,
   /**
-   * Runs a query as of the request's log index or, if that is 0, as of the newest transfer and
-   * account count in its header. After the header come the cross-unit transfers that count as
-   * decided (packed `SequenceRuns`), and then the query.
+   * Last step of a snapshot read across units: runs an ordinary query on a past state of the unit.
+   * The request's header identifies that state by a log index or, if that is 0, by the newest
+   * booking time and the number of accounts. Then come the cross-unit transfers whose outcome the
+   * snapshot includes (packed `SequenceRuns`), and the query.
    */
   read: 4,
 } as const;
@@ -81,15 +82,16 @@ export const StepOutcome = {
   /** The consistent read must start over, or use another method. */
   again: 1,
   /**
-   * The unit has yet to book a cross-unit transfer that is already decided. The same request will
-   * succeed later.
+   * The snapshot includes a cross-unit transfer whose outcome another unit has decided, but this
+   * unit has not booked yet. The same request will succeed later.
    */
   notYet: 2,
 } as const;
 
 /**
- * The highest possible point in a unit's history. A snapshot read passes it in its first check for
- * changed accounts, which then finds none.
+ * A point after everything in a unit's history. An optimistic snapshot read asks each unit twice
+ * whether its accounts have changed since some point. The first time it has no point yet, and
+ * passes this one, since which nothing has changed.
  */
 export const ANY_POSITION: UnitPosition = {
   lastRowTimestamp: 2n ** 64n - 1n,

@@ -18,8 +18,8 @@ import { SequenceRuns } from './sequence-runs.ts';
 import { positionOf, type UnitPosition } from './unit-view.ts';
 
 /**
- * Size in words of the journal's record of a completed cross-unit transfer: a copy of the state
- * that it had while in flight, and then the status that the deciding unit returned.
+ * Size in words of what is kept for snapshot reads about a finished cross-unit transfer: the state
+ * that it had while in flight, and 1 word for its result status.
  */
 const COMPLETED_WORDS = OPEN_ROW_WORDS + 1;
 /**
@@ -68,8 +68,8 @@ export class CrossingJournal {
   #afterIndex = 0;
   #untilMs = 0;
   /**
-   * The other units' transfers that the entry being applied asks this unit to decide, and that it
-   * had not handled before.
+   * Cross-unit transfers that other units started, and that the log entry being applied asks this
+   * unit for the first time to commit or refuse. It carries them from `applying` to `applied`.
    */
   #toDecide = new SequenceRuns();
 

@@ -3,9 +3,10 @@ import { concat, safeIntegerAt } from '../words.ts';
 import { SequenceRuns } from './sequence-runs.ts';
 
 /**
- * Which cross-unit transfers a unit has started, decided and completed since some index of its log.
- * From all units' reports the gateway computes a consistent snapshot for a read. A transfer is
- * identified by the sequence number that its starting unit gave it.
+ * A unit's recent cross-unit transfers, from some index of its log on. From all units' reports the
+ * gateway computes a snapshot in which no transfer is half done.
+ * One unit starts such a transfer and gives it a sequence number, the other commits or refuses
+ * (decides) it, and the first then books the outcome (completes it).
  */
 export interface CrossingReport {
   /** The log index of the last entry that the report covers. */
@@ -25,19 +26,22 @@ export interface CrossingReport {
    */
   readonly open: SequenceRuns;
   /**
-   * The sequence numbers of other units' transfers that this unit decided, or forwarded to a
-   * further unit, within the report's range. Each run of numbers carries the log index of that
-   * entry.
+   * The sequence numbers of transfers that other units started, and that this unit committed,
+   * refused or forwarded to a third unit in the period reported. Each run of numbers has the index
+   * of the log entry that did so.
    */
   readonly taken: SequenceRuns;
   /**
-   * The sequence numbers of other units' transfers that this unit forwarded to a further unit (in a
-   * multi-unit chain), and had not answered at the start of the report's range. Each run of numbers
-   * carries that further unit as `value`, and the sequence number under which it was forwarded as
-   * `link`.
+   * Linked transfers that span 3 or more units are forwarded from unit to unit. This lists, by the
+   * sender's sequence numbers, those that this unit forwarded and whose outcome it didn't have when
+   * the reported period began. In each run, `value` is the next unit, and `link` the sequence
+   * number used towards it.
    */
   readonly passedOn: SequenceRuns;
-  /** Other units' cross-unit transfers that this unit has answered by the end of the report. */
+  /**
+   * The sequence numbers of transfers that other units asked this unit to commit or refuse, and for
+   * which it has given its answer by the end of the report.
+   */
   readonly answered: SequenceRuns;
 }
 

@@ -80,8 +80,9 @@ export const FilterBit = {
   reversed: 1 << 7,
   balances: 1 << 8,
   /**
-   * For an account that is sharded over all units: requests the whole history of this unit's shard
-   * with running balances, ignoring the conditions, so that the gateway can sum the shards.
+   * Marks a query for one shard of an account that is sharded over all units. The unit ignores the
+   * filter's conditions, and returns every booking in the time range with its running balances. The
+   * gateway needs them all to compute the whole account's balances.
    */
   part: 1 << 9,
   scoped: 1 << 10,

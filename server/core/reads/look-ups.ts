@@ -9,9 +9,9 @@ import { concat, putU64 } from '../words.ts';
 import type { MachineReads, ReadSource } from './source.ts';
 
 /**
- * Marks a placeholder that a look-up returns instead of an archived transfer. It is stored in the
- * field for the kind of row, and the booking time field holds the time up to which transfers are
- * archived.
+ * The row kind (`TransferRowWord.kind`) of the placeholder that a look-up returns for an archived
+ * transfer. The placeholder has only the id and, as its booking time, the time up to which
+ * transfers are archived.
  */
 export const ARCHIVED_KIND = 0xff;
 
@@ -31,10 +31,11 @@ export function lookupAccounts(machine: MachineReads, ids: Uint32Array): Uint32A
 }
 
 /**
- * Returns the packed transfers found, in the order of the ids. Memory is searched before SQLite.
- * For a cross-unit post or void that this unit has in flight, it returns a placeholder of kind
- * `creditSide`: the other unit may have booked it already, but can't find it by id, so the gateway
- * must look further. Older gateways skip all `creditSide` rows.
+ * Returns the packed transfers that this unit has for these ids, in their order. An archived one
+ * gets a placeholder.
+ * So does a post or void of a cross-unit pending transfer that is still in flight here, with the
+ * kind `creditSide`. The other unit may have booked it already but can't find it by id, so this
+ * makes the gateway look further. Older gateways skip such rows.
  */
 export function lookupTransfers(source: ReadSource, ids: Uint32Array): Uint32Array {
   const { machine } = source;
@@ -92,9 +93,9 @@ export function locateTransfers(source: ReadSource, ids: Uint32Array): Uint32Arr
 }
 
 /**
- * Looks up transfers by id, with their current pending state. The result is `archived` if the
- * transfer is due for archiving, or if there is none and the id is too old to be used, whether or
- * not this replica has deleted its old transfers yet.
+ * Looks up transfers by id, with their current pending state. It returns `archived` for a transfer
+ * that the archiving cut-off covers, even if this replica has not deleted it yet. It also does so
+ * for an id without a transfer whose embedded time is too old for a new one.
  */
 export function findUnarchived(source: ReadSource, ids: Uint32Array): LookupResult[] {
   const { machine } = source;

@@ -25,9 +25,10 @@ export function hasKey(words: Uint32Array, a: number, others: Uint32Array, b: nu
 
 /**
  * Returns the packed remittance information (notes) found for these keys (transfer id and
- * timestamp), in their order. A key from the archived period gets a placeholder marked `archived`,
- * unless its note is still valid: its transfer is in flight or exempt from archiving, or is stored
- * in another unit and archiving keeps such notes.
+ * timestamp), in their order.
+ * A key from the archived period gets a placeholder marked `archived` instead, unless its note is
+ * still kept. It is kept if its transfer is in flight or exempt from archiving or, for a transfer
+ * in another unit, if `Horizon.keepsRemoteNote` says so.
  */
 export function lookupNotes(source: ReadSource, keys: Uint32Array): Uint32Array {
   const { machine } = source;

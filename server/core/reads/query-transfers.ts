@@ -82,10 +82,10 @@ function pageByTime(source: ReadSource, filter: Uint32Array, from: bigint): Unit
 }
 
 /**
- * Returns a page of the transfers with this payment reference, among those whose remittance
- * information this unit stores, ordered by the transfers' own timestamps. If the debit side is in
- * another unit, it returns a `creditSide` placeholder with only id, timestamp and ledger, which the
- * gateway replaces.
+ * Searches this unit's remittance information for a payment reference, and returns a page of the
+ * matching transfers, by timestamp. If the unit doesn't store a match's debit side, it returns a
+ * placeholder of kind `creditSide` with only id, timestamp and ledger, which the gateway replaces
+ * with the transfer.
  */
 function pageByReference(
   source: ReadSource,

@@ -52,8 +52,9 @@ export interface TransferQuery extends AccountQuery {
    */
   readonly reference?: Uint8Array;
   /**
-   * Lists the archived transfers that are not deleted yet, instead of failing with `archived`. Only
-   * for erasing their remittance information.
+   * Also lists transfers that count as archived but are still in this server's database, instead of
+   * failing with `archived`. It is used only to find transfers whose remittance information must be
+   * erased.
    */
   readonly pastHorizon?: boolean;
   /** Whether the API service should add the transfers' notes (remittance data) to the rows. */
@@ -74,6 +75,9 @@ export interface AccountTransfersRequest extends AccountQuery, AmountBounds {
   readonly blocks?: boolean;
   /** Whether the API service should add the transfers' notes (remittance data) to the rows. */
   readonly notes?: boolean;
-  /** Scans hardly more rows than the limit, because this query is one of many in a request. */
+  /**
+   * Limits the rows scanned to about the page size, even if the page then comes back short. It
+   * bounds the work of a request that reads many accounts' statements.
+   */
   readonly isBrief?: boolean;
 }

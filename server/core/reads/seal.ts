@@ -2,16 +2,16 @@ import type { Machine } from '../../../ledger/machine/machine.ts';
 import { SEAL_ANSWER_WORDS_MAX } from '../limits.ts';
 
 /**
- * Size in u32 words of a request for a chunk of the unit's recorded balances at a cluster-wide
- * snapshot (seal): the snapshot number (0 requests only the response's header), the chunk's word
- * offset, and 2 zero words.
+ * Size in u32 words of a request for a seal: the balances that a unit recorded at a numbered
+ * cluster-wide snapshot. A seal is fetched in chunks. The request holds the snapshot's number (0
+ * fetches only the response's header), the chunk's word offset, and 2 zero words.
  */
 export const SEAL_QUERY_WORDS = 4;
 export const SealQueryWord = { epoch: 0, from: 1 } as const;
 
 /**
- * Size in u32 words of the header of a response with a chunk of the unit's recorded balances at a
- * cluster-wide snapshot (seal).
+ * Size in u32 words of the header (`SealHeadWord`) of a unit's response to a request for the
+ * balances that it recorded at a cluster-wide snapshot. A chunk of those balances follows it.
  */
 export const SEAL_HEAD_WORDS = 4;
 export const SealHeadWord = {

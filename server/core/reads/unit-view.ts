@@ -24,10 +24,10 @@ export function positionOf({ lastRowTimestamp, accountCount }: MachineReads): Un
 }
 
 /**
- * Decides which of a unit's stored transfers (rows) and accounts are visible to a snapshot read
- * across units. They are those up to `position`, except for cross-unit transfers that were in
- * flight then. Such a transfer is visible if the snapshot includes its decision, whether this unit
- * booked it before or after the position.
+ * Decides which of a unit's transfers and accounts a snapshot read across units sees. In general it
+ * sees those stored up to `position`. A cross-unit transfer that was in flight then is booked by
+ * its units at different times. It is visible if it was committed within the snapshot, whenever
+ * this unit booked it.
  */
 export class UnitView {
   readonly position: UnitPosition;
@@ -38,9 +38,9 @@ export class UnitView {
   readonly #lateTransfers = new Set<string>();
   readonly #lateAccounts = new Set<string>();
   /**
-   * By account, the cross-unit transfers that the snapshot must not show, although this unit
-   * already booked something, such as a reservation, when it started them. That booking must be
-   * hidden.
+   * By account, the cross-unit transfers that this unit started but that the snapshot doesn't show.
+   * Starting one already changed the account, for example by reserving the amount, and the read
+   * must undo that.
    */
   readonly #early = new Map<string, Uint32Array[]>();
 
@@ -89,9 +89,9 @@ export class UnitView {
   }
 
   /**
-   * Whether a transfer that was booked after the snapshot's position is visible nevertheless,
-   * because it was decided within the snapshot. The record of an expiry never is, although it has
-   * its pending transfer's id and timestamp.
+   * Whether the row is a cross-unit transfer that a snapshot read must show although this unit
+   * booked it after the snapshot, because the other unit committed it within the snapshot. False
+   * for the record of an expiry, which has the same id and timestamp as its pending transfer.
    */
   hasLateRow(row: Uint32Array): boolean {
     const late = this.#lateTransfers;

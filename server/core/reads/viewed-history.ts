@@ -32,8 +32,8 @@ export class ViewedHistory extends AccountHistory {
   readonly #accountId: Uint32Array;
   readonly #position: bigint;
   /**
-   * The cross-unit transfers that were booked here after the snapshot's position, but decided
-   * within the snapshot and so are visible. Newest first.
+   * The cross-unit transfers that this unit booked only after the snapshot, but that the other unit
+   * committed within it, so that the read must show them. Newest first.
    */
   readonly #late: Uint32Array[] = [];
   /**
@@ -149,9 +149,11 @@ export class ViewedHistory extends AccountHistory {
   }
 
   /**
-   * Sorts the bookings after the snapshot's position into visible and hidden. A booking is also
-   * hidden if the one that reserved its amount is. No real snapshot has one without the other, but
-   * one from a faulty peer may, and undoing only the reservation would take a balance below 0.
+   * Divides the account's bookings that are newer than the snapshot into those that a read shows
+   * nevertheless, because another unit committed them within the snapshot, and those that it must
+   * undo.
+   * If a reservation is undone, so is the booking that used it, or a balance would fall below 0.
+   * Only a faulty peer's snapshot can separate the two.
    */
   #sortOut(newer: readonly Uint32Array[], view: UnitView): void {
     const reserved = new Set<string>();

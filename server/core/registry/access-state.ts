@@ -33,9 +33,10 @@ export interface AccessState {
   readonly isInForce: boolean;
   readonly fourEyes: boolean;
   /**
-   * Whether four-eyes approval covers every grant, revoke and layout change, and refuses the
-   * anonymous caller `local` as requester or approver. A separate log entry sets this, so that
-   * earlier entries replay as in older releases.
+   * Whether the current, stricter four-eyes rule applies. Under it every grant, revoke and change
+   * of replica placement needs a second person's approval, and the anonymous caller `local` can
+   * neither request nor approve. A separate log entry turns it on, so that the entries of older
+   * releases replay unchanged.
    */
   readonly isStrict: boolean;
   readonly grants: readonly Grant[];
@@ -107,9 +108,9 @@ export function applyAccess(
 }
 
 /**
- * Marks as done the four-eyes requests for the change of servers `made`. The log entry that makes
- * the change does this too, because a second entry could be lost with the approver's server, and
- * leave a request waiting that can never be carried out again.
+ * Marks as done the requests for a second person's approval that asked for `made`, an addition or
+ * removal of servers. It is called while that change is applied. A separate log entry could be lost
+ * in a crash, and leave a request waiting for a change that can't be made again.
  */
 export function closeRequestsFor(state: AccessState, made: ClusterChange): AccessState {
   const isMade = ({ asked }: Approval) =>
@@ -118,7 +119,10 @@ export function closeRequestsFor(state: AccessState, made: ClusterChange): Acces
   return closed(state, isMade);
 }
 
-/** Marks as done the four-eyes request that a layout change with this id carries out. */
+/**
+ * Called when a change of replica placement or commit rule is applied. If its request `id` shows
+ * that a second person approved it (four eyes), marks that approval request as done.
+ */
 export function closeLayoutRequest(state: AccessState, id: string | undefined): AccessState {
   return closed(state, ({ number }) => layoutRequestId(number) === id);
 }

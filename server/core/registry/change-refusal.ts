@@ -129,9 +129,10 @@ export function refusalByHealth(
 }
 
 /**
- * With an arbiter (tie-breaker between two cities), refuses to add a server outside the primary
- * city if there is one already: each could acknowledge commits in the other's place, so neither
- * would have all. A replacement must wait until the primary city commits alone.
+ * Checks the addition of a server to a two-city cluster with an arbiter (tie-breaker). The standby
+ * city may have only one server: with two, either could acknowledge a commit, so neither would be
+ * sure to have all. A replacement for a removed one is refused until the primary city commits
+ * alone.
  */
 function farServerRefusal(
   topology: Topology,

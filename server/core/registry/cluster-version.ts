@@ -6,7 +6,10 @@ import type { Router } from '../peers/router.ts';
 import { CLUSTER_VERSION_MIN } from '../release.ts';
 
 export interface ClusterVersionOptions {
-  /** The highest cluster version that this server supports. */
+  /**
+   * The highest cluster version (level of features and formats, for rolling upgrades) that this
+   * server's release supports.
+   */
   readonly own: number;
   readonly peers: () => readonly ServerId[];
   /** Returns the highest cluster version that a peer supports, or 0 while it doesn't respond. */
@@ -20,8 +23,9 @@ export interface VersionRefusal {
   readonly code: 'release_too_old' | 'server_silent';
   readonly message: string;
   /**
-   * Whether the refusal is provisional: this server's replicas may merely lag, and it is about to
-   * ask a leader for the cluster version.
+   * Whether the client should just retry. The feature was refused because a silent server might run
+   * an older release, but this server has not yet heard from a leader whether the cluster has
+   * already finished its upgrade.
    */
   readonly isProvisional?: boolean;
 }
@@ -50,7 +54,10 @@ const ASK_MS = 1_000;
  */
 export class ClusterVersion {
   readonly #options: ClusterVersionOptions;
-  /** The highest cluster version that a unit on another server is known to have adopted. */
+  /**
+   * The cluster version (feature level) that a leader has reported to be in use already. All
+   * servers must support it, even those that don't respond now.
+   */
   #adopted: number = CLUSTER_VERSION_MIN;
   #askDueMs = 0;
   #isProvisional = true;
@@ -94,9 +101,10 @@ export class ClusterVersion {
   }
 
   /**
-   * Asks a leader which cluster version the units have adopted, if this server has no replicas, or
-   * has refused a request because of a silent server: its own replicas may be empty or cut off.
-   * Call it in every event-loop iteration.
+   * Asks the leader of unit 1 which cluster version (feature level) is already in use, because that
+   * proves that all servers support it. It asks only if this server has no replica that could show
+   * that, or has just refused a feature because a server is silent. Call it in every event-loop
+   * iteration.
    */
   tick(nowMs: number): void {
     const { own, units, router } = this.#options;

@@ -5,21 +5,22 @@
 export interface Predecessor {
   readonly clusterId: string;
   /**
-   * The timestamp (ns, in decimal digits) from which clients must resend what the predecessor
-   * acknowledged.
+   * After the disaster recovery, clients must resend the writes that were acknowledged with this
+   * timestamp (ns, in decimal digits) or a later one, because those may be lost.
    */
   readonly resendFrom: string;
   /** Whether everything that the earlier cluster acknowledged survived the disaster. */
   readonly isLossless: boolean;
   /**
-   * For each unit from 1 on, the timestamp (in decimal digits) up to which both clusters have the
-   * same events: that of the last kept entry if nothing was lost, and otherwise that of the last
-   * known commit.
+   * For each unit from 1 on, the timestamp (in decimal digits) up to which its events are the same
+   * before and after the disaster recovery. A change feed that has read further may have delivered
+   * lost events. It is the time of the last kept log entry if nothing was lost, and otherwise of
+   * the last known commit.
    */
   readonly events: readonly string[];
   /**
-   * The peer addresses of the predecessor's other servers, where they are notified that they are
-   * superseded.
+   * The addresses of the other servers of the cluster that a disaster recovery replaced. They may
+   * still be running, so they are notified there that a new cluster has taken over.
    */
   readonly peerAddresses: readonly string[];
   /**

@@ -46,8 +46,8 @@ export const LedgerOutcome = {
   /** The ledger existed without a currency code, and gets the requested one. */
   codeAdded: 6,
   /**
-   * Sent only by a leader of an earlier release, if some server could not read a currency code. The
-   * refusal follows in the response, as JSON.
+   * The ledger was not added, because some server is too old to read its currency code. Only a
+   * leader of an earlier release sends this. The reason follows in the response, as JSON.
    */
   refused: 7,
 } as const;
@@ -199,10 +199,11 @@ export class RegistryState {
   }
 
   /**
-   * Returns the ledger with another number whose name could be confused with the requested one, or
-   * undefined. A name that is another, unused ledger number returns the request itself. Only the
-   * leader checks this, before it proposes. `apply` accepts whatever the log holds, because older
-   * releases allowed more names, and an existing ledger must never disappear.
+   * Checks a new ledger's name for confusion. Returns the ledger with another number that has a
+   * similar name, or whose number is the wanted name. Returns `wanted` itself if its name is
+   * another number that no ledger has yet, and undefined if the name is fine.
+   * Only the leader checks this, before it proposes. `apply` doesn't, because older releases
+   * allowed more names, and an existing ledger must never disappear.
    */
   ledgerNamedLike(wanted: LedgerDefinition): LedgerDefinition | undefined {
     const { ledger, currency } = wanted;

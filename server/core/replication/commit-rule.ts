@@ -5,19 +5,21 @@ import type { Topology } from '../topology.ts';
 export type CommitRule = Pick<Membership, 'inTwoCities' | 'isWaived' | 'waiver'>;
 
 /**
- * Whether `wanted` has a permission from the arbiter (tie-breaker) to commit in one city, with a
- * higher fencing token (`waiver`) than the group has used.
+ * Whether a Raft group should now switch to committing in one city alone. It should if the `wanted`
+ * rule has the tie-breaker's permission for that, and the permission is new: its fencing token
+ * (`waiver`) is above the group's.
  */
 export function isWaiverDue({ waiver = 0 }: CommitRule, wanted: CommitRule): boolean {
   return wanted.isWaived === true && (wanted.waiver ?? 0) > waiver;
 }
 
 /**
- * Returns the next change to whether a Raft group's commits need two cities, or null. Without an
- * arbiter (tie-breaker) the topology decides. With one, `wanted` does, and carries the arbiter's
- * fencing token (`waiver`). Two cities are required only once `isCaughtUp` says that both have
- * caught up, or commits would stall. Dropping to one city by the arbiter's permission is handled
- * elsewhere.
+ * Returns the next change to a Raft group's rule that commits need two cities, or null if none is
+ * due. The topology says whether the rule is desired. It is turned on only once `isCaughtUp` says
+ * that both cities have caught up, or commits would stall.
+ * If the cluster has a tie-breaker (arbiter), `wanted` must ask for the rule too, and supplies the
+ * fencing token (`waiver`). Suspending the rule during an outage is not done here, but by
+ * `Raft.waive`.
  */
 export function nextRule(
   { layout }: Topology,

@@ -13,8 +13,8 @@ export interface LogRetention {
    */
   readonly neededBytesMax: number;
   /**
-   * Bytes that the unit keeps while the log is purged of erased data, which rewrites all kept
-   * entries.
+   * Bytes of the unit's entries to retain while erased remittance information is physically removed
+   * from the log. That rewrites every retained entry, so fewer make it cheaper.
    */
   readonly purgeKeepBytes: number;
 }
@@ -22,9 +22,15 @@ export interface LogRetention {
 export interface CompactionOptions {
   readonly unit: number;
   readonly books: Books;
-  /** Returns the unit's current share of the log, which may change. */
+  /**
+   * Returns the limits on how many bytes of this unit's entries the server's shared log retains.
+   * They may change between calls.
+   */
   readonly sizes: () => LogRetention;
-  /** Returns the index after which a snapshot's receiver needs the entries, or null. */
+  /**
+   * Returns the log index of a snapshot that is being sent to a peer, or was just sent, or null.
+   * The peer will need the later entries, so compaction should keep them.
+   */
   pinnedAt(): number | null;
   fatal(error: Error): void;
 }

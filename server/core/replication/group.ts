@@ -107,8 +107,8 @@ export interface AfterFlush {
   readonly durable: { readonly term: number; readonly index: number } | null;
   readonly messages: readonly Message[];
   /**
-   * The Raft output with a snapshot to install after the flush, which makes the intent to install
-   * it durable. Usually null.
+   * A Raft output whose snapshot is to be installed after the flush, or null. The installation
+   * waits because the log must first durably record that it has begun.
    */
   readonly install: RaftOutput | null;
 }
@@ -136,9 +136,9 @@ export class Group {
   readonly #commitWaiters = new Map<number, (index: number | null) => void>();
   #serving = false;
   /**
-   * The state of a snapshot's installation: 'no' if there is none, and 'yes' while its intent is
-   * logged or it is installed. A RaftOutput has a snapshot that is installed, but to which the log
-   * is not yet reset.
+   * The progress of installing a received snapshot. 'no': none is being installed. 'yes': the log
+   * is recording the start, or the database is being replaced. A RaftOutput: the database has that
+   * output's snapshot, and the log has yet to be reset to it.
    */
   #installing: 'no' | 'yes' | RaftOutput = 'no';
   /**
@@ -315,9 +315,10 @@ export class Group {
   }
 
   /**
-   * Whether the flush can be put off because no commit waits for this replica: it is in another
-   * city than the leader, which has committed all earlier entries of its term, the latest without
-   * this replica. The append must also be small.
+   * Whether a follower may delay the fsync of these entries, because commits evidently don't wait
+   * for it. That is so if it is in another city than the leader, all earlier entries are committed,
+   * and the last of them is of the current term and was committed before this follower had it on
+   * disk. The append must also be small.
    */
   #isUnawaited({ entries }: RaftOutput): boolean {
     const { commit, durableCommit, leader, term } = this.raft;
@@ -383,9 +384,10 @@ export class Group {
   }
 
   /**
-   * Skips the entries that are covered by a snapshot which replaces a corrupt database, and then
-   * installs it. Raft must count them as applied before the new database allows the log to drop
-   * them.
+   * Continues the replacement of a corrupt database by a peer's snapshot. It reports the committed
+   * entries up to the snapshot's index to Raft as applied, without applying them, and installs the
+   * snapshot once it has reached that index. In the other order, the log could drop entries that
+   * Raft still wants applied.
    */
   #skipForRepair({ index, done }: PendingRepair): void {
     const skipped = this.#committed.filter((entry) => entry.index <= index);
@@ -427,8 +429,9 @@ export class Group {
   }
 
   /**
-   * Whether the deferred action is only this leader's ack to itself, of entries that no peer has
-   * acknowledged yet, so that it can't commit anything.
+   * Whether finishing the flush for this deferred action can't commit anything yet. That is so if
+   * the action is only the leader's acknowledgement of its own entries, and no follower has
+   * acknowledged them.
    */
   awaitsPeer({ messages: [first, second] }: AfterFlush): boolean {
     const isOwnAck = first?.type === 'appendReply' && first.to === this.#self;
