@@ -37,9 +37,10 @@ const COUNTS = [
 export interface BooksBase extends Readonly<Record<(typeof COUNTS)[number], number>> {
   readonly horizon: Horizon;
   /**
-   * Timestamp from which archiving keeps all remittance information (notes), because some of those
-   * transfers were still in flight at the archive cut-off. It applies if the cut-off has no
-   * REMOTE_NOTES rule, which keeps notes of transfers in other units.
+   * Timestamp of the oldest cross-shard transfer that this shard had started but not finished at
+   * the archive cut-off. Archiving keeps all remittance information (notes) from then on. It is
+   * ignored if the cut-off has its own retention rule for notes of transfers in other shards
+   * (REMOTE_NOTES).
    */
   readonly notesFrom: bigint;
 }
@@ -67,8 +68,8 @@ export function decodeBase(words: Uint32Array): BooksBase {
 }
 
 /**
- * Returns the Raft log index at which the unit recorded the snapshot up to which it is archived. No
- * later entry has booked anything that is archived.
+ * Returns the Raft log index of the archive cut-off: the entry at which the replica recorded the
+ * balances with which its archive ends. No later entry has booked anything that is archived.
  */
 export function sealIndexOf(stored: StoredBase): number {
   return readSafeU64(baseContentOf(stored, baseImageOf(stored)), SealWord.index);
@@ -79,8 +80,8 @@ function countAt(i: number): number {
 }
 
 /**
- * Packs the parts of the archived audit log's summary: for each, its kind, epoch, number (u64) and
- * length, then its words.
+ * Serializes the summary records that the audit log keeps of its archived period. Each becomes its
+ * kind, snapshot number (epoch), `number` (u64) and length, followed by its words.
  */
 export function encodeBaseParts(parts: readonly BasePart[]): Uint32Array {
   return concat(
@@ -91,7 +92,10 @@ export function encodeBaseParts(parts: readonly BasePart[]): Uint32Array {
   );
 }
 
-/** Reverses `encodeBaseParts`. */
+/**
+ * Parses the audit log's summary records of its archived period, as serialized by
+ * `encodeBaseParts`.
+ */
 export function* decodeBaseParts(rows: Uint32Array): Generator<BasePart> {
   for (let at = 0; at < rows.length; at += PART_HEAD_WORDS + rows[at + 4]!) {
     const words = rows.subarray(at + PART_HEAD_WORDS, at + PART_HEAD_WORDS + rows[at + 4]!);

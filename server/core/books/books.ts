@@ -26,8 +26,9 @@ export interface Books {
    */
   load(): BooksImage;
   /**
-   * Returns uninitialized memory for the `transfers`, `balances`, `events` or `notes` of the next
-   * commit. Once that commit starts, the memory belongs to the books again and must not be touched.
+   * Returns an uninitialized buffer of `words` words, which the caller fills with the `transfers`,
+   * `balances`, `events` or `notes` of its next `commit`. Once that commit starts, the caller must
+   * not touch the buffer.
    */
   allocateRows(words: number): Uint32Array;
   /**
@@ -60,9 +61,9 @@ export interface Books {
    */
   rowsAt(timestamps: Uint32Array): (Uint32Array | null)[];
   /**
-   * Returns up to `limit` postings of an account by time of booking, following the link from each
-   * to the previous one. Of the archived period it returns only those that a retention rule keeps
-   * for this account.
+   * Returns up to `limit` postings of an account by time of booking, for its statement. Each
+   * posting links to the account's previous one. From before the archive cut-off, only postings
+   * that are exempt from deletion for this account are returned.
    */
   accountTransfers(query: AccountTransfersQuery): Uint32Array[];
   /**
@@ -72,9 +73,10 @@ export interface Books {
    */
   scan(query: ScanQuery): Uint32Array[];
   /**
-   * Returns the newest record at or before `timestamp` in the account's sparse balance history, or
-   * null. `handle` is the account's number within the unit. The balances at the archive cut-off
-   * count as a record, and `timestamp` must not be before it.
+   * An account's balances are stored after only some of its postings. Returns the newest such
+   * record at or before `timestamp`, or null. `handle` is the account's number in this database.
+   * The balances at the archive cut-off count as a record, and `timestamp` must not be before that
+   * cut-off.
    */
   balancesAt(handle: number, timestamp: bigint): HistoryBalances | null;
   /**
@@ -105,8 +107,8 @@ export interface Books {
    */
   erasuresAfter(sequence: number, limit: number): Uint32Array[];
   /**
-   * Log index after which no stored entry erases a transfer's remittance information at a user's
-   * request. 0 if none does.
+   * An upper bound on the log index of the last stored entry that erased a transfer's remittance
+   * information at a user's request. 0 if there is none.
    */
   readonly erasedIndex: number;
   /** Log index up to which the deletion of archived rows is complete. Initially 0. */
@@ -169,8 +171,9 @@ export interface ScanQuery {
   readonly source:
     | { readonly kind: 'all' }
     /**
-     * Transfers with this user data. `value` must not be 0, which is not indexed. The credit-side
-     * rows of cross-unit transfers may be left out.
+     * Transfers with this user data. `value` must not be 0, which is not indexed. A cross-shard
+     * transfer is stored in both shards, and the copy in the credit account's shard may be left
+     * out.
      */
     | { readonly kind: 'userData'; readonly bits: 32 | 64 | 128; readonly value: bigint }
     /** Pending transfers that are not yet posted, voided or expired. */

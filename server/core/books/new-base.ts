@@ -22,8 +22,8 @@ import {
 import { SnapshotTotals } from './snapshot-totals.ts';
 
 /**
- * Input for computing the summary (base) that replaces a unit's archived rows. `horizon` is the new
- * time up to which they are archived.
+ * Archiving deletes old rows, and stores a summary of them (the base) instead. This is the input
+ * for computing the next summary, which covers the rows up to the cut-off `horizon`.
  */
 export interface BaseSource {
   readonly horizon: Horizon;
@@ -39,9 +39,10 @@ export interface BaseSource {
 }
 
 /**
- * Computes the summary (base) that replaces a unit's rows up to a new archive cut-off, as chunks to
- * store: the audit log's summary, the rows newly exempt from deletion, and last the chunk that
- * activates it. Throws `audit_differs` if the rows don't match the backup that holds the archive.
+ * Archiving deletes old rows, and stores a summary of them (the base) instead. Computes that
+ * summary for a new cut-off, and yields it as chunks to store: first the audit log's data, then the
+ * old rows that are newly exempt from deletion, and last the chunk that activates the summary.
+ * Throws `audit_differs` if the rows don't match the backup that holds the archive.
  */
 export function* computeBase(books: BaseSource): Generator<BooksChunk> {
   const { horizon, previous } = books;
@@ -72,8 +73,9 @@ export function* computeBase(books: BaseSource): Generator<BooksChunk> {
 }
 
 /**
- * Packs the parts of the archived audit log's summary into snapshot chunks. An empty group yields a
- * chunk too, perhaps an empty one, so that the caller sees progress.
+ * When old rows are archived, the audit log keeps summary records of them (BasePart). Packs those
+ * records into chunks for storing or sending. An empty array from `groups` yields a chunk too,
+ * perhaps an empty one, so that the caller regains control during long work.
  */
 export function* partChunks<T>(groups: Iterator<BasePart[], T>): Generator<BooksChunk, T> {
   const parts: BasePart[] = [];
@@ -92,10 +94,12 @@ export function* partChunks<T>(groups: Iterator<BasePart[], T>): Generator<Books
 }
 
 /**
- * Returns the timestamp of the oldest cross-unit transfer that this unit started and that is in
- * flight in a balance snapshot (`content`), or 2^63 - 1. Archiving keeps remittance information
- * from then on. Transfers started by other units don't count: theirs is stored there, and they may
- * be older than what is already deleted.
+ * Returns the time from which archiving must keep remittance information, because its transfers
+ * were unfinished at the cut-off. That is the timestamp of the oldest in-flight cross-shard
+ * transfer that this shard started, according to the balance snapshot `content`, or 2^63 - 1 if
+ * there is none.
+ * Transfers that other shards started don't count: their remittance information is stored there,
+ * and they may be older than what is already deleted.
  */
 function oldestOpen(content: Uint32Array): bigint {
   const { opened } = readSeal(content);

@@ -31,7 +31,10 @@ export class Retention {
     this.#pendings = pendings;
   }
 
-  /** Whether an id stays in the id index after its row is deleted. */
+  /**
+   * Whether the transfer id at `at` must be remembered after archiving deletes its transfer, to
+   * detect duplicates. An id that is too old for any new transfer to use need not be.
+   */
   hasId(id: Uint32Array, at: number): boolean {
     return !this.base.horizon.retires(id, at);
   }
@@ -46,9 +49,9 @@ export class Retention {
   }
 
   /**
-   * Whether archiving keeps a transfer's remittance information (note). It is kept as long as the
-   * stored transfer. Notes are deleted first, so a note without a stored transfer belongs to one
-   * that is in other units, in flight or refused.
+   * Whether archiving keeps the remittance information (note) at `at`. A note is kept as long as
+   * its transfer. Notes are deleted before transfers, so if a note's transfer is not found, it is
+   * stored in other shards, is in flight or was refused; the cut-off's rules then decide.
    */
   hasNote(notes: Uint32Array, at: number): boolean {
     const timestamp = u64At(notes, at + NoteWord.timestamp);

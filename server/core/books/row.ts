@@ -22,8 +22,9 @@ export function isPendingTransfer(rows: Uint32Array, at = 0): boolean {
 }
 
 /**
- * Returns which side of the row belongs to the account, or null for neither. If one of the
- * transfer's accounts is in another unit, that side belongs to the clearing account.
+ * Returns whether the stored transfer `row` debits or credits the account, or null if neither. In a
+ * cross-shard transfer, this shard's clearing account takes the place of the account in the other
+ * shard.
  */
 export function sideOf(row: Uint32Array, accountId: Uint32Array): 'debit' | 'credit' | null {
   const debit = clearsDebit(row)

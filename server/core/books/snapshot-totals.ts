@@ -31,14 +31,16 @@ export class SnapshotTotals {
   #eventCount: number;
   #lastRowTimestamp: bigint;
   /**
-   * Expected headers of the remittance information (notes) that received events have announced and
-   * that has not arrived yet, by event sequence number.
+   * In a snapshot, a transfer's remittance information (note) arrives after the event that refers
+   * to it. This holds the expected header of each note that is still outstanding, by event sequence
+   * number.
    */
   readonly #expectedNotes = new Map<number, Uint32Array>();
   #kept = new KeptTotals();
   /**
-   * The received summary that replaces the source's archived rows, or null. `isStart` means that
-   * the receiver had no rows before, so it also needs the old rows that are exempt from archiving.
+   * If the sender has archived old rows: the summary that it sent in their place. Otherwise null.
+   * `isStart` means that the receiver had no rows before, so it also needs the old rows that are
+   * exempt from deletion.
    */
   base: (BooksBase & { readonly isStart: boolean }) | null = null;
 

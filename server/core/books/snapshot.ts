@@ -36,26 +36,31 @@ export interface BooksState extends RowSums {
   readonly keyGeneration: number;
   readonly membership: Uint8Array | null;
   readonly slots: Uint16Array | null;
-  /** The encoded cut-off up to which the unit's transfers are archived, if there is one. */
+  /**
+   * The encoded cut-off time up to which old transfers are archived: kept in the backup, and
+   * deleted from the database. Undefined if nothing is archived.
+   */
   readonly horizon?: Uint32Array | undefined;
   /**
-   * Number of the cluster-wide snapshot up to which this replica may already delete archived rows,
-   * if any. It can differ between replicas.
+   * How far this replica may already delete archived rows, as the number (epoch) of the
+   * cluster-wide balance snapshot at which the archive ends. Undefined if it may delete none. It
+   * can differ between replicas.
    */
   readonly baseEpoch?: number | undefined;
   /**
-   * Set on books under construction that have received rows, but not yet their indexes (sorted
-   * runs). `rowSum` then excludes the balance history.
+   * Set on a database that is being built from a Raft snapshot, if it has received rows but still
+   * waits for the sender's indexes (LSM sorted runs). `rowSum` then excludes the balance history.
    */
   readonly lacksRuns?: true | undefined;
 }
 
 /**
- * The formats in which a receiver may ask for a snapshot:
- * - rows: individual rows, as in a base backup.
- * - blocks: transfers in their stored blocks. The receiver builds its own indexes.
- * - runs: like blocks, but a receiver without transfers also gets the source's indexes (LSM sorted
- *   runs), after all the large parts.
+ * The formats in which a receiver may ask for a Raft snapshot:
+ * - rows: individual rows, as in a full backup.
+ * - blocks: transfers packed in blocks, as the database stores them. The receiver builds its own
+ *   indexes.
+ * - runs: like blocks, but a receiver that starts without transfers also gets the sender's indexes
+ *   (LSM sorted runs), after the bulk of the rows.
  */
 export const SNAPSHOT_FORMS = ['rows', 'blocks', 'runs'] as const;
 export type SnapshotForm = (typeof SNAPSHOT_FORMS)[number];
@@ -125,7 +130,10 @@ export const SNAPSHOT_ROW_WORDS: Readonly<Record<number, number>> = {
   [SnapshotTable.keptRequested]: REQUESTED_ROW_WORDS,
   [SnapshotTable.keptIds]: KEPT_ID_WORDS,
   [SnapshotTable.keptNotes]: 1,
-  /** Values as they are stored in SQLite (server/books/snapshot/stored-values.ts). */
+  /**
+   * Blocks of transfers vary in length, and are sent as SQLite stores them
+   * (server/books/snapshot/stored-values.ts).
+   */
   [SnapshotTable.transferBlocks]: 1,
   [SnapshotTable.withoutRuns]: 1,
   [SnapshotTable.runList]: 1,
@@ -148,8 +156,8 @@ export interface SnapshotOffer {
    */
   readonly isPart: boolean;
   /**
-   * If the data includes the LSM indexes: it has all their sorted runs that are numbered below this
-   * value.
+   * Set if the sender's LSM indexes are sent too. Their sorted runs are numbered, and those below
+   * this number are included, so the sender must keep them during the transfer.
    */
   readonly runsBelow?: number;
 }
@@ -176,8 +184,9 @@ export interface SnapshotCursor {
 }
 
 /**
- * Whether only a batch (part) of a snapshot's immutable rows is sent next, because the receiver is
- * missing more than `partRows` of them. Such a part holds no read transaction open, and the
+ * A large Raft snapshot is sent in batches of append-only rows (parts), followed by a final
+ * consistent read of everything else. Returns whether a batch comes next, because the receiver is
+ * missing more than `partRows` transfers or events. A batch holds no read transaction open, and the
  * receiver stores it durably. `partRows` is null if the receiver wants everything at once.
  */
 export function isPartNext(
@@ -197,9 +206,12 @@ export function isPartNext(
  * one. Make one call at a time; each `done` is called asynchronously.
  */
 export interface BooksBuild {
-  /** Approximate size of the new books on disk so far. */
+  /** Approximate size on disk of the database being built. */
   readonly bytes: number;
-  /** Opens the build, and reports the state whose immutable rows it already has. Call it first. */
+  /**
+   * Opens the new database, and reports which append-only rows it already has (`has`), so that the
+   * sender can skip them. Call it first.
+   */
   open(done: (error: Error | null, has: BooksState | null) => void): void;
   /** Adds a chunk, and takes ownership of its buffer. */
   add(chunk: BooksChunk, done: (error: Error | null) => void): void;
@@ -221,7 +233,7 @@ export interface BooksBuild {
   install(done: (error: Error | null) => void): void;
   /**
    * Stops building, at any time before `install`. No callback is called afterwards. The next build
-   * resumes from the parts that `keep` has saved.
+   * resumes from the rows that `keep` has made durable.
    */
   pause(): void;
   /** Stops building like `pause`, and deletes the new books. */

@@ -19,9 +19,9 @@ const TRANSFER_CRC_WORDS = TransferRowWord.crc;
 const FAILED_ID_CRC_WORDS = FailedIdRowWord.timestamp + 2;
 
 /**
- * Sums of the CRC-32s of a unit's immutable rows. They don't depend on how the rows were split into
- * SQLite transactions. So a replica that receives only the newest rows can verify that its older
- * ones match the source's too.
+ * Checksums (sums of CRC-32s) of the append-only tables of a replica's database. They don't depend
+ * on how the rows were split into SQLite transactions. So a replica that receives only the newest
+ * rows can verify that its older ones match the sender's too.
  */
 export interface RowSums {
   /** Sum of the CRC-32s of all transfers, requested amounts, balance history and events. */

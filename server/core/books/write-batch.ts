@@ -52,8 +52,9 @@ export function assertWriteBatch(batch: WriteBatch, unit: number): void {
 }
 
 /**
- * Throws unless the batch's new accounts have the next consecutive handles (which count from 0),
- * and its balances belong to existing accounts.
+ * Checks changes that are about to be written to SQLite. Accounts are numbered from 0 in order of
+ * creation (handles). Throws unless the new accounts continue from `accountCount` without a gap,
+ * and all balance updates are for existing accounts.
  */
 export function assertDenseHandles(batch: WriteBatch, accountCount: number): void {
   const { accounts, balances } = batch;
@@ -101,8 +102,9 @@ function assertAscending(
 }
 
 /**
- * Throws unless the batch's remittance information (notes) and its erasures are complete, in order,
- * and match the batch's events.
+ * Checks changes that are about to be written to SQLite. Throws unless their remittance information
+ * (notes) and erasures of it are complete, in order, and match the events that are written with
+ * them.
  */
 function assertNotes(batch: WriteBatch): void {
   const { notes, events } = batch;

@@ -20,10 +20,12 @@ export interface IncomingSnapshotOptions extends SnapshotSourceOptions {
 }
 
 /**
- * How the receipt of a snapshot ended:
- * - interrupted, refused: the saved parts are kept for the next attempt.
- * - given up: nothing is kept.
- * - anew: nothing is kept, and the next attempt must not start from the replica's existing rows.
+ * How an attempt to fetch a Raft snapshot ended:
+ * - installed: it was passed on to replace the replica's database.
+ * - interrupted, refused: the rows saved so far are kept for the next attempt.
+ * - given up: they are discarded.
+ * - anew: they are discarded, and the next attempt must start empty instead of from the replica's
+ *   existing rows.
  */
 export type SnapshotEnd = 'installed' | 'interrupted' | 'refused' | 'given up' | 'anew';
 
@@ -71,41 +73,58 @@ type Phase =
   | 'ended';
 
 /**
- * If new transfers are booked as fast as a snapshot's parts arrive, the receiver requests all the
- * rest at once, provided that it is at most this many parts.
+ * A snapshot is fetched in batches of rows (parts), which never ends if new transfers are booked as
+ * fast as they arrive. The receiver then requests all the rest at once, provided that it amounts to
+ * at most this many batches.
  */
 const PARTS_AT_ONCE_MAX = 64;
 
-/** Receives a snapshot of one unit's books, part by part, and installs it. */
+/**
+ * Fetches a Raft snapshot for one replica in resumable batches of rows (parts), builds a new
+ * database from it, and installs that.
+ */
 export class IncomingSnapshot {
   readonly unit: ReceivingUnit;
   readonly #plan: SnapshotPlan;
   readonly #options: IncomingSnapshotOptions;
   readonly #build: BooksBuild;
   readonly #limiter = new SnapshotThrottle();
-  /** Followers that could not supply a further part, and are not asked again. */
+  /** Followers that could not supply the snapshot's next batch of rows, and are not asked again. */
   readonly #exhausted = new Set<ServerId>();
-  /** Servers that supplied the parts saved so far. */
+  /**
+   * Servers that supplied the snapshot's rows saved so far. All are suspect if the final checksums
+   * don't match.
+   */
   readonly #suppliers = new Set<ServerId>();
-  /** The newest InstallSnapshot message from a leader. Null during a repair. */
+  /**
+   * The newest InstallSnapshot message from a leader. Null if the snapshot is fetched unasked, to
+   * replace a corrupt database.
+   */
   #offer: Snapshot | null;
   #from: ServerId = 0;
   #phase: Phase = 'building';
   #part: IncomingPart;
   /**
-   * Summary of the rows that the new books already have. A source's books must be at its index or
-   * later.
+   * Summary of the rows that the new database already has. It is sent with each request, so that
+   * they are skipped. The sender's database must be at this log index or later.
    */
   #has: BooksState | null = null;
-  /** Number of the source's rows that were still missing after the last part. */
+  /**
+   * Number of the sender's transfers and events that were still missing after the last batch of
+   * rows. If it stops falling, fetching in batches is not catching up.
+   */
   #missingRows = Number.POSITIVE_INFINITY;
-  /** Whether all missing rows are requested next, in one final part. */
+  /**
+   * Whether the next request is for the whole rest of the snapshot, because fetching it in batches
+   * of rows is not catching up.
+   */
   #takesAll = false;
   /** Time of the last progress, for the silence timeout. */
   #progressMs: number;
   #requestMs: number;
   /**
-   * Time at which the first part began, and the new books' size then. Used to estimate progress.
+   * When the snapshot's download began, and the new database's size at that time. Used to estimate
+   * the time left.
    */
   #start: { readonly ms: number; readonly bytes: number } | null = null;
   #receivedBytes = 0;
@@ -135,8 +154,9 @@ export class IncomingSnapshot {
   }
 
   /**
-   * Whether this server must not lead the unit, because it is replacing its corrupt database: the
-   * snapshot's final part must come from a leader, while the local state machine pauses.
+   * Whether this server must not lead the Raft group now, because it is replacing its corrupt
+   * database with a snapshot. The end of that snapshot must come from another server as leader,
+   * while this one pauses applying entries.
    */
   get mustFollow(): boolean {
     if (this.#offer !== null) return false;
@@ -213,7 +233,10 @@ export class IncomingSnapshot {
     this.#plan.ended(how, this.#from);
   }
 
-  /** Pauses the build, keeping its saved parts. Call it on an orderly shutdown. */
+  /**
+   * Stops building the new database, and keeps the rows saved so far for the next start. Call it on
+   * an orderly shutdown.
+   */
   stop(): void {
     this.#build.pause();
   }
@@ -234,7 +257,10 @@ export class IncomingSnapshot {
     return this.#phase === 'ready' || (this.#isAsking && this.#part.isIdle);
   }
 
-  /** Requests the next part once everything received so far is durable, or fails on `error`. */
+  /**
+   * Callback for when the new database has been opened, or has durably stored a batch of rows.
+   * `has` summarizes its rows. Requests the snapshot's next batch, or gives up on `error`.
+   */
   #kept(error: Error | null, has: BooksState | null): void {
     this.#has = has;
     if (error === null) this.#request();
@@ -243,10 +269,10 @@ export class IncomingSnapshot {
   }
 
   /**
-   * Chooses a source and requests the snapshot's next part. Earlier parts may come from any
-   * replica, but the final part must come from the leader: a follower may have a state that a
-   * deposed leader has never seen, and that leader would then count on entries that it doesn't
-   * have.
+   * Chooses a server, and requests the snapshot's next batch of rows (part) from it. Earlier
+   * batches may come from any replica, but the final one, which fixes the snapshot's log index,
+   * must come from the leader. A follower's state may be newer than the log of a deposed leader,
+   * which would then count on entries that it doesn't have.
    */
   #request(): void {
     const [offer, leader] = [this.#offer, this.#leader];
@@ -390,8 +416,9 @@ export class IncomingSnapshot {
   }
 
   /**
-   * Decides after a part whether to request all remaining rows at once. That is needed if rows are
-   * booked as fast as parts arrive, and allowed if at most PARTS_AT_ONCE_MAX parts remain.
+   * Decides, after a batch of a snapshot's rows is stored, whether to request all the rest at once.
+   * It does so if the number of missing rows has stopped falling, and they amount to at most
+   * PARTS_AT_ONCE_MAX batches.
    */
   #planNextPart(has: BooksState, state: BooksState): void {
     const missing = rowsOf(state) - rowsOf(has);

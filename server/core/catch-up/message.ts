@@ -1,6 +1,9 @@
 import type { SnapshotMessage } from '../peers/messages.ts';
 
-/** Identifies the transfer of one part of a snapshot: its unit and session id. */
+/**
+ * Identifies one session of a Raft snapshot download, which carries one batch of rows: the shard
+ * (`unit`), and a random session id that the receiver chooses.
+ */
 export type SnapshotKey = { readonly unit: number; readonly id: number };
 
 const EMPTY = { kind: 0, sequence: 0, table: 0, crc: 0, body: new Uint8Array(0) };

@@ -36,7 +36,9 @@ export interface ReceivingUnit {
   /** Passes an InstallSnapshot message to Raft, together with the finished books to install. */
   install(message: Snapshot, build: BooksBuild): void;
   /**
-   * Pauses or resumes applying entries, and returns the last applied index. A leader doesn't pause.
+   * Pauses or resumes applying committed entries, and returns the last applied index. A replica
+   * that replaces its corrupt database pauses, so that it doesn't get ahead of the snapshot that it
+   * is fetching.
    */
   pauseApplying(isPaused: boolean): number;
   /**

@@ -21,7 +21,10 @@ export interface SnapshotReceiverOptions extends IncomingSnapshotOptions {
    * space.
    */
   readonly isDiskFull: () => boolean;
-  /** Returns the free disk space beyond the reserve. */
+  /**
+   * Returns the free disk space beyond the minimum that the server keeps free. Used to decide
+   * whether a snapshot fits.
+   */
   spareBytes(): number;
   /** Rate limit for all incoming snapshots together. */
   readonly bytesPerSecond: number;
@@ -33,16 +36,19 @@ interface ReceiveState {
   /** Whether the next attempt must start empty, instead of from the replica's existing rows. */
   isFromNothing: boolean;
   /**
-   * The replica's last log index, and the index of its last erasure of remittance information, when
-   * its snapshot was interrupted. If either grows, the partial snapshot may be deleted. Null if
-   * there is none.
+   * Set while an interrupted snapshot download is on disk: the replica's last log index at the
+   * interruption, and the log index of its last erasure of remittance information. If the log
+   * grows, the download is probably no longer needed. After a newer erasure, it may contain erased
+   * data. Either can get it deleted.
    */
   interrupted: { readonly last: number; readonly erased: number } | null;
   /** For each leader that has refused a snapshot, the time before which it is not asked again. */
   readonly refusedUntilMs: Map<ServerId, number>;
   /** Earliest time of the next attempt to repair corrupt books. */
   repairDueMs: number;
-  /** The backoff to apply if the next repair fails. */
+  /**
+   * The backoff to apply if the next attempt to replace a corrupt database with a snapshot fails.
+   */
   repairPauseMs: number;
 }
 
@@ -62,7 +68,10 @@ export class SnapshotReceiver {
     this.#options = options;
   }
 
-  /** Registers a replica that has been opened. */
+  /**
+   * Registers a newly opened replica, so that it can receive snapshots or resume an interrupted
+   * one.
+   */
   opened(unit: ReceivingUnit): void {
     const interrupted = unit.books.hasBuild ? positionOf(unit) : null;
     this.#units.set(unit, { ...this.#fresh(), interrupted });
@@ -167,9 +176,9 @@ export class SnapshotReceiver {
   }
 
   /**
-   * Whether the disk has space to build a new database beside the old one. If no other snapshot is
-   * being received, a lagging replica (`offer` is set) or one with a partial snapshot may try in
-   * any case.
+   * Whether to start fetching a snapshot, given the free disk space: each download builds a new
+   * database beside the old one. The space check is skipped if no other download is running, and
+   * the replica either lags (`offer` is set) or has a download to resume.
    */
   #fits(unit: ReceivingUnit, offer: Snapshot | null): boolean {
     if (this.#incoming.size === 0 && (offer !== null || unit.books.hasBuild)) return true;
@@ -210,9 +219,9 @@ function positionOf({ lastLogIndex, books }: ReceivingUnit): ReceiveState['inter
 }
 
 /**
- * Whether an interrupted snapshot should be deleted: the replica's log is growing again and its
- * database is intact, so it only wastes space; or it may contain remittance information that has
- * since been erased.
+ * Whether the files of an interrupted snapshot download should be deleted, for one of two reasons:
+ * - the replica's database is intact and its log is growing again, so it needs no snapshot;
+ * - they may contain remittance information that has since been erased.
  */
 function isUnneeded(
   { lastLogIndex, books }: ReceivingUnit,

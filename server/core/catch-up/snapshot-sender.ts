@@ -24,8 +24,9 @@ import { asciiBytes, decodeState, encodeState, type SnapshotHandshake } from './
 export interface SendingUnit {
   readonly books: Books;
   /**
-   * Whether this server leads the unit. Only the leader sends a snapshot's final part, and it keeps
-   * the following log entries for the receiver.
+   * Whether this server leads the Raft group. Any replica may send a snapshot's earlier batches of
+   * rows, but only the leader sends the last one. It then retains the log entries after the
+   * snapshot for the receiver.
    */
   readonly leads: boolean;
   readonly isInstalling: boolean;
@@ -42,7 +43,10 @@ export interface SnapshotSenderOptions {
   /** Asks the host for an event-loop iteration, because there are new messages to send. */
   wake(): void;
   readonly log: LogLine;
-  /** Number of immutable rows in one part of a snapshot (SNAPSHOT_PART_ROWS). */
+  /**
+   * Maximum number of append-only rows in one batch (part) of a snapshot. The receiver stores each
+   * batch durably, so that it can resume from there.
+   */
   readonly partRows: number;
   /** Rate limit for all outgoing snapshots together. */
   readonly bytesPerSecond: number;
@@ -55,17 +59,20 @@ interface OutgoingSnapshot {
   readonly books: Books;
   readonly reader: SnapshotCursor;
   readonly throttle: SnapshotThrottle;
-  /** Deadline at which the transfer is aborted, whatever its progress. Usually infinite. */
+  /**
+   * Deadline at which sending is aborted, whatever its progress. It is finite only if the receiver
+   * has asked for all remaining rows at once, instead of in batches.
+   */
   endMs: number;
   holdsRuns: boolean;
   heardMs: number;
   opened: SnapshotMessage | null;
   /**
-   * The log index after which entries are kept for the receiver. Null until the final part is
-   * opened.
+   * The snapshot's log index. Later entries must not be compacted, because the receiver continues
+   * from there. Null while only a batch of rows is sent, rather than the snapshot's final state.
    */
   pinned: number | null;
-  /** Whether a chunk is being read. */
+  /** Whether a chunk is being read from the database. Only one read runs at a time. */
   busy: boolean;
   /**
    * The send window: unacknowledged chunks, and perhaps the `end` message. The oldest has the

@@ -11,14 +11,14 @@ const REPLACE =
 const LOG_LOST = 'log_lost';
 
 /**
- * Reconciles a unit's log with its books at startup, and throws if they can't belong together.
- * Entries are applied only once they are locally durable, so books may be ahead of their log in
- * just two cases:
- * - a snapshot that the log had announced was being installed, and a crash left the old log;
+ * At startup, reconciles a replica's Raft log with its SQLite database (books), and throws if they
+ * can't belong together. Entries are applied only once they are locally durable, so the database
+ * may be ahead of the log in just two cases:
+ * - a crash interrupted the installation of a snapshot, whose intent the log had recorded;
  * - corruption has destroyed log entries.
- * The log then restarts from the books' index, and nothing is lost if the books cover all missing
- * entries. Any other log that is behind its books was restored from an older copy, and may have
- * forgotten votes and acknowledgements.
+ * The log then restarts from the database's index, and nothing is lost if the database covers all
+ * missing entries. Any other log that is behind its database was restored from an older copy, and
+ * may have forgotten votes and acknowledgements.
  */
 export function startLog(log: Log, { unit, index, term, membership }: BooksImage): void {
   if (log.wasEmpty && index > 0) {
@@ -93,9 +93,9 @@ export function isLogLost(error: unknown): boolean {
 }
 
 /**
- * Whether books at `index` and `term` may legitimately be ahead of their log: after an announced
- * snapshot, or after corruption. Corruption loses entries but never the current term, which is at
- * least that of any applied entry.
+ * Whether a replica's database, at `index` and `term`, may legitimately be ahead of its Raft log.
+ * It may if the log recorded the intent to install exactly that snapshot, or has lost entries to
+ * corruption. Corruption never loses the current term, so the database's term must not be higher.
  */
 function mayBeAhead(stored: UnitLog, index: number, term: number): boolean {
   const { installing, recovering } = stored;

@@ -21,8 +21,9 @@ const COUNTS = [
 ] as const;
 
 /**
- * The body of the request for the next part of a Raft snapshot, and of its response. `state`
- * summarizes the rows that the message's sender has.
+ * A Raft snapshot is fetched in batches of rows. This is the body of both the request for a batch
+ * and the response that precedes its data. `state` summarizes the rows that the message's sender
+ * has.
  */
 export interface SnapshotHandshake {
   readonly state: BooksState;
@@ -33,7 +34,10 @@ export interface SnapshotHandshake {
   readonly parts: boolean;
   /** Only in a request: the snapshot format that the receiver wants. */
   readonly form?: SnapshotForm | undefined;
-  /** Only in a response: the size of the source's books. */
+  /**
+   * Only in a response: the size on disk of the sender's database, from which the receiver
+   * estimates the time left.
+   */
   readonly bytes?: number | undefined;
 }
 

@@ -40,8 +40,9 @@ export interface DecodedTransfers {
   /** Whether the response may overtake the responses to earlier messages of the stream. */
   readonly anyOrder: boolean;
   /**
-   * Whether the message carries independent single transfers that were sent together to save
-   * overhead. Each then counts as a stream message of its own.
+   * Whether the client has combined independent single transfers into this message, to save
+   * overhead. Each transfer then counts as if it had been sent on the stream in a message of its
+   * own.
    */
   readonly isBundle: boolean;
   /**
@@ -86,8 +87,8 @@ const CONSISTENT_TAG = 0x10;
 const NOTES_TAG = 0x18;
 const TRANSFERS_FLAGS: readonly number[] = [BALANCES_TAG, ANY_ORDER_TAG, BUNDLE_TAG];
 /**
- * An invalid transfer flag. If a client flags a transfer as having remittance information (`noted`)
- * but sends none, this flag is set instead, so that the ledger refuses that transfer.
+ * A reserved transfer flag, which makes the ledger refuse the transfer. The decoder sets it if a
+ * client flags a transfer as having remittance information (`noted`) but sends none.
  */
 const RESERVED_FLAG = 1 << 15;
 
@@ -137,8 +138,9 @@ export function decodeCreateTransfers(
 }
 
 /**
- * Drops the wire types of the optional hint fields (numbered from FIRST_HINT), so that the decoder
- * skips a hint of the wrong wire type instead of refusing the request.
+ * Protobuf fields numbered from FIRST_HINT are optional hints, which a server may ignore. Returns
+ * the message's field table without their wire types, so that the decoder skips a hint of the wrong
+ * wire type instead of refusing the request.
  */
 function withoutHints({ names, wireTypes }: MessageFields): MessageFields {
   const own = wireTypes.slice(0, FIRST_HINT);

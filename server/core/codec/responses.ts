@@ -32,8 +32,9 @@ const ResultTag = {
 } as const;
 
 /**
- * An internal result status that is encoded as `linked_event_failed` with `chain_exists` set, for a
- * retried chain that is already booked. No unit returns this status.
+ * An internal result status for a member of a chain of linked transfers that a client retries
+ * although it is already booked. Clients get it as `linked_event_failed` with `chain_exists` set.
+ * The API layer sets it; the ledger's state machine never does.
  */
 export const CHAIN_EXISTS = 0x7fff_ffff;
 

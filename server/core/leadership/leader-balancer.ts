@@ -27,26 +27,32 @@ export interface LeaderBalancerOptions {
 }
 
 /**
- * Balances leadership on a healthy server, one unit at a time. A unit moves to its preferred server
- * once that has kept up for a while and its state is known to match the leader's.
- * A server that is drained, stopping or losing its replica transfers leadership at once, to any
- * caught-up server if the preferred one is not.
+ * Moves the leadership of each Raft group (unit) from this healthy server to the group's preferred
+ * server, one group at a time. It waits until that server has kept up for a while, and is not
+ * suspected of having a diverged state.
+ * If this server is drained, stopping or losing its replica, it transfers leadership at once, to
+ * any caught-up server if the preferred one is not.
  */
 export class LeaderBalancer {
   readonly #options: LeaderBalancerOptions;
   #current: { readonly unit: LedUnit; readonly giveUpMs: number } | null = null;
   #nextMs = 0;
   /**
-   * Since when a departing leader has waited for its first-choice successor. Null if it is not
-   * waiting.
+   * When this server must give up leadership, it briefly waits for the best successor before it
+   * settles for another. The time at which that wait began, or null if it is not waiting.
    */
   #waitingSinceMs: number | null = null;
   /** Number of consecutive leadership transfers that failed. Drives the backoff. */
   #failures = 0;
   #nextScanMs = 0;
-  /** By unit: since when its preferred server has kept up continuously. */
+  /**
+   * By Raft group (unit): the time since which the server that should lead it has been continuously
+   * healthy and caught up. Leadership moves there once that has lasted long enough.
+   */
   #steadySinceMs: number[] = [];
-  /** By unit: when its preferred server was last seen healthy and caught up. */
+  /**
+   * By Raft group (unit): when the server that should lead it was last seen healthy and caught up.
+   */
   #keptUpMs: number[] = [];
 
   constructor(options: LeaderBalancerOptions) {
@@ -85,8 +91,9 @@ export class LeaderBalancer {
   }
 
   /**
-   * Whether this server is losing its vote in a unit with explicitly assigned servers: it is no
-   * longer a voter, or was removed from the cluster.
+   * Whether this server must hand over a Raft group's leadership because it is leaving the group:
+   * it is no longer a voter, or was removed from the cluster. Always false for a group that is on
+   * all servers, rather than assigned to a list of them.
    */
   #givesUp({ unit, group }: LedUnit, topology: Topology): boolean {
     const { self } = this.#options;
@@ -168,8 +175,9 @@ export class LeaderBalancer {
 }
 
 /**
- * Returns the servers that may take over the unit, best first: its preferred server, then the
- * non-remote servers, then the remote ones. Drained servers are left out.
+ * Returns the other servers that may take over a Raft group's leadership, best first: its preferred
+ * leader, then the rest, with those in a remote (disaster-recovery) city last. Servers in drained
+ * zones are left out.
  */
 function nextLeaders(topology: Topology, unit: number, self: ServerId): ServerId[] {
   const rank = (id: ServerId) =>

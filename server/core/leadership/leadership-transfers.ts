@@ -3,7 +3,8 @@ import type { ServerId } from '../../../consensus/types.ts';
 import type { Group } from '../replication/group.ts';
 
 /**
- * What leadership transfers need of a replica, of a ledger unit or of the cluster's metadata group.
+ * A local Raft replica, as seen by the code that moves leadership between servers. It belongs to a
+ * shard of the ledger (unit), or to the cluster's metadata group.
  */
 export interface LedUnit {
   readonly unit: number;
@@ -11,13 +12,13 @@ export interface LedUnit {
   /** Whether no request is in flight that a change of leader would leave unanswered. */
   readonly isQuiet: boolean;
   /**
-   * Whether the unit has stopped proposing for a leadership transfer. Only LeadershipTransfers sets
-   * it.
+   * Whether the replica has stopped proposing entries because its leadership is being transferred.
+   * Only LeadershipTransfers sets it.
    */
   isPaused: boolean;
   /**
-   * Whether the peer's applied state is known to match this replica's. Absent for the cluster's
-   * metadata group, which doesn't compare states.
+   * Whether the peer is a safe next leader: its applied state has matched this replica's, or the
+   * two can't be compared. Absent for the cluster's metadata group, which doesn't compare states.
    */
   trusts?(peer: ServerId): boolean;
 }
@@ -65,8 +66,8 @@ export class LeadershipTransfers {
   }
 
   /**
-   * Ends the transfers that have completed, and resumes their units. Call it first in every
-   * maintenance step.
+   * Ends the leadership transfers that have completed, and unpauses their replicas. Call it first
+   * in each of the server's periodic checks.
    */
   endDone(): void {
     for (const transfer of this.#underWay.values()) {
@@ -75,8 +76,9 @@ export class LeadershipTransfers {
   }
 
   /**
-   * Tells Raft to transfer leadership, once the unit has no requests in flight. Decide on
-   * cancelling before this call, because the target can't be stopped from taking over afterwards.
+   * Tells Raft to carry out the leadership transfer that `begin` has prepared, but only if no
+   * requests are in flight; otherwise call it again later. Decide on cancelling before this call,
+   * because the target can't be stopped from taking over afterwards.
    */
   requestWhenQuiet(unit: LedUnit): void {
     const transfer = this.#underWay.get(unit.unit);

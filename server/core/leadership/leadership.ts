@@ -16,7 +16,10 @@ export interface LeadershipOptions {
   readonly units: readonly LedUnit[];
   readonly health: Health;
   readonly log: LogLine;
-  /** Called when a unit's Raft has new output. */
+  /**
+   * Called when a Raft group has new messages or writes, so that the server schedules it for
+   * processing.
+   */
   readonly onWork: (unit: number) => void;
 }
 

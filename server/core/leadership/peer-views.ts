@@ -33,8 +33,8 @@ export interface PeerView {
    */
   isMemoryFull: boolean;
   /**
-   * Whether the peer last reported that it has also used up its last memory for accounts: the
-   * reserve that lets existing loans open the accounts they need.
+   * A server whose memory is full still creates the accounts that existing loans need, from a small
+   * reserve. Whether the peer last reported that this reserve is used up too.
    */
   isReserveSpent: boolean;
   /** The latest round-trip time of at most CLOCK_RTT_MS_MAX, or null until one was measured. */
@@ -95,8 +95,9 @@ export class PeerViews {
   }
 
   /**
-   * Returns the time up to which none of `peers` is known to have written to its log since
-   * `sinceMs`, so that nothing new was committed. Returns `sinceMs` if there is no such later time.
+   * Returns the latest time up to which heartbeats show that none of `peers` has written to its log
+   * since `sinceMs`. Nothing new was committed in that period, so commit indexes polled at
+   * `sinceMs` were still current. Returns `sinceMs` if a log has grown, or nothing later is known.
    */
   stillUntilMs(peers: readonly ServerId[], sinceMs: number): number {
     if (this.#grownMs >= sinceMs || peers.length === 0) return sinceMs;
@@ -161,9 +162,10 @@ export class PeerViews {
   }
 
   /**
-   * Whether a reachable peer has used up even the memory that is reserved for new accounts of
-   * existing loans. A silent peer doesn't count: it must not block end-of-day processing, and needs
-   * more memory to come back anyway.
+   * A server whose memory is full still creates the accounts that existing loans need, from a small
+   * reserve. Returns whether the peer is reachable and has used up that reserve too. A silent peer
+   * doesn't count: it must not block end-of-day processing, and needs more memory to come back
+   * anyway.
    */
   isReserveSpent(peer: ServerId, nowMs: number): boolean {
     return this.isInTouch(peer, nowMs) && this.#view(peer)!.isReserveSpent;

@@ -11,14 +11,17 @@ export type HealthProblem =
 
 /** Inputs to the health check from other parts of the server. */
 export interface HealthSignals {
-  /** How late the current tick is. */
+  /**
+   * How long after its due time the server's timer tick ran. A large value means that the event
+   * loop stalled.
+   */
   readonly lateMs: number;
   readonly isDiskFull: boolean;
   /** Whether another program's lock blocks writes to a unit's SQLite database. */
   readonly areBooksLocked: boolean;
   /**
-   * Whether a unit's corrupt SQLite database keeps it from answering, or is about to be replaced,
-   * which is impossible on a leader.
+   * Whether a corrupt SQLite database makes this server unfit to lead: a replica can't answer
+   * requests, or is about to replace its database, which only a follower can do.
    */
   readonly areBooksCorrupt: boolean;
   /**

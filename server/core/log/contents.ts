@@ -26,14 +26,15 @@ export class LogContents {
   readonly #disk: Disk;
   readonly #units = new Map<number, UnitLog>();
   /**
-   * Whether the newest segment contains only the checkpoints of the units' log metadata with which
-   * each segment starts. Some of these may then be missing, if a crash cut the segment's first
-   * flush short.
+   * Each segment starts with one metadata checkpoint per Raft group. Whether replay has found
+   * nothing else in the newest segment. If so, a crash may have cut its first flush short, and some
+   * checkpoints may be missing.
    */
   holdsOnlyStates = false;
   /**
-   * Whether the segment being replayed was begun after corruption. The checkpoints of the units'
-   * log metadata at its start then override what was read before.
+   * Whether the segment being replayed was begun by a recovery from corruption. The metadata
+   * checkpoints at its start then override what earlier segments said, instead of having to agree
+   * with it.
    */
   #afterCorruption = false;
 

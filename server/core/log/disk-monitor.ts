@@ -23,8 +23,8 @@ export class DiskMonitor {
   }
 
   /**
-   * Checks the free space if a check is due, and returns whether `isLow` has changed. Call it in
-   * every maintenance step.
+   * Checks the free disk space if a check is due, and returns whether `isLow` has changed. Call it
+   * periodically.
    */
   step(nowMs: number): boolean {
     if (nowMs < this.#dueMs) return false;
@@ -50,7 +50,10 @@ export class DiskMonitor {
     return this.#isLow;
   }
 
-  /** Free space beyond the reserve. Negative if the reserve is in use. */
+  /**
+   * Free disk space beyond the configured minimum (the reserve). Negative if less than that is
+   * free.
+   */
   get spareBytes(): number {
     return this.#freeBytes - this.#reserveBytes;
   }

@@ -1,14 +1,14 @@
 import type { LogSegments } from './segments.ts';
 
 /**
- * Tracks which log segments may still physically contain a unit's dropped entries, so that erased
- * data can be purged. Dropped entries stay on disk until their segment is removed, but are in no
- * segment after the one whose record dropped them.
+ * Entries that are dropped from a replica's Raft log stay on disk until their segment file is
+ * removed. This tracks which segments may still contain them, so that erased data can be purged. An
+ * entry is never in a later segment than the record that dropped it.
  */
 export class DroppedEntries {
   /**
-   * The log segment that records the deletion of this replica with all its entries, so the last
-   * that may contain any of them. 0 if it was never deleted.
+   * If this replica was deleted: the number of the log segment that records the deletion. No later
+   * segment contains its old entries. 0 if it was never deleted.
    */
   emptiedIn = 0;
   readonly #segments: LogSegments;
@@ -37,8 +37,9 @@ export class DroppedEntries {
   }
 
   /**
-   * Updates the tracked segment numbers after startup has rewritten the possibly unsynced records
-   * of segment `from` into the newest segment.
+   * Call it when startup has copied the possibly unsynced records of segment `from` into a new
+   * segment. Dropped entries may be among the copies, so those tracked in `from` or later now count
+   * as being in the new segment.
    */
   rewritten(from: number): void {
     const { newest } = this.#segments;

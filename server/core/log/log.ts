@@ -37,8 +37,9 @@ export interface LogOptions {
   /** Memory limit of the cache of all units' recent entries. The default is 32 MiB. */
   readonly cacheBytes: number;
   /**
-   * Whether other servers may have this log's entries. Only then does startup treat the entries of
-   * a torn last flush as possibly acknowledged and lost.
+   * Whether this server has peers, to which it may have acknowledged entries. If so, startup
+   * assumes that an unreadable last flush may have been acknowledged before it was corrupted.
+   * Without peers, such a flush is simply dropped as torn.
    */
   readonly hasPeers?: boolean;
 }
@@ -94,9 +95,9 @@ export class Log {
   /** Segments up to this number must be removed, however many live bytes they have. */
   #purgeThrough = 0;
   /**
-   * The log's durable end as of the last completed flush, or as stored at startup. Its segment is
-   * also recorded outside the log, in the file of Raft votes, so that a loss of that segment is
-   * detected.
+   * The log's durable end as of the last completed flush, or as stored at startup. Unlike the
+   * writer's current end, it is always in a segment whose number is also stored in the file of Raft
+   * votes. Startup would therefore notice if that segment were missing.
    */
   #recordedEnd: LogOffset;
 
@@ -233,8 +234,9 @@ export class Log {
   }
 
   /**
-   * Records that a unit has lost acknowledged entries. Call it on proof that an unreadable last
-   * flush had been durable, and so was corrupted rather than torn by a crash.
+   * Marks a replica as having lost acknowledged entries. At startup an unreadable last flush may
+   * just have been torn by a crash. Call this on proof that it had been durable, such as a database
+   * that has applied its entries.
    */
   confirmLoss(unitId: number): void {
     this.unit(unitId).recovering = true;
@@ -269,8 +271,9 @@ export class Log {
   }
 
   /**
-   * Drops all log entries of a unit. It must already be marked as having lost entries
-   * (`recovering`), so that how far they went stays recorded with its Raft vote.
+   * Drops all log entries of a replica, as when it is deleted. The replica must already be marked
+   * `recovering`, so that its last log position stays on record, and it never votes for a candidate
+   * with a shorter log.
    */
   empty(unitId: number): void {
     this.#checkUsable();
@@ -283,8 +286,8 @@ export class Log {
   }
 
   /**
-   * Records that this server gets a new replica of a unit whose replica it had deleted. The old
-   * entries and database must be durably gone.
+   * Records that this server again gets a replica of a Raft group (unit) whose earlier replica it
+   * deleted. The old entries and database must be durably gone.
    */
   recordReturn(unitId: number): void {
     this.#checkUsable();
@@ -346,7 +349,10 @@ export class Log {
     return this.#contents.segments.needsCleaning(2 * SLACK_SEGMENTS * this.#segmentBytes);
   }
 
-  /** Lets the disk compress the segments that have become full. */
+  /**
+   * Asks the disk layer, if it supports compression, to compress the segment files that have become
+   * full since the last call.
+   */
   compressSegments(): void {
     const from = this.#compressedBefore;
     if (from === this.#flushedSegment) return;
@@ -389,10 +395,10 @@ export class Log {
   }
 
   /**
-   * The durable log position that this server reports to peers, which may expect it to have that
-   * much after a restart. It excludes a new segment until that is also recorded outside the log,
-   * because the segment could vanish undetected before. Nothing in such a segment has been
-   * acknowledged.
+   * The durable log position that this server reports in heartbeats. Peers expect it to have at
+   * least that much after a restart. A new segment counts only once its number is also stored in
+   * the file of Raft votes, because until then its loss would go unnoticed. Nothing in it has been
+   * acknowledged before that.
    */
   get promisedEnd(): number {
     const isRecorded = this.#writer.end.segment === this.#recordedEnd.segment;
@@ -408,17 +414,17 @@ export class Log {
   }
 
   /**
-   * Promises another flush soon after the current one. That saves the write by which the current
-   * flush would record its completion, because the next flush records it too. Call `withdrawFlush`
-   * if none follows.
+   * After a flush, an extra write normally records that it completed. This skips that write for the
+   * running flush, because the caller expects another flush soon, which records the completion too.
+   * Call `withdrawFlush` if none follows.
    */
   announceFlush(): void {
     if (this.flushing) this.#writer.announceFlush();
   }
 
   /**
-   * Withdraws the promise of another flush, so that the last flush's completion is recorded on disk
-   * after all.
+   * Undoes `announceFlush`, when the expected next flush doesn't come. The write that records the
+   * last flush's completion, which was skipped, is then made after all.
    */
   withdrawFlush(): void {
     this.#writer.withdrawFlush();
@@ -546,10 +552,10 @@ export class Log {
   }
 
   /**
-   * Returns the flush step that records the log's end outside the log, in the file of Raft votes,
-   * or null if none is needed. A segment's first flush needs it, and so does one that announces a
-   * snapshot's installation: if that flush were lost, nothing would explain why the database is
-   * ahead of the log.
+   * Returns a callback that stores the log's end position in the file of Raft votes, so that
+   * startup notices if the log is shorter. Returns null if the next flush doesn't need that.
+   * A segment's first flush needs it. So does a flush with the intent to install a Raft snapshot:
+   * if that record were lost, nothing would explain why the database is ahead of the log.
    */
   #reachedStep(): FlushSteps['after'] {
     const { end } = this.#buffer;

@@ -52,8 +52,9 @@ const ENDS_AT = MARKER_BYTES + 8;
  */
 const END_BYTES = 14;
 /**
- * Maximum number of units whose last log positions fit in the block that records each flush. With
- * more, none are recorded, and after corruption every unit needs a leader to recover.
+ * Each flush writes one disk block with the last log position of every Raft group (unit). This is
+ * the number of groups that fit. With more, no positions are recorded, and after corruption every
+ * group needs a leader to recover.
  */
 const ENDS_MAX = Math.floor((BLOCK_BYTES - ENDS_AT) / END_BYTES);
 const U16_MAX = 0xffff;
@@ -94,8 +95,9 @@ function putEnds(bytes: Uint8Array, view: DataView, ends: readonly UnitEnd[]): v
 }
 
 /**
- * Returns the checksum of the units' log positions that are stored with a flush's marker. It is
- * seeded with the marker's own CRC, so that positions left over from another marker don't pass.
+ * Each flush writes a marker of how far the log is durable, followed by every Raft group's last log
+ * position. Returns the checksum of those positions. It is seeded with the marker's own CRC, so
+ * that positions left over from another marker don't pass.
  */
 function endsCrc(bytes: Uint8Array, end: number): number {
   return crc32(bytes.subarray(MARKER_BYTES + 4, end), viewOf(bytes).getUint32(CRC_AT, true));

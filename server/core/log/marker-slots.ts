@@ -4,10 +4,10 @@ import { recordsStart, type SegmentHeader } from './header.ts';
 import type { ChainedOffset, DurabilityMarker, MarkerSlots, UnitEnd } from './mark.ts';
 
 /**
- * Returns the offset up to which a segment is proven durable by the markers that flushes write
- * alternately to its two slots, or an error if they are corrupt. No crash can spoil both slots,
- * because one is always durable while the other is written, and the second is never written before
- * the first is durable. Both are blank before the segment's first flush.
+ * Each flush writes a marker of how far the segment is durable, alternating between two slots.
+ * Returns the offset that these markers prove durable, or an error if they are corrupt.
+ * No crash can spoil both slots: one is always durable while the other is written. Both are blank
+ * before the segment's first flush, and slot 0 is written first.
  */
 export function durableEnd(slots: MarkerSlots, header: SegmentHeader): ChainedOffset | LogError {
   const [first, second] = slots;
@@ -22,10 +22,11 @@ export function durableEnd(slots: MarkerSlots, header: SegmentHeader): ChainedOf
 }
 
 /**
- * Flushes record their progress in a marker, alternating between two slots. Returns the slot to
- * write next when the log is truncated at `end`: the one without the newest marker that is still
- * true. A truncated flush's marker must be overwritten first, or a torn write to the other slot
- * would seem to confirm that flush.
+ * Each flush writes a marker of how far the segment is durable, alternating between two slots.
+ * Returns the slot to write first after recovery has truncated the log at `end`. It spares the
+ * newest marker that doesn't reach beyond `end`.
+ * A marker beyond `end` must be overwritten first. Recovery takes a torn slot as proof that the
+ * other slot's flush completed, which would be false for it.
  */
 export function nextSlot(slots: MarkerSlots, end: LogEnd): 0 | 1 {
   const keep = newestMarker(slots, end.offset);
@@ -37,11 +38,12 @@ export function nextSequence(slots: MarkerSlots): number {
 }
 
 /**
- * Returns each unit's last log position as recorded by each of the last two flushes, in the newest
- * segment's markers. After corruption, that bounds what may have been lost. Returns null if an
- * unreadable marker or a missing segment may have recorded more. A single marker counts only if
- * nothing was written after its end (`isBlankFrom`), and the file was not truncated before the
- * other slot.
+ * Each flush writes a marker with every Raft group's last log position, alternating between two
+ * slots. Returns the positions from both markers of the newest segment. After corruption, they show
+ * up to where entries may be lost.
+ * Returns null if an unreadable marker or a missing segment may have recorded more. So a single
+ * marker counts only if nothing was written after its end (`isBlankFrom`), and the other slot was
+ * not lost by truncation of the file.
  */
 export function endsOf(
   slots: MarkerSlots,
@@ -56,8 +58,9 @@ export function endsOf(
 }
 
 /**
- * Returns the marker in which the last flush recorded its end, if that is beyond the readable
- * records (a torn flush), and null otherwise.
+ * Detects a torn last flush. Each flush writes a marker with the offset at which it ends. Returns
+ * the newest marker if that offset is beyond `end`, where the readable records stop, and null
+ * otherwise.
  */
 export function tornMarker(slots: MarkerSlots, end: LogEnd): DurabilityMarker | null {
   const newest = newestMarker(slots, Number.POSITIVE_INFINITY);

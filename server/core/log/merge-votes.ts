@@ -19,9 +19,9 @@ export interface MergedVotes {
 }
 
 /**
- * Merges the log's terms and votes with those `found` in the votes file, because a crash may have
- * kept the newest in only one of them. After corruption, it marks the units that may have lost
- * entries.
+ * Raft terms and votes are stored twice, in the log and in the votes file, and a crash may leave
+ * the newest in only one. This merges the log's with those `found` in the file, at startup. After
+ * corruption, it also marks the replicas that may have lost entries.
  */
 export function mergeVotes(
   contents: LogContents,
@@ -54,13 +54,14 @@ export function mergeVotes(
 }
 
 /**
- * Marks a unit as recovering if corruption may have cost it entries, and stores in `unit.held` how
- * far its log went. It has lost nothing if its log still ends where both of the last two flushes
- * recorded (`ends`). One is not enough, because a log may be truncated and regrow to the same
- * index.
- * `held` is never too low, because a flush syncs these positions with its records before any is
- * acknowledged. Only two independent faults of one disk could defeat that: corruption, plus the
- * silent loss of the newest positions.
+ * After log corruption, marks a replica as `recovering` if it may have lost entries, and stores its
+ * former last log position in `unit.held`.
+ * `ends` has the last log positions that each of the last two flushes recorded. The replica has
+ * lost nothing if its log still ends at both. One is not enough, because a log may be truncated and
+ * regrow to the same index.
+ * The stored position is never too low, because a flush syncs these positions with its records
+ * before any is acknowledged. Only two independent faults of one disk could defeat that:
+ * corruption, plus the silent loss of the newest positions.
  */
 function markRecovering(unit: UnitLog, ends: RecoveredLog['ends']): void {
   const reached = ends?.map((marked) => marked.find((end) => end.unit === unit.id) ?? null) ?? [];
@@ -74,9 +75,9 @@ function markRecovering(unit: UnitLog, ends: RecoveredLog['ends']): void {
 }
 
 /**
- * Records for each unit that had entries in an unreadable last flush that it may have acknowledged
- * and lost them, up to its position in `ends`. A flush torn by a crash looks the same as one that
- * was acknowledged and then corrupted.
+ * Handles a last flush that is unreadable at startup. It may have been torn by a crash, or
+ * acknowledged and then corrupted, and the two look the same. So each replica that had entries in
+ * it records that it may have lost acknowledged entries, up to its log position in `ends`.
  */
 export function markUnconfirmed(contents: LogContents, ends: readonly UnitEnd[]): void {
   for (const marked of ends) {

@@ -35,8 +35,8 @@ export interface RecoveredLog {
    */
   readonly tailRewrite: TailRewrite | null;
   /**
-   * The end positions that the last flush recorded, if that flush can't be read back whole, and so
-   * may never have been durable. Null otherwise.
+   * Set if the last flush can't be read back whole, and so may never have been durable: its marker,
+   * which says where the segment and each Raft group's log would have ended. Null otherwise.
    */
   readonly torn: DurabilityMarker | null;
   /** The byte range of the last segment read that may be only in the OS page cache. */
@@ -54,8 +54,9 @@ export interface RecoveredLog {
   /** Segment files that are not part of the log, and can be removed. */
   readonly unused: readonly number[];
   /**
-   * After corruption: each unit's last log position as recorded by each of the last two flushes,
-   * which bounds what it may have lost. Null if that is unknown, or nothing is corrupt.
+   * After corruption: the last log position of each Raft group, in one list for each of the last
+   * two flushes. It shows up to where a group may have lost entries. Null if that is unknown, or
+   * nothing is corrupt.
    */
   readonly ends: readonly (readonly UnitEnd[])[] | null;
 }
@@ -141,9 +142,10 @@ function slotsOf(disk: Disk, segment: number): MarkerSlots {
 }
 
 /**
- * Returns the units' last log positions as the last two flushes recorded them in the newest
- * segment, or null if unknown. They are usable even if its header is corrupt, because they are
- * stored with the segment's number.
+ * Each flush records the last log position of every Raft group. Returns those of the last two
+ * flushes from the newest segment, to show what corruption may have destroyed, or null if unknown.
+ * They are usable even if the segment's header is corrupt, because they are stored with the
+ * segment's number.
  */
 function endsOfNewest(disk: Disk, numbers: readonly number[]): RecoveredLog['ends'] {
   const newest = numbers.at(-1);
@@ -185,8 +187,9 @@ function readSegments(disk: Disk, headers: readonly SegmentHeader[], from: numbe
 }
 
 /**
- * Returns the state from which the writer continues a segment at `end`: which of two slots records
- * the next flush's progress, and with which sequence number.
+ * Returns what the writer needs to continue a segment at `end`. Flushes record how far the segment
+ * is durable in numbered markers, in two alternating slots, so this includes the next marker's slot
+ * and sequence number.
  */
 function tailAt(disk: Disk, end: LogEnd): LogTail {
   const name = segmentName(end.segment);

@@ -44,9 +44,9 @@ export class UncertainRecords {
   }
 
   /**
-   * Collects a record for rewriting if it is beyond the offset known to be durable. Call it before
-   * the record is replayed. Checkpoints of the units' log metadata are skipped, because the new
-   * segment gets its own.
+   * Collects a record for rewriting if it is beyond the offset known to be durable. Call it for
+   * each record before that is replayed. The metadata checkpoints with which a segment starts are
+   * skipped, because the segment that receives the copies gets its own.
    */
   add(
     { type, unit, kind, term, index, payloadBytes }: RecordHeader,

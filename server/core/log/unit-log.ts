@@ -42,8 +42,9 @@ export class UnitLog implements LogStore, CachedUnit {
    */
   recovering = false;
   /**
-   * How far the log went before entries were lost (null if that is unknown), or may have been lost
-   * in an unreadable last flush. Null if nothing is missing.
+   * The last log position that this replica had, or may have had, before it lost entries to
+   * corruption, deletion or an unreadable last flush. Null if nothing is missing, or if the
+   * position is unknown.
    */
   held: LogPosition | null = null;
   /**
@@ -62,9 +63,15 @@ export class UnitLog implements LogStore, CachedUnit {
   #booksMeta: SnapshotMeta | null = null;
   #installing: LogPosition = NO_SNAPSHOT;
   #membershipIndexes: number[] = [];
-  /** Entries that were given a new disk position which is not written yet, by index. */
+  /**
+   * Entries, by index, that are being copied to the end of the log and are not yet written there.
+   * Reads are served from here meanwhile.
+   */
   readonly #moved = new Map<number, Entry>();
-  /** Entries after this index are stored in index order. Earlier ones may have been moved. */
+  /**
+   * Entries after this index are on disk in index order. Earlier ones may be out of order, because
+   * segment cleaning or recovery has rewritten them elsewhere.
+   */
   #unorderedTo = 0;
   #hasRecords = false;
 

@@ -28,8 +28,8 @@ const HEAD_BYTES = 56;
 const RUN_BYTES = 16;
 
 /**
- * Returns the payload of a unit-state record. `lastIndex` is left out, because it is stored in the
- * record's header.
+ * Serializes a checkpoint of one Raft group's log metadata as the payload of a log record.
+ * `lastIndex` is left out, because it is stored in the record's header.
  */
 export function encodeUnitState({ hardState, start, installing, runs }: UnitLogState): Uint8Array {
   const membership = start === null ? new Uint8Array(0) : encodeMembership(start.membership);

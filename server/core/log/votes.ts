@@ -110,8 +110,9 @@ export class VotesFile {
   }
 
   /**
-   * Does a process's first write, and extends the file to its full size if needed. `votes` must
-   * include what was read at startup, because that may be only in the page cache.
+   * Writes the votes for the first time after startup, and extends the file to its full size if
+   * needed. `votes` must include what was read at startup, because that may be only in the OS page
+   * cache.
    */
   open(votes: readonly UnitVote[], done: () => void): void {
     const write = () => this.write(votes, done);
@@ -136,8 +137,9 @@ export class VotesFile {
   }
 
   /**
-   * Records that the log is durable up to `reached`. One of the file's 3 copies suffices, because
-   * the log segment records it too.
+   * Stores in the votes file that the log is durable up to `reached`, so that startup notices a
+   * truncated log. It writes only one of the file's 3 redundant copies, because the log segment
+   * records the position too.
    */
   recordReached(reached: LogOffset, done: () => void): void {
     this.reached = reached;

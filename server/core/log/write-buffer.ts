@@ -54,8 +54,9 @@ export class WriteBuffer {
   #full: RecordBatch[] = [];
   #spare: Uint8Array | null = null;
   /**
-   * Whether the newest segment contains only its opening records: checkpoints of the units' log
-   * metadata, and records rewritten at startup.
+   * Whether no ordinary record has been added to the newest segment yet. It then contains only the
+   * metadata checkpoints with which each segment starts, and any records that startup has
+   * rewritten.
    */
   #isAtStart = false;
   /** The highest segment number ever used, including removed segments. */

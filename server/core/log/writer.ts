@@ -16,7 +16,10 @@ import type { RecordBatch } from './write-buffer.ts';
 export interface LogTail {
   /** The position up to which all records are durable. */
   readonly end: LogEnd;
-  /** Which of the segment's two alternating slots gets the next marker of how far it is durable. */
+  /**
+   * A segment file has two slots, to which flushes alternately write how far it is durable. The
+   * slot to write next.
+   */
   readonly slot: 0 | 1;
   readonly sequence: number;
 }
@@ -38,39 +41,48 @@ export interface WriterStart {
   readonly tail: LogTail;
   /** The end of the records that recovery read back. */
   readonly end: LogEnd;
-  /** The end of a last flush that can't be read back whole, or null. */
+  /**
+   * If the last flush before the restart can't be read back whole: the offset at which that flush
+   * would have ended. Otherwise null.
+   */
   readonly tornEnd: ChainedOffset | null;
   /**
-   * Whether the first flush starts a new segment, which counts only once all of its content is
+   * Whether the first flush after startup must begin a new segment, because the log is corrupt or
+   * its last records may be unsynced. That segment joins the log only once all of its content is
    * durable.
    */
   readonly beginsSegment: boolean;
   /**
-   * After corruption: the kept bytes that are not known to be durable. Null if nothing is corrupt.
+   * If startup found corruption and kept the log's intact prefix: the bytes of that prefix that may
+   * be only in the OS page cache, and so must be written again. Null if nothing is corrupt.
    */
   readonly uncertain: UncertainBytes | null;
 }
 
 /**
- * Writes to the votes file that are part of a log flush. Each step calls `next` once it is durable,
- * and never if it fails.
+ * Raft terms and votes are also stored in a file outside the log. These steps are the writes to
+ * that file that a log flush must include. Each calls `next` once it is durable, and never if it
+ * fails.
  */
 export interface FlushSteps {
-  /** The step that completes before anything else is written. */
+  /**
+   * A write to the file of Raft votes that must be durable before the flush writes anything else.
+   */
   readonly before: ((next: () => void) => void) | null;
   /**
-   * The step that runs concurrently with the write of the records, or after it in a log's very
-   * first flush. The flush waits for both.
+   * A write to the file of Raft votes that runs concurrently with the write of the log records, or
+   * after it in a log's very first flush. The flush waits for both.
    */
   readonly beside: ((next: () => void) => void) | null;
-  /** The step that runs once everything else is durable. */
+  /** A write to the file of Raft votes that starts once the rest of the flush is durable. */
   readonly after: ((next: () => void) => void) | null;
 }
 
 /**
- * Writes and syncs log records in a crash-safe order, with markers that record how far each segment
- * is durable. Each step starts when the previous one has completed, except that nothing waits for
- * the marker that follows a completed flush or a full segment.
+ * Writes and syncs log records in a crash-safe order. It also writes markers that record how far
+ * each segment is durable, so that recovery can tell corruption from a torn tail.
+ * Each write waits for the previous one. But nothing waits for the extra marker that is written
+ * after a completed flush, or when a segment is full.
  */
 export class LogWriter {
   readonly #disk: Disk;
@@ -79,7 +91,10 @@ export class LogWriter {
   readonly #start: WriterStart;
   /** The position up to which all records are durable. */
   #end: LogEnd;
-  /** Which of the segment's two alternating slots gets the next marker of how far it is durable. */
+  /**
+   * A segment file has two slots, to which flushes alternately write how far it is durable. The
+   * slot to write next.
+   */
   #slot: 0 | 1;
   #sequence: number;
   /** Each unit's last log position as of the current or last flush. */
@@ -113,7 +128,10 @@ export class LogWriter {
     return this.#opened;
   }
 
-  /** The position up to which all records are durable, or may have been before the restart. */
+  /**
+   * The position up to which all records are durable. Until the first sync after a restart, it also
+   * covers what may have been durable before the restart, including a last flush that looks torn.
+   */
   get end(): LogEnd {
     const { tail, end, tornEnd } = this.#start;
     return this.#opened || tail === NO_TAIL ? this.#end : { ...end, ...tornEnd };
@@ -171,8 +189,9 @@ export class LogWriter {
   }
 
   /**
-   * Skips the write that would record the current flush's completion, because another flush will
-   * probably follow soon and record it too.
+   * A completed flush is normally followed by an extra write that records its completion. This
+   * skips that write for the current flush, because another flush will probably follow soon and
+   * record it too.
    */
   announceFlush(): void {
     this.#isFollowed = true;
@@ -202,9 +221,10 @@ export class LogWriter {
   }
 
   /**
-   * Rewrites in place the kept part of a corrupt log that may be only in the page cache. If a power
-   * cut tears it, the next startup finds the corruption again, and can still read how far each
-   * unit's log went.
+   * After corruption the log's intact prefix is kept, but its end may be only in the OS page cache.
+   * This writes those bytes again in place, and syncs them. If a power cut tears the write, the
+   * next startup finds the corruption again, and can still read each Raft group's last log
+   * position.
    */
   #rewriteUncertain(next: () => void): void {
     const { end, uncertain } = this.#start;
@@ -240,8 +260,8 @@ export class LogWriter {
   }
 
   /**
-   * Writes and syncs a marker that declares everything up to the end durable, before any new
-   * records follow.
+   * Records in the current segment that all its records so far are durable, and syncs that. It runs
+   * once after startup, before new records are appended.
    */
   #markDurable(next: () => void): void {
     const marked = this.#unlessFailed(() => {

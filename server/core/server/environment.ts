@@ -11,8 +11,9 @@ import type { UnitEnvironment } from '../unit/environment.ts';
 export interface Environment extends UnitEnvironment {
   readonly disk: Disk;
   /**
-   * Access to the bucket that acts as tie-breaker between two cities, used only if the cluster has
-   * one configured. Without it, the server never reads such a bucket.
+   * Access to the object-storage bucket that decides which of two cities may continue alone when
+   * they lose contact. It is used only if the cluster has such a tie-breaker configured. If this is
+   * absent, the server never reads one.
    */
   readonly arbiter?: ArbiterHost;
   hasBooks(unit: number): boolean;

@@ -7,8 +7,9 @@ import { type AfterFlush, FlushNeed } from '../replication/group.ts';
  */
 const SLOW_TICKS = 2;
 /**
- * A flush's completion is recorded on disk by the next flush or, if none follows, by an extra
- * write. That write is put off for this many ticks after the flush starts.
+ * The log records on disk that a flush has completed, either with the next flush or by an extra
+ * write. The extra write is made only if no flush has followed this many ticks after the last one
+ * started.
  */
 const CLOSING_TICKS = 4;
 
@@ -56,8 +57,8 @@ export class LogFlusher {
   }
 
   /**
-   * Whether the flush being started can't commit anything until a peer has acknowledged too. Valid
-   * only during the call that starts it.
+   * Whether the completion of the log flush being started is not urgent, because nothing in it can
+   * commit before a peer has acknowledged it too. Valid only during the call that starts the flush.
    */
   get isUnawaited(): boolean {
     return this.#isUnawaited;
@@ -72,8 +73,8 @@ export class LogFlusher {
   }
 
   /**
-   * Number of ticks until the last flush's completion must be recorded on disk, or infinity. The
-   * server may sleep until then.
+   * Number of ticks that the server may sleep before it must make the extra write that records the
+   * last flush's completion. Infinity if no such write is pending.
    */
   get ticksToSleep(): number {
     const left = CLOSING_TICKS - this.#ticksSinceStart;
@@ -85,12 +86,18 @@ export class LogFlusher {
     this.#steps.push(step);
   }
 
-  /** Requests a flush with the given urgency (a FlushNeed). */
+  /**
+   * Requests a log flush. `need` says how soon: by the next heartbeat (`FlushNeed.later`), or at
+   * once.
+   */
   request(need: number = FlushNeed.now): void {
     this.#need = Math.max(this.#need, need);
   }
 
-  /** Makes a postponed flush due now. Call it at least with every heartbeat. */
+  /**
+   * Makes a flush that was requested as not urgent (`FlushNeed.later`) due now. Call it at least
+   * with every heartbeat.
+   */
   hurry(): void {
     if (this.#need === FlushNeed.later) this.#need = FlushNeed.now;
   }

@@ -3,8 +3,9 @@ import type { LogRetention } from '../replication/compaction.ts';
 import type { UnitCounts } from '../topology.ts';
 
 /**
- * Fraction of the log's retention that is always split evenly among units, because a unit with few
- * accounts may be busy too.
+ * A server retains a limited number of bytes of applied log entries for lagging peers, and may
+ * divide them among its shards by their number of accounts. This fraction is always divided evenly,
+ * because a shard with few accounts may be busy too.
  */
 const EVEN_PART = 0.2;
 
@@ -14,9 +15,10 @@ interface Replica {
 }
 
 /**
- * Returns a unit's share of the bytes that a server's log retains. The split is even, unless the
- * cluster keeps nearly empty (spare) units for growth. It is then weighted by the number of
- * accounts, which shows whether a spare unit is in use.
+ * A server retains `logKeepBytes` of applied log entries for lagging peers. Returns the limits for
+ * one shard (unit). The bytes are divided evenly, unless the cluster has spare shards, which stay
+ * nearly empty until it grows. They are then divided mostly by number of accounts, which shows
+ * whether a spare shard is in use.
  */
 export function logShareOf(
   logKeepBytes: number,

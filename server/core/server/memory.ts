@@ -1,20 +1,24 @@
 import type { Machine } from '../../../ledger/machine/machine.ts';
 
-/** Memory per account, in its unit and the audit log together. */
+/**
+ * Estimated RAM per account, in the ledger's state machine and the audit log together. Used to
+ * compute how many accounts a server can hold.
+ */
 const ACCOUNT_BYTES = 550;
 /**
- * Extra memory per account while a replica summarizes the transfers that are to be archived, for
- * which it holds a second copy of its audit log's state.
+ * Extra RAM per account while a replica archives old transfers. To summarize them, it temporarily
+ * holds a second copy of its audit log's state.
  */
 const SECOND_LOG_BYTES = 209;
 /**
- * Memory of heap and caches under full load. On a small server, half of its memory is assumed
- * instead.
+ * RAM that a server needs apart from accounts: its heap and caches under full load. On a small
+ * server, half of its memory is assumed instead.
  */
 const BASE_BYTES = 1.5 * 2 ** 30;
 /**
- * Fraction of memory that counts towards the account limit. The rest is for new accounts of
- * existing loans, accounts that are never refused, and accounts whose creation is in flight.
+ * Fraction of a server's memory from which its limit on the number of accounts is computed. The
+ * rest is headroom for accounts that are created beyond the limit: those that existing loans need,
+ * those that are never refused, and those already in flight.
  */
 const USABLE_SHARE = 0.9;
 /**
@@ -33,9 +37,9 @@ export function accountsMaxOf(memoryBytes: number): number {
 }
 
 /**
- * Returns the number of accounts in a server's replicas (including internal clearing accounts and
- * shards of accounts), and the limit at which new ones are refused. The limit is `fitting`, the
- * number that fit in memory, reduced by the memory needed to archive the largest replica.
+ * Returns how many accounts a server's replicas hold, internal ones included, and the limit at
+ * which new ones are refused. `fitting` is the number of accounts that fit in memory. The limit is
+ * lower, to leave the extra memory that archiving the largest replica needs.
  */
 export function accountsIn(
   units: readonly { readonly machine: Pick<Machine, 'accountCount'> }[],

@@ -7,8 +7,9 @@ import type { Environment } from './environment.ts';
 export type ErasingUnit = Pick<LedgerUnit, 'unit' | 'books' | 'hasDirtyErasure' | 'compactThrough'>;
 
 /**
- * Timing of the physical removal of erased remittance information: the minimum interval between
- * rounds, the delay before a round, and the polling interval.
+ * Timing of the background job that removes erased remittance information from the disk, in rounds.
+ * `roundMs` is the minimum interval between rounds, `waitMs` the delay before one, and `stepMs` the
+ * polling interval.
  */
 export interface ErasureTimes {
   readonly roundMs: number;
@@ -21,13 +22,13 @@ const TIMES = { roundMs: ERASURE_ROUND_MS, waitMs: ERASURE_WAIT_MS, stepMs: ERAS
 type Indexes = Pick<Books, 'erasedIndex' | 'archivedIndex'>;
 
 /**
- * The physical removal, in progress, of one unit's remittance information that was erased or
- * archived up to these log indexes.
+ * A job in progress that removes erased or archived remittance information from one replica's
+ * files. It covers the erasures and the archiving up to the inherited log indexes.
  */
 interface Task extends Indexes {
   /**
-   * The log index of the last erasure or archiving to cover. The unit's log must be compacted up to
-   * it.
+   * The log index of the last erasure or archiving that this job covers. The replica's Raft log
+   * must be compacted up to it, because earlier entries still contain the data.
    */
   readonly index: number;
   books: 'waiting' | 'scrubbing' | 'scrubbed';
@@ -62,10 +63,16 @@ export class NoteScrubber {
   #roundDueMs: number | null = null;
   #roundMs = Number.NEGATIVE_INFINITY;
   #purgeDueMs = 0;
-  /** The last segment with entries of deleted replicas that the current round purges. */
+  /**
+   * The current round removes all log segments up to this number, because they may contain entries
+   * of replicas that were deleted from this server.
+   */
   #emptiedIn = 0;
 
-  /** `units` is a live list, which changes in place. */
+  /**
+   * `units` lists this server's replicas. Its owner updates it in place as replicas are opened and
+   * deleted.
+   */
   constructor(
     units: readonly ErasingUnit[],
     log: Log,

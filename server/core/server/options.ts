@@ -15,7 +15,8 @@ export interface ServerOptions {
    */
   readonly topology: Topology;
   /**
-   * Whether this server has ever been connected to another, even one that `topology` doesn't list.
+   * Whether this server has ever been connected to another. If so, it doesn't count as a
+   * single-server cluster, even if `topology` lists no other server.
    */
   readonly hasMetPeers?: boolean;
   /** Whether a cluster that this server founds enforces access rights from the start. */
@@ -44,29 +45,35 @@ export interface ServerOptions {
   /** Number of accounts that fit in this server's memory (memory.ts). The default is no limit. */
   readonly accountsMax?: number;
   readonly residentTransfersMax: number;
-  /** Silence after which a voter's vote goes to another server. The default is 60 s. */
+  /**
+   * How long a Raft voter may be silent before it loses its vote until it returns, provided that
+   * its group has enough other servers. The default is 60 s.
+   */
   readonly shrinkAfterMs: number;
   /**
-   * Overrides the default timeouts of the tie-breaker protocol between two cities. The simulator
-   * uses shorter ones.
+   * Overrides the timeouts of the protocol that decides which of two cities may continue alone when
+   * they lose contact. The simulator uses shorter ones.
    */
   readonly arbiterTimes?: ArbiterTimes;
   readonly erasureTimes?: ErasureTimes;
   /**
-   * Number of transfer ids per window in which a unit counts its duplicate checks in SQLite, to
-   * decide whether to build an in-memory filter. The default is ID_FILTER_WINDOW_IDS; the simulator
-   * uses fewer.
+   * A replica builds an in-memory filter of existing transfer ids if too many duplicate checks go
+   * to SQLite. It counts those checks in windows of this many ids. The default is
+   * ID_FILTER_WINDOW_IDS; the simulator uses fewer.
    */
   readonly idFilterWindow?: number;
   /** Rate limit of snapshot transfers. The default is SNAPSHOT_BYTES_PER_SECOND. */
   readonly copyBytesPerSecond?: number;
-  /** Rows per part of a snapshot. The default is SNAPSHOT_PART_ROWS; the simulator uses fewer. */
+  /**
+   * Maximum number of rows in one resumable batch (part) of a Raft snapshot. The default is
+   * SNAPSHOT_PART_ROWS; the simulator uses fewer.
+   */
   readonly copyPartRows?: number;
   /**
-   * A remote-city server delays its writes to SQLite to keep all units consistent for disaster
-   * recovery. It stops delaying once `bytes` are unwritten and its polls of the leaders have
-   * stalled for `stallMs`. The simulator uses less than the defaults, DIRTY_BYTES_SLOW and
-   * HOLD_STALL_MS.
+   * For disaster recovery, a server in a remote city keeps its shards' databases consistent with
+   * each other: it delays writing to SQLite until it has polled all leaders' commit indexes. It
+   * writes anyway once `bytes` are unwritten and no poll has completed for `stallMs`. The defaults
+   * are DIRTY_BYTES_SLOW and HOLD_STALL_MS; the simulator uses less.
    */
   readonly holdLimits?: { readonly bytes: number; readonly stallMs: number };
   readonly release: Release;

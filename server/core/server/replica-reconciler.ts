@@ -7,11 +7,12 @@ import { holdersOf, placementOf, type Topology } from '../topology.ts';
 import { openUnit, type ServerComponents } from './components.ts';
 
 /**
- * Opens a replica of each unit that the cluster's metadata assigns to this server, and deletes the
- * others.
- * A replica is deleted only after its unit has committed a membership without this server. The log
- * first records durably how far the replica went. If the unit ever comes back, the new replica
- * votes only for logs that reach that far, like one that has lost entries (consensus/recover.ts).
+ * Opens a replica of each shard (unit) that the cluster's metadata assigns to this server, and
+ * deletes its other replicas.
+ * A replica is deleted only after its Raft group has committed a membership without this server.
+ * Its last log position is first recorded durably. If the shard is ever assigned here again, the
+ * new replica votes only for candidates whose logs reach that position, like one that has lost
+ * entries (consensus/recover.ts).
  */
 export class ReplicaReconciler {
   readonly #shared: ServerComponents;
@@ -19,7 +20,10 @@ export class ReplicaReconciler {
   readonly #requests: MembersRequests;
   /** Units whose replica is being deleted. A new replica of them must wait. */
   readonly #deleting = new Set<number>();
-  /** The last topology for which all wanted replicas were open. */
+  /**
+   * The last cluster topology for which all replicas assigned to this server were open. While it is
+   * current, there is nothing to open.
+   */
   #completeFor: Topology | null = null;
   #askDueMs = 0;
 
@@ -49,8 +53,8 @@ export class ReplicaReconciler {
   }
 
   /**
-   * Opens one missing replica, and checks whether unwanted ones may be deleted. Call it in every
-   * maintenance step.
+   * Opens one replica that is assigned to this server but not open yet, and checks whether those no
+   * longer assigned may be deleted. Call it periodically.
    */
   step(nowMs: number): void {
     const { topology } = this.#registry;
@@ -135,8 +139,9 @@ export class ReplicaReconciler {
   }
 
   /**
-   * Whether the unit's placement excludes this server. A removed server deletes nothing, because
-   * its operator decides what happens to the disk.
+   * Whether the shard (unit) is assigned to a list of servers that excludes this one, so that the
+   * local replica should be deleted. Always false on a server that was removed from the cluster,
+   * because its operator decides what happens to the disk.
    */
   #isUnwanted(unit: number): boolean {
     const { topology, isRemoved } = this.#registry;

@@ -22,9 +22,9 @@ export interface RoundsOptions {
 const ROUNDS_MAX = 8;
 
 /**
- * Runs the work of one event-loop iteration in rounds, because work begets work: applied entries
- * allow more proposals, and their results cause requests to other units. Only units that were
- * marked as having work are visited.
+ * Does the work of one event-loop iteration in repeated passes (rounds) over the server's replicas.
+ * One pass is not enough, because applied entries allow more proposals, and their results cause
+ * requests to other shards. Only replicas that were marked as having work are visited.
  */
 export class WorkRounds {
   readonly #work: WorkList;
@@ -36,7 +36,7 @@ export class WorkRounds {
     this.#touched = new WorkList(units);
   }
 
-  /** Schedules the unit for the next round. */
+  /** Marks a replica as having work, so that the next pass over the replicas visits it. */
   mark(unit: number): void {
     this.#work.mark(unit);
   }

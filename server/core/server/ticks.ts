@@ -50,7 +50,9 @@ export class TickScheduler {
     return nowMs + EARLY_MS >= this.dueMs;
   }
 
-  /** Whether the next tick's time has come, and it is an idle tick. */
+  /**
+   * Whether the server has slept through a tick without work, which it must now count to catch up.
+   */
   hasSleptThrough(nowMs: number): boolean {
     return this.#count + 1 < this.#due && nowMs + EARLY_MS >= this.#nextMs;
   }
@@ -61,7 +63,10 @@ export class TickScheduler {
     this.#due = Math.max(this.#due, this.#count + 1);
   }
 
-  /** Skips the ticks up to `nowMs`, without counting them. */
+  /**
+   * Drops the ticks that were missed up to `nowMs`, without counting them, so that a stall doesn't
+   * make Raft's timeouts fire.
+   */
   skipTo(nowMs: number): void {
     const skipped = Math.floor((nowMs - this.#nextMs) / this.#tickMs) + 1;
     if (skipped > 0) this.#nextMs += skipped * this.#tickMs;
@@ -76,8 +81,8 @@ export class TickScheduler {
   }
 
   /**
-   * Clears the groups' wake-up time. Each group must then report its next work through
-   * `groupHasWorkIn`.
+   * Clears the earliest Raft timer deadline, so that it can be recomputed. Each Raft group must
+   * then report its next timer through `groupHasWorkIn`.
    */
   forgetGroups(): void {
     this.#groupsDue = Number.POSITIVE_INFINITY;
@@ -88,8 +93,8 @@ export class TickScheduler {
   }
 
   /**
-   * Sets the wake-up to the next maintenance step or group timer, but at most `ticksMax` ticks
-   * ahead.
+   * Sets when the server must wake next: for its next periodic checks or Raft timer, but at most
+   * `ticksMax` ticks ahead.
    */
   sleep(ticksMax: number): void {
     const count = this.#count;

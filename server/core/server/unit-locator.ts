@@ -45,9 +45,9 @@ export class UnitLocator {
   }
 
   /**
-   * Returns the servers to try in rotation while no leader is known. It is empty on a voter, which
-   * waits for the election instead. Unreachable servers are left out unless all are, because each
-   * would cost a timeout.
+   * Returns the servers to try in rotation for a shard's (unit's) requests while its leader is
+   * unknown. It is empty if this server is a voter of the shard, and so waits for the election
+   * instead. Unreachable servers are left out unless all are, because each would cost a timeout.
    */
   listed(unit: number): readonly ServerId[] {
     const { topology } = this.#cluster;
@@ -64,9 +64,9 @@ export class UnitLocator {
   }
 
   /**
-   * Returns the server to which a misdirected request is redirected, or 0: the leader or, if this
-   * server should have no replica, a reachable server that has one. The requester's metadata may be
-   * stale, and list no server that has the unit.
+   * Returns the server to which to redirect a request that this server can't serve, or 0. That is
+   * the shard's leader if known. Otherwise, if the shard is not assigned here, it is a reachable
+   * server with a replica, because the requester's stale metadata may list none.
    */
   hint(unit: number): ServerId {
     const leader = this.leaderOf(unit);
