@@ -9,8 +9,8 @@ import { twinInChain } from './routing.ts';
 import { unitsOfParts } from './spread-parts.ts';
 
 /**
- * Callbacks by which the last step of a create-accounts request sends reads and writes on the
- * request's behalf, and ends it.
+ * What `AccountCompletion`, which does the follow-up work of a create-accounts request, needs from
+ * that request: to track its reads, send its writes and answer the client.
  */
 export interface AccountsWrite {
   waitFor(sent: readonly RequestHandle[], next: () => void): void;
@@ -26,9 +26,11 @@ export interface AccountsWrite {
 }
 
 /**
- * The last step of a create-accounts request, once every account has a result. It reads the
- * creation timestamps of accounts whose linked chain spanned several units. For accounts that are
- * sharded over all units, it creates the remaining shards (parts).
+ * Does the follow-up work of a create-accounts request, once every account has a result:
+ * - If a linked chain created accounts in several units, their results lack the creation
+ *   timestamps, so it reads them.
+ * - An account that is sharded over all units is first created in only one, so it creates the
+ *   shards in the others.
  */
 export class AccountCompletion {
   readonly #context: GatewayContext;
@@ -57,9 +59,10 @@ export class AccountCompletion {
   }
 
   /**
-   * Reads the accounts' creation timestamps, and retries until those sharded over all units are
-   * found. While another request's chain creates such an account, a shard may exist before the
-   * owning unit has the account.
+   * Reads the creation timestamps of the accounts at the indexes `events` into their results, and
+   * then goes on to create missing shards. An account that is sharded over all units is read from
+   * one particular unit. Another request that is creating it may not have reached that unit yet, so
+   * the read is repeated until it is found.
    */
   #readTimes(events: readonly number[]): void {
     const next = () => {
@@ -74,8 +77,9 @@ export class AccountCompletion {
   }
 
   /**
-   * Whether the request's account at index `event` is sharded over all units, and its owning unit
-   * has yet to create it.
+   * Whether the read of this account's creation timestamp came too early, and must be repeated.
+   * That happens to an account sharded over all units, if it was reported to exist while another
+   * request is still creating it. `event` is its index in the request.
    */
   #isEarly(event: number): boolean {
     const at = event * RESULT_WORDS + ResultWord.timestamp;
@@ -86,9 +90,9 @@ export class AccountCompletion {
   }
 
   /**
-   * For accounts that are sharded over all units, creates the shards (parts) in all units but the
-   * owning one, which has already accepted the account. Accounts with the result `exists` are
-   * included, because the request that created them may have ended before this step.
+   * An account that is sharded over all units is first created in just one of them. This creates
+   * its shards (parts) in all other units, and then ends the request. Accounts with the result
+   * `exists` are included, because the request that created them may have ended before this step.
    */
   #createParts(): void {
     if (this.#request.hasEnded()) return;
@@ -107,8 +111,9 @@ export class AccountCompletion {
   }
 
   /**
-   * Creates one unit's shards (parts) of accounts that are sharded over all units. Retries those
-   * that another unfinished chain is about to create, because that chain may still fail.
+   * Creates the shards (parts) that `unit` is to hold of accounts that are sharded over all units.
+   * If another request's linked chain is in the middle of creating one, it retries later, because
+   * that chain may still fail.
    */
   #createPartsIn(unit: number, events: readonly number[], done: () => void): void {
     this.#request.propose(unit, events, SubBatchFlag.parts, (results) => {
@@ -121,9 +126,10 @@ export class AccountCompletion {
   }
 
   /**
-   * Whether the shards of an account that is sharded over all units need not be created, because a
-   * multi-unit linked chain is responsible for them. A chain that succeeded has created them all. A
-   * failed chain may have met an existing account, whose shards may be missing.
+   * Whether to skip creating the shards of this account, which is sharded over all units. That is
+   * so if it is in a linked chain that spans units, and the chain itself has created it, or lists
+   * its id twice: such a chain creates all shards or none. An account that existed before may still
+   * lack shards.
    */
   #isOfChain(event: number): boolean {
     const status = this.#results[event * RESULT_WORDS + ResultWord.status]!;
@@ -132,9 +138,9 @@ export class AccountCompletion {
   }
 
   /**
-   * Whether an earlier event of the same chain has this account's id. The account then exists only
-   * within that chain, and vanishes if the chain fails. A stored account with that id was created
-   * by another request, and may differ.
+   * Whether an earlier account in the same linked chain has this account's id. The result `exists`
+   * then refers to that earlier account, which vanishes if the chain fails. So the result says
+   * nothing about a stored account with that id.
    */
   #isNamedBefore(event: number): boolean {
     return twinInChain(this.#records, event) >= 0;

@@ -94,8 +94,8 @@ interface CallerLoad extends RoundRobinFlow {
   costUnderWay: number;
   activeMs: number;
   /**
-   * Monotonic time at which a request last made this a heavy caller, by taking its total cost above
-   * the limit for preferential admission.
+   * Monotonic time at which a request last took this caller's total cost above the limit for small
+   * callers, which get preferential admission. The caller counts as large for a while after that.
    */
   largeMs: number;
 }
@@ -303,8 +303,9 @@ export class Admission {
   }
 
   /**
-   * Whether a new request may begin without queueing. It overtakes other callers' waiting requests
-   * only if its whole cost fits its caller's quota.
+   * Whether a new request may begin without queueing. Its caller must be allowed to begin one, and
+   * have none waiting. If other callers' requests wait, it overtakes them only if its caller would
+   * then hold no more capacity than remains free.
    */
   #maySkipQueue({ share, cost }: Entry): boolean {
     if (share.waiting > 0 || !this.#mayBegin(share)) return false;

@@ -89,10 +89,11 @@ export function isBarredHold(rights: Rights, rows: Uint32Array, at: number): boo
 }
 
 /**
- * Binds a post or void to the pending transfer that authorization has checked (`row`), by copying
- * in the accounts and ledger that it omits. This is needed only for the banking module's
- * predictable ids. A lookup shows only the oldest transfer with an id, so a writer could use such
- * an id first in another unit, pass the check, and then resolve the module's pending transfer.
+ * Makes sure that a post or void resolves the pending transfer that authorization has checked
+ * (`row`), by copying in the accounts and ledger that it omits. Different units can each store a
+ * transfer with the same id, and a lookup shows only the oldest. So a caller could book its own
+ * transfer under an id that the banking module will use, pass the check with it, and then resolve
+ * the module's. Only those predictable ids need this.
  */
 export function pinToRow(records: Uint32Array, at: number, rows: Uint32Array, row: number): void {
   if (!hasDerivedForm(toBigInt(records, at + TransferWord.pendingId))) return;

@@ -25,9 +25,12 @@ export class CoalescedRequest implements RequestHandle {
   readonly #progress: EarlyResults;
   readonly #done: GatewayDone;
   readonly #sent = new Set<RequestHandle>();
-  /** Indexes of the transfers whose result the first attempt has yet to report. */
+  /**
+   * Indexes of the transfers whose result the debit unit has yet to report, in response to the
+   * initial message with the whole batch.
+   */
   #awaited: number[] = [];
-  /** Number of transfers that have not ended. */
+  /** Number of transfers that have not been reported to the caller yet. At 0 the request ends. */
   #unsettled: number;
 
   constructor(

@@ -26,14 +26,15 @@ import type { Slab } from './slab.ts';
  */
 const BINDING = TransferFlag.linked | TransferFlag.imported;
 /**
- * Flags with which a transfer starts in its credit account's unit, or may need a lookup there for
- * authorization.
+ * Flags with which a transfer may need its credit account's unit before anything is booked: it
+ * starts there, or authorization must look the account up there. Such a transfer is batched only
+ * with others between the same two units.
  */
 const NEEDS_CREDIT_UNIT = TransferFlag.balancingCredit | BLOCKING | PAST_LIMIT;
 
 /**
- * Independent single transfers from one client message that need the same units, and are booked as
- * one request.
+ * A batch of independent transfers, taken from one client message, that is booked as one request.
+ * They are grouped by the units (shards) that they need, so that none waits for an unrelated unit.
  */
 export interface RouteGroup {
   readonly records: Uint32Array;
@@ -43,9 +44,10 @@ export interface RouteGroup {
 }
 
 /**
- * Splits a client message of independent single transfers into requests, grouped by the units that
- * they need (route): usually the debit unit, and with `byPairs` always the pair of debit and credit
- * unit.
+ * Splits a client message of independent transfers into requests, so that no transfer waits for a
+ * unit (shard) that it doesn't need. Transfers usually share a request if their debit accounts are
+ * in one unit. With `byPairs`, their credit accounts must be in one unit too. `firstNumber` is the
+ * first transfer's sequence number on the client's stream.
  */
 export function splitByRoute(
   records: Uint32Array,
@@ -91,9 +93,10 @@ function inRequests(events: readonly number[], notes: RequestNotes): number[][] 
 }
 
 /**
- * Returns the key by which independent transfers are combined into one request, or null if this one
- * must be sent alone. The key is usually the debit unit, and otherwise the pair of debit and credit
- * unit, so that no transfer waits for a unit that it doesn't need.
+ * Returns a batching key for the transfer at word `at`: independent transfers with equal keys may
+ * share a request. Null means that it must be sent alone. The key is usually the debit account's
+ * unit. With `byPairs`, or if the transfer may need the credit account's unit before it is booked,
+ * the key includes that unit too.
  */
 export function routeOf(
   records: Uint32Array,
@@ -111,8 +114,8 @@ export function routeOf(
 }
 
 /**
- * For transfers that all debit the same unit: returns that unit if they credit several units, or
- * undefined if they all credit the same one.
+ * Checks whether a batch of transfers that all debit one unit credits several units, so that its
+ * results may arrive at different times. If so, returns the debit unit, and otherwise undefined.
  */
 export function debitUnitIfMixed(
   { unitOf }: Pick<GatewayContext, 'unitOf'>,

@@ -6,15 +6,17 @@ export interface UnitCut {
   /** Index of the unit's last log entry that the cross-unit snapshot includes. */
   readonly index: number;
   /**
-   * Sequence numbers of the cross-unit transfers that this unit had started but not completed at
-   * `index`, and that another unit decided within the snapshot. A read must count them as complete.
+   * Sequence numbers of the cross-unit transfers that this unit started, and that are half done in
+   * the snapshot: the other unit has booked or refused its side, but this unit has not applied that
+   * outcome by `index`. A read must count them as finished, or it would show only one side.
    */
   readonly decided: SequenceRuns;
 }
 
 /**
- * The position of an entry in a unit's log. Index 0 stands for an entry that every snapshot
- * includes, and Infinity for one that none does.
+ * The position of an entry in a unit's log, used to test whether a snapshot of all units includes
+ * that entry. If the real index is unknown, it is 0 for an entry so old that every snapshot
+ * includes it, and Infinity for one so new that none does.
  */
 interface LogPosition {
   readonly unit: number;
@@ -22,15 +24,16 @@ interface LogPosition {
 }
 
 /**
- * Finds the newest consistent snapshot (cut) of the units' logs: in it, no unit has received a
- * cross-unit transfer that is not yet started, or completed one that is not yet decided. Each
- * report lists a unit's recent cross-unit steps with their log indexes. Reports and results are
- * ordered by unit, from 1.
+ * Chooses a log index in each unit so that together they form the newest consistent snapshot (cut).
+ * A cross-unit transfer is started in one unit, booked or refused in another, and then finished in
+ * the first. The snapshot includes none of these steps without the ones before it. Each report
+ * lists one unit's recent steps with their log indexes. Reports and results are ordered by unit,
+ * from 1.
  *
- * Every unit must have begun recording those steps before any report was requested. The cluster's
- * real state between those two moments is then a consistent cut, and the newest one is no older in
- * any unit. So it is within the reports, and includes all causes of what the units did before they
- * began recording.
+ * Every unit must have begun recording its steps before any report was requested. The cluster's
+ * real state between those two moments was consistent, and the newest cut is no older than that in
+ * any unit. So the cut lies within the reports, and includes all causes of what the units did
+ * before they began recording.
  */
 export function consistentCut(reports: readonly CrossingReport[]): UnitCut[] {
   const ends = reports.map(({ index }) => index);
@@ -78,9 +81,11 @@ function causesAndEffects(
 }
 
 /**
- * Finds the log entries that decided `total` consecutively numbered cross-unit transfers from
- * `homeUnit` to `unit`, following chains that were forwarded to further units. `found` is called
- * for each run with one decision: `count` transfers, starting `skipped` after `first`.
+ * Finds the log entries in which cross-unit transfers got their outcome (booked or refused). The
+ * transfers are those that `homeUnit` sent to `unit` with the `total` sequence numbers from `first`
+ * on. If `unit` passed a linked chain on to a further unit, the search continues there. `found` is
+ * called for each run of transfers with the same entry: it has `count` transfers, and begins at
+ * number `first + skipped`.
  */
 function findDecisions(
   reports: readonly CrossingReport[],

@@ -43,14 +43,17 @@ import type { ReadContext } from './context.ts';
 import { WaitingRead } from './waiting-read.ts';
 
 /**
- * Starts the ordinary read that a consistent read wraps, through the given context. It is called
- * again for each attempt.
+ * A read that is to run at a consistent snapshot of all units. It needs no knowledge of the
+ * snapshot, because the router in `context` attaches that to each request. It is called again for
+ * each attempt.
  */
 export type OrdinaryRead = (context: ReadContext, done: GatewayDone) => RequestHandle;
 
 /**
- * The prefix of a request that makes a unit answer as of a snapshot: a header with the log
- * position, and the packed runs of cross-unit transfers that count as decided.
+ * What is put in front of a query so that a unit answers as of a snapshot of all units. `header`
+ * has the unit's position in that snapshot. `runs` lists the cross-unit transfers that were still
+ * in flight here at that position, but count as finished because the other unit had booked or
+ * refused them.
  */
 interface ReadPosition {
   readonly header: Uint32Array;
@@ -139,9 +142,9 @@ export class ConsistentRead implements RequestHandle {
   }
 
   /**
-   * Restarts the snapshot read after a pause. It may have failed because a unit had discarded its
-   * journal of recent cross-unit transfers, so the units are asked to keep it twice as long. They
-   * cap that time.
+   * Restarts the snapshot read after a pause. To find a snapshot, each unit is asked to record its
+   * cross-unit transfers for a limited time. That time may have been too short, so it is doubled.
+   * The units cap it.
    */
   #beginAgain(): void {
     this.#keepMs = Math.min(2 * this.#keepMs, 0xffff_ffff);
@@ -167,8 +170,9 @@ export class ConsistentRead implements RequestHandle {
   }
 
   /**
-   * Sends one request to each unit. `then` gets the responses in the order of `units`. `otherwise`
-   * is called instead if a unit demands a restart.
+   * Sends one request of the snapshot read to each of `units`. `then` gets the responses in that
+   * order. If a unit responds that this attempt at a snapshot has failed, `otherwise` is called
+   * instead.
    */
   #askAll(
     units: readonly number[],
@@ -190,8 +194,9 @@ export class ConsistentRead implements RequestHandle {
   }
 
   /**
-   * Sends one request, and repeats it while the unit answers `notYet`. If the unit answers `again`,
-   * cancels all other requests and calls `otherwise`.
+   * Sends one request of the snapshot read, and passes the response to `then`. While the unit can't
+   * answer yet, the request is repeated after a pause. If the unit responds that this attempt at a
+   * snapshot has failed, all other requests are cancelled and `otherwise` is called.
    */
   #ask(
     unit: number,

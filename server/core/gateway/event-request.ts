@@ -34,11 +34,15 @@ const IMPORTED = { accounts: AccountFlag.imported, transfers: TransferFlag.impor
 /** The accounts or transfers of a request that are sent to one unit in one message. */
 interface Group {
   readonly unit: number;
-  /** Whether the events use the protocol for chains that span several units, starting in `unit`. */
+  /**
+   * Whether the events are sent as linked chains that span several units. `unit` is then only their
+   * first stop, and passes them on to the next.
+   */
   readonly isOverUnits: boolean;
   /**
-   * A status with which an earlier attempt refused these transfers, but which is not final until
-   * their other units have checked their rules in this attempt. 0 for an ordinary attempt.
+   * Non-zero if these transfers are resent only to confirm a refusal, and then that refusal. One
+   * unit's refusal of a cross-unit transfer is not final until the transfer's other units have
+   * checked their rules too.
    */
   readonly provisional: number;
   /**
@@ -146,9 +150,9 @@ export class EventRequest implements RequestHandle {
   }
 
   /**
-   * Starts sending the request to the units. With `isCoalesced` (independent single transfers sent
-   * as one request) it never backs off: it ends instead, and leaves status 0 for the transfers that
-   * would have to wait.
+   * Starts sending the request to the units. Set `isCoalesced` for a batch of unrelated transfers,
+   * which must not delay each other. The request then never waits to retry: it ends, and leaves
+   * status 0 for the transfers that the caller must send again.
    */
   start(isCoalesced = false): this {
     invariant(this.#proposed === 0, 'a request is started twice');
@@ -190,8 +194,9 @@ export class EventRequest implements RequestHandle {
   }
 
   /**
-   * Returns the tracker that preserves request order across units, for a round that sends `size`
-   * single events or chains. Null if there is only 1 of them, or only 1 unit.
+   * Returns the object that makes the request's events take effect in request order, although they
+   * go to several units in parallel. It covers the first `size` unfinished events, where a linked
+   * chain counts as 1. Null if there is only 1 of them, or only 1 unit.
    */
   #orderOf(size: number): RequestOrder | null {
     if (size === 1 || this.#context.units().length === 1) return null;
@@ -220,7 +225,11 @@ export class EventRequest implements RequestHandle {
     }
   }
 
-  /** Looks up the accounts that the posts and voids of these chains omit, then sends the chains. */
+  /**
+   * Routes and sends linked chains in which a post or void omits its accounts. The accounts
+   * determine the units, so they are first looked up from the pending transfers. `chains` has the
+   * index of each chain's first transfer.
+   */
   #lookUpChains(chains: readonly number[]): void {
     if (chains.length === 0) return;
     invariant(this.#kind === 'transfers', 'a chain of accounts has no unit');
@@ -431,8 +440,8 @@ export class EventRequest implements RequestHandle {
   }
 
   /**
-   * Registers lookups in flight for cancellation. Their last response calls `next`, so if there are
-   * none, this method calls it.
+   * Waits for `lookups`, and has them cancelled if this request is. The caller must have arranged
+   * for their last response to call `next`. If the list is empty, `next` is called here instead.
    */
   #waitFor(lookups: readonly RequestHandle[], next: () => void): void {
     for (const lookup of lookups) this.#sent.add(lookup);

@@ -28,9 +28,9 @@ export interface ResolutionTarget {
 }
 
 /**
- * Finds the unit to which each post or void without a debit account must go: the unit that knows
- * the event's own id, or else the one that has its pending transfer. All units must answer, because
- * any of them may be that unit.
+ * Routes posts and voids that omit their debit account, by asking all units about their ids. Each
+ * goes to the unit that already knows its own id, as after a retry, or else to the unit that has
+ * its pending transfer. All units must answer, because any of them may be that unit.
  */
 export function findHomes(
   context: GatewayContext,
@@ -70,10 +70,11 @@ export function findHomes(
 }
 
 /**
- * Among stored transfers that share the pending id of the post or void at `at`, returns the pending
- * ones that match the accounts that it gives. Resolved ones count too, or a second post would
- * charge another transfer's payer. If `ownUnit` already has the post or void, it is a retry, and
- * refers to the pending transfer there.
+ * Returns the pending transfers that the post or void at word `at` may refer to. Different units
+ * can each store a transfer with its pending id (`homes`), so this keeps those that match the
+ * accounts that it gives. Those already posted or voided count too, or a second post would charge
+ * another transfer's payer. If the post or void is a retry, `ownUnit` is the unit that already has
+ * it, and a match there wins.
  */
 function holdsAmong(
   homes: readonly UnitRow[],
@@ -98,8 +99,9 @@ class IdLocations {
   readonly #words: Uint32Array;
   readonly #failedIn = new Map<number, number[]>();
   /**
-   * Whether units have reported different originating units for an id: the id is reused, or its
-   * transfer is in progress.
+   * Whether the responses disagree on which unit started the transfer with some id. Either
+   * different transfers share the id, or the transfer is still in flight. The stored transfers must
+   * then be read to find out.
    */
   isDisputed = false;
 

@@ -116,9 +116,15 @@ export class AgreedTransferLookup implements RequestHandle {
   readonly #archived: (readonly UnitRow[])[] = [];
   readonly #done: GatewayDone;
   #sent: RequestHandle;
-  /** Indexes of the ids that the credit unit has booked and the debit unit has not. */
+  /**
+   * Indexes of the ids that must be looked up again: cross-unit transfers that the credit account's
+   * unit has booked, and the debit account's unit has not yet.
+   */
   #unsettled: readonly number[] = [];
-  /** The retry timer and time limit. Null until a round needs a retry. */
+  /**
+   * The timer and time limit for repeating the lookup while a cross-unit transfer is booked on only
+   * one side. Null until that first happens.
+   */
   #waiting: WaitingRead | null = null;
 
   constructor(
@@ -309,8 +315,9 @@ function isAheadOfHome({ row }: UnitRow, sides: readonly UnitRow[]): boolean {
 }
 
 /**
- * Returns a pending transfer's debit row with the credit unit's state, if that unit has already
- * booked the post or void.
+ * Brings the status of a cross-unit pending transfer up to date. The credit account's unit books a
+ * post or void before the debit account's unit does. If it has, this returns a copy of `home`, the
+ * debit side, marked as posted or voided. Otherwise it returns `home`.
  */
 function withFarState(home: Uint32Array, sides: readonly UnitRow[]): Uint32Array {
   const { pendingState } = TransferRowWord;

@@ -11,20 +11,21 @@ import { findHomeRows } from './lookups.ts';
 const { debitAccountId, creditAccountId, id, pendingId } = TransferWord;
 
 /**
- * Fills in, in place, the accounts that posts and voids in linked chains omit, because the accounts
- * determine which units take part. They are copied from the pending transfer, which an earlier
- * event creates or a unit stores.
- * - If no unit has the pending transfer, the event stays as it is, and the units then search for it
- *   together.
- * - An event also stays as it is if its own id is recorded as failed only in units that it would no
- *   longer reach (older releases recorded that only in the chain's first unit). This doesn't apply
- *   to the events in `searched`, whose pending transfer such a search has found.
- * - If the pending transfer is archived, the event may be a retry, and gets the accounts of its own
- *   stored transfer.
+ * Fills in the accounts that posts and voids in linked chains omit, because a chain can't be routed
+ * without them. It copies them into `records` from the pending transfer, which an earlier event
+ * creates or a unit stores. If that is archived, the event may be a retry, and gets the accounts of
+ * its own stored transfer.
  *
- * `events` has whole chains, ascending. `keep` gets each request that is sent. `done`, which may be
- * called at once, gets the `early` events, whose pending transfer is still in flight so that they
- * must be retried, and the `ambiguous` ones, which match several pending transfers.
+ * An event is left as it is in two cases:
+ * - No unit has its pending transfer. When the chain is sent, the units search for it together.
+ * - Its own id has failed before, and only units that don't own those accounts remember that
+ *   (older releases recorded it only in the chain's first unit). With the accounts it would miss
+ *   those units. Events in `searched`, whose pending transfer the units' search has found, are
+ *   filled in anyway.
+ *
+ * `events` are the indexes of whole chains, ascending. `keep` gets each lookup, so that the caller
+ * can cancel it. `done` may be called at once. Its `early` events must be retried, because their
+ * pending transfer is still in flight, and its `ambiguous` events match several pending transfers.
  */
 export function nameAccounts(
   context: GatewayContext,

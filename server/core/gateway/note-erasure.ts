@@ -29,8 +29,9 @@ import { findNotes, findOldNotes, type StoredNote } from './note-lookup.ts';
 import { WaitingRead } from './waiting-read.ts';
 
 /**
- * The erasure command for a unit that stores none of the remittance information being erased. It
- * only makes the unit purge its Raft log, where a failed attempt may have left the text.
+ * The log command that is sent, when a transfer's remittance information is erased, to the units
+ * that don't store it. It only makes them purge their Raft logs, where a failed attempt at the
+ * transfer may have left the text.
  */
 const ELSEWHERE = new Uint32Array(ERASURE_WORDS).with(ERASURE_REASON_WORD, ErasureReason.elsewhere);
 

@@ -3,8 +3,10 @@ import { resolves } from '../../../ledger/row-kind.ts';
 
 const W = TransferWord;
 /**
- * Mask, for a transfer's code-and-flags word, of the flags that may make later transfers of the
- * request wait for it: all except `pending` and `noted` (has remittance information).
+ * Mask of the transfer flags that rule out the shortcut in keeping a request's transfers in order,
+ * because later transfers may have to wait for one with such a flag. These are all flags except
+ * `pending` and `noted` (has remittance information). Apply it to the word that holds a transfer's
+ * code and flags.
  */
 const SPECIAL = ~(((TransferFlag.pending | TransferFlag.noted) << 16) | 0xffff);
 /**
@@ -59,13 +61,14 @@ export function markRelated(
 }
 
 /**
- * Reduces the transfers whose order the gateway must track. `marks` flags each transfer's ids that
- * others in the request may share. This clears the flag of an account whose transfers all reach its
- * unit in one message, which keeps their order anyway. An account stays flagged if a cross-unit
- * transfer credits it, or if one of its transfers shares its transfer id.
+ * A shortcut in keeping a request's transfers in order, valid only on its first attempt. `marks`
+ * has `SharedId` bits for each transfer, which say that others may use the same account or id, so
+ * that the gateway must track their order. But a unit keeps the order within one message anyway. So
+ * this clears the bits of each account whose transfers all reach its unit in one message. They stay
+ * set if a cross-unit transfer credits the account, or if one of its transfers has a repeated id.
  *
- * Returns the number of transfers still flagged. If a flagged transfer has special flags or a huge
- * amount, it clears nothing and returns `marks.length`. Valid only on a request's first attempt.
+ * Returns the number of transfers that are still marked. If a marked transfer has a huge amount, or
+ * a flag other than `pending` and `noted`, it clears nothing and returns `marks.length`.
  */
 export function unmarkLocal(
   records: Uint32Array,

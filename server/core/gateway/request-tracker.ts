@@ -23,7 +23,10 @@ const OUTCOMES: Readonly<Record<string, Outcome>> = {
 export class RequestTracker {
   /** Number of requests that have ended, by outcome. */
   readonly ends = { answered: 0, refused: 0, diskFull: 0, sentAway: 0, cancelled: 0 };
-  /** Requests that wait until the server knows the cluster's units, in order of arrival. */
+  /**
+   * Requests that arrived before this server had learned the cluster's topology, and so can't be
+   * routed yet, in order of arrival.
+   */
   readonly held = new Set<{ run(): void }>();
   readonly open: OpenRequests;
   requests = 0;
@@ -43,14 +46,20 @@ export class RequestTracker {
     this.#waiters.push(callback);
   }
 
-  /** Counts a new request as load. The caller runs it, or adds it to `held`. */
+  /**
+   * Adds a new request to the counts of unanswered requests and bytes. It does not begin it: the
+   * caller must call `run` on the result, or put it into `held` if it can't be routed yet.
+   */
   track<Answer>(arrival: Arrival<Answer>): TrackedRequest<Answer> {
     this.requests += arrival.messages;
     this.bytes += arrival.bytes;
     return new TrackedRequest(arrival, this);
   }
 
-  /** Subtracts what has ended from the load, and calls the waiters if there is capacity. */
+  /**
+   * Subtracts ended requests and their bytes from the counts. If these are then below the limits,
+   * calls the callbacks that wait for capacity.
+   */
   release(requests: number, bytes: number): void {
     this.requests -= requests;
     this.bytes -= bytes;
@@ -91,11 +100,16 @@ export class TrackedRequest<Answer> implements RequestHandle {
   readonly #arrival: Arrival<Answer>;
   readonly #tracker: RequestTracker;
   #work: RequestHandle | undefined;
-  /** Number of the request's messages that still count as load. */
+  /**
+   * This request's share in the gateway's count of unanswered requests. It is 1, unless several
+   * client messages were merged into the request. Then it is the number of those that have not
+   * ended.
+   */
   #openMessages: number;
   /**
-   * Number of the request's client messages that were already counted as answered, because their
-   * transfers ended before the rest.
+   * If single transfers from several client messages were merged into this request, the number that
+   * got their result before the rest. They must not be counted as answered again when the request
+   * ends.
    */
   #answeredEarly = 0;
 
@@ -114,8 +128,9 @@ export class TrackedRequest<Answer> implements RequestHandle {
   }
 
   /**
-   * For a request that combines independent transfers, stops counting as load those (`events`) that
-   * have ended before the rest.
+   * Frees the gateway's capacity for transfers that have ended before the rest of this request.
+   * `events` are their indexes. It matters only if the request was merged from several client
+   * messages, each of which counts towards the limit on unanswered requests.
    */
   releaseEarly(events: readonly number[], results: Uint32Array): void {
     const { messages } = this.#arrival;

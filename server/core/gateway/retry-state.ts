@@ -14,43 +14,55 @@ import { copy } from '../../../ledger/u128.ts';
 import { ATTEMPTS_PER_GUESS } from '../limits.ts';
 import type { RouteFindings } from './routing.ts';
 
-/** What is known about one item (a single event or a whole chain) that must be sent again. */
+/**
+ * What earlier attempts have revealed about one account, transfer or linked chain that the gateway
+ * must send again.
+ */
 interface ItemState extends RouteFindings {
   /**
-   * If a unit has refused the transfer as a duplicate (`exists`), the existing transfer's
-   * timestamp, and otherwise null. It is kept because the retry in which the transfer's other units
-   * confirm the refusal does not report it.
+   * The timestamp of the existing transfer, if one unit has found this transfer to be a duplicate
+   * (`exists`), and otherwise null. Such a refusal is final only after a second attempt, in which
+   * the transfer's other units check it too. That attempt returns no timestamp, so it is saved here
+   * for the client's result.
    */
   existsSince: Uint32Array | null;
   /**
-   * Number of retries in which a unit corrected the route, or the gateway's guess of a balancing
-   * transfer's amount.
+   * Number of attempts that a unit answered with something for the gateway to correct: which units
+   * to visit, or the guessed amount of a balancing transfer. Only the first few count as progress.
    */
   corrections: number;
 }
 
 /**
- * Remembers what the units' responses have revealed about the unfinished events of one write
- * request, for the next attempt: the request's age, which gives it priority on contended accounts;
- * refusals that the transfer's other units have yet to confirm; and better guesses of the amounts
- * of balancing transfers in multi-unit chains.
+ * What the gateway has learned from the failed attempts of one write request, and needs for the
+ * next:
+ * - when the request first arrived, because older requests go first on contended accounts;
+ * - one unit's refusal of a cross-unit transfer, which is final only once the transfer's other
+ *   units have checked it too;
+ * - amounts of balancing transfers, which a linked chain over several units must guess in advance.
  */
 export class RetryState {
-  /** The request's age, which earns it priority on contended accounts. 0 until it has had to retry. */
+  /**
+   * The request's arrival time, as a 16-bit value that a unit has assigned. It is sent with each
+   * retry, because older requests go first on contended accounts. 0 until the first retry.
+   */
   ticket = 0;
   /**
-   * Request indexes of the posts and voids whose pending transfer was first missing, and was then
-   * found by a search through all units. Null if none.
+   * Indexes of the posts and voids whose pending transfer seemed to be missing, but turned up when
+   * all units were checked before the final refusal. The next attempt looks up their accounts
+   * again. Null if there are none.
    */
   searched: Set<number> | null = null;
   /**
-   * Whether, in this round of sends, a unit has corrected a transfer's route or guessed amount, so
-   * that an immediate retry may succeed.
+   * Whether a unit's response in the current attempt said what to change: which units a transfer
+   * must visit, or the guessed amount of a balancing transfer. A retry may then succeed without a
+   * backoff.
    */
   wasCorrected = false;
   /**
-   * Whether this round of sends counts as progress even if it finished nothing. A multi-unit chain
-   * must guess its balancing amounts, and a few corrections of each guess are expected.
+   * Whether the current attempt counts as progress even if no transfer got a result. A linked chain
+   * over several units must guess the amounts of its balancing transfers in advance, and a few
+   * attempts that only correct those guesses are normal.
    */
   isConverging = false;
   /**
@@ -59,9 +71,9 @@ export class RetryState {
    */
   metUndecided = false;
   /**
-   * Whether, in this round of sends, a transfer had to wait for others in the first unit that it
-   * visits. The request may then hold a reservation of the contended account, so it should retry
-   * soon.
+   * Whether the current attempt had to wait for in-flight transfers on an account, in the first
+   * unit that it reached. That unit may now be keeping the account for this request, which blocks
+   * others, so the backoff should be short.
    */
   waitsInFirstUnit = false;
   readonly #records: Uint32Array;
@@ -114,8 +126,9 @@ export class RetryState {
   }
 
   /**
-   * Records a unit's non-final response to the single event or chain of `count` events at `first`.
-   * Its results begin at word 0. Returns false if sending it again is useless.
+   * Records why a unit returned no final result for a transfer, an account or a linked chain, so
+   * that the next attempt can adapt. `first` and `count` are its index and length in the request.
+   * `results` begins with its results, of `stride` words each. Returns false if a retry is useless.
    */
   record(first: number, count: number, results: Uint32Array, stride: number): boolean {
     invariant(count > 0 && first + count <= this.#count, 'a result belongs to no event');
@@ -148,8 +161,9 @@ export class RetryState {
   }
 
   /**
-   * Forgets a unit's earlier refusal of the transfer or chain at `first`, because the retry that
-   * was to confirm it found that it no longer holds.
+   * Forgets one unit's refusal of the transfer or linked chain at index `first`. Such a refusal is
+   * final only after a second attempt in which all units involved check it, and that attempt found
+   * that its reason has gone.
    */
   #dropProvisional(first: number): void {
     const item = this.#item(first);
@@ -162,7 +176,11 @@ export class RetryState {
     item.provisional = 0;
   }
 
-  /** Sets the flags of this round, which drive the retry policy, from one non-final status. */
+  /**
+   * Notes what one "retry" status from a unit means: that the transfer waits for others, or that
+   * the gateway can correct something. These flags later decide between an immediate retry, a
+   * backoff and a timeout.
+   */
   #classify(status: number, first: number, count: number): void {
     if (status === InternalStatus.in_flight || status === InternalStatus.wrong_unit) return;
     this.metUndecided = true;

@@ -19,14 +19,18 @@ import type { RetryState } from './retry-state.ts';
 export class RoundSchedule {
   readonly #retries: RetryState;
   /**
-   * How many more single events or chains the request may send or resend. Each result adds to it.
-   * At 0, a retry sends only ROUND_SIZE_MIN. Events that each depend on the one before need a round
-   * each, and resending all the rest every time would be quadratic.
+   * Limits how much a retry resends, in single events or linked chains. Each send uses up 1, and
+   * each final result earns more. At 0, a retry sends only ROUND_SIZE_MIN. Transfers that each wait
+   * for the one before need an attempt each, and resending all the rest every time would be
+   * quadratic.
    */
   #sendBudget: number;
   /** Monotonic time of the request's start, or of the last round that made progress. */
   #lastProgressMs: number;
-  /** Consecutive rounds without a result. Drives the backoff. */
+  /**
+   * Number of consecutive attempts in which no account or transfer got a final result. The exponent
+   * of the backoff.
+   */
   #idleRounds = 0;
   /**
    * Whether the current round sends only the first unfinished event or chain, to break a livelock
@@ -41,13 +45,13 @@ export class RoundSchedule {
   }
 
   /**
-   * Returns how many of the `unfinished` items (single events or whole chains) the next round
-   * sends, from the first on.
+   * Starts an attempt (round), and returns how many of the request's `unfinished` events it may
+   * send, from the first on. A linked chain counts as 1.
    *
-   * A request can livelock itself: a later item is prepared in one unit and blocks an earlier item
-   * there, while it yields to that item in another unit. So after every fourth round without a
-   * result the first item is sent alone, and it stays alone while the units keep correcting its
-   * route or amount.
+   * Two transfers of one request can livelock: the later one blocks the earlier one in one unit,
+   * and yields to it in another. So after every fourth attempt without a result, only the first
+   * event is sent. It stays alone for as long as the units answer with corrections, such as a
+   * better guess of a balancing amount.
    */
   beginRound(unfinished: number): number {
     invariant(unfinished > 0, 'a round begins with nothing to send');

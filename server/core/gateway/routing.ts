@@ -16,19 +16,25 @@ export type EventKind = 'accounts' | 'transfers';
  */
 export const NO_UNIT = 0;
 
-/** What earlier attempts have revealed about the route of a transfer or chain. */
+/**
+ * What earlier attempts to book a transfer or linked chain have revealed, and what affects the unit
+ * to which the gateway sends it next.
+ */
 export interface RouteFindings {
   /**
-   * Whether the accounts that its posts and voids omit have been looked up, and filled in where
-   * possible.
+   * Whether the gateway has already looked up the accounts that the linked chain's posts and voids
+   * omit, and filled in those that it found. The chain is then routed without another lookup.
    */
   isNamed: boolean;
-  /** Whether a unit has reported that the chain spans units, which its records did not show. */
+  /**
+   * Whether a unit has reported that the linked chain needs several units, although its accounts
+   * did not show that. This happens if it posts or voids a cross-unit pending transfer.
+   */
   crosses: boolean;
   /**
-   * A unit's refusal (packed status and position in the chain) that is not final until the
-   * transfer's other units have checked their rules, which the next attempt has them do. 0 if there
-   * is none.
+   * Non-zero if the next attempt is only to confirm a refusal: it packs the status, and the refused
+   * transfer's position in its linked chain. One unit's refusal of a cross-unit transfer is not
+   * final until the transfer's other units have checked their rules too.
    */
   provisional: number;
 }
@@ -44,7 +50,8 @@ export class Routing {
   readonly #kind: EventKind;
   readonly #records: Uint32Array;
   /**
-   * Second result of the last `unitOf` call: whether the events must be sent as a cross-unit chain.
+   * Whether the events that were last passed to `unitOf` must be sent as a linked chain that visits
+   * several units. It is an extra return value of that method, so read it right after the call.
    */
   isOverUnits = false;
 

@@ -254,9 +254,10 @@ export class ScopedGateway implements LedgerGateway {
   }
 
   /**
-   * Keeps an `archived` error from revealing that an account outside the caller's scope exists.
-   * After such an error, `then` gets only the queries whose accounts are inside the scope. It gets
-   * `queries` itself if none has to be dropped.
+   * A statement read fails with `archived` if it reaches back to deleted transfers, and that would
+   * reveal that the account exists. So after such an error, this passes `then` only the queries for
+   * accounts that the caller may read. If none is dropped, or after any other outcome, `then` gets
+   * the array `queries` itself.
    */
   #unlessOutside(
     search: ScopeSearch,
@@ -341,8 +342,9 @@ export class ScopedGateway implements LedgerGateway {
   }
 
   /**
-   * Returns the word offset of the first account id that is not known to be within the scope that
-   * its transfer needs, or -1.
+   * Finds the first account in the transfers that the caller is not known to have the necessary
+   * right for: to write or freeze, to read if `balances` are requested, or to overdraw. Returns the
+   * word offset of its id, or -1 if there is none.
    */
   #firstOutside(
     records: Uint32Array,

@@ -53,7 +53,10 @@ export class SendPacer {
     }
   }
 
-  /** Handles a response. The next sub-batch follows after a pause as long as this one took. */
+  /**
+   * Handles a unit's response to a message of `bytes`. If more messages are queued, they follow
+   * after a pause as long as this response took, up to PART_PAUSE_MS_MAX.
+   */
   #release(bytes: number, sentMs: number): void {
     this.#bytesInFlight -= bytes;
     invariant(this.#bytesInFlight >= 0, 'a sub-batch is answered twice');
@@ -62,7 +65,7 @@ export class SendPacer {
     this.#context.later(this.#context.nowMs() + pauseMs, () => this.#sendQueued());
   }
 
-  /** Drops the sub-batches that have not been sent. */
+  /** Drops the queued messages to units, so that they are never sent. */
   cancel(): void {
     this.#queue.length = 0;
   }

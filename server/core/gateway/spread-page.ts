@@ -41,8 +41,9 @@ interface PartResponse {
    */
   readonly before: Uint32Array;
   /**
-   * The balances of the unit's shard of the account at the position where its page starts reading.
-   * The running sums over all shards start from them.
+   * The balances of this unit's shard of the account at the point where the page begins: before its
+   * first transfer or, if the newest come first, after it. The statement's running balance starts
+   * as their sum over all units.
    */
   readonly start: Uint32Array;
   readonly page: UnitPage;
@@ -101,9 +102,10 @@ function partFilter(filter: Uint32Array, cursor: PageCursor, limit: number): Uin
 }
 
 /**
- * Returns the query for a unit whose shard of the account has no more transfers in the time range.
- * It reads the shard's balances at the end of the range, which still count in the sums over all
- * shards, or only its account record if no balances are wanted.
+ * For the statement of an account that is sharded over all units, returns the query for a unit that
+ * has no more transfers to list. Its shard's balances still count in the statement's running
+ * balance, so the query reads them as of the end of the range. If no balances are wanted, it reads
+ * only the account record.
  */
 function edgeFilter(filter: Uint32Array): Uint32Array {
   const { from, to } = boundsOf(filter);

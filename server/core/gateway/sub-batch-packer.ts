@@ -44,10 +44,11 @@ export class SubBatchPacker {
   }
 
   /**
-   * Returns the message for one unit with the events at these indexes. `flags` are bits of
-   * SubBatchFlag. `provisional` is one unit's earlier refusal that the transfer's other units are
-   * now to confirm, or 0. `retries` supplies the request's age and guessed amounts, and is required
-   * for balancing transfers in multi-unit chains.
+   * Returns the message for one unit, with the request's accounts or transfers at the indexes
+   * `events`. `flags` are bits of SubBatchFlag. `provisional` is 0, or one unit's refusal if the
+   * transfers are resent only so that their other units check them too. `retries` has what earlier
+   * attempts revealed. It is required if a linked chain over several units has a balancing
+   * transfer, because it supplies the guessed amount.
    */
   pack(events: readonly number[], flags = 0, provisional = 0, retries?: RetryState): Uint32Array {
     const count = events.length;

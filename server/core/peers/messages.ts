@@ -78,8 +78,8 @@ export interface EnvelopeMessage {
 
 export const RequestKind = {
   /**
-   * Proposes writes. The body holds consecutive sub-batches (a client request's share for this
-   * unit; ledger/layout.ts), in the order to propose them.
+   * Asks the leader to append writes to the unit's log. The body holds one or more log commands
+   * (sub-batches; ledger/layout.ts), in the order in which to propose them.
    */
   propose: 1,
   /** Looks up accounts. The body holds their ids, 4 words each. */
@@ -122,7 +122,8 @@ export const RequestKind = {
    */
   members: 21,
   /**
-   * One step of a snapshot read across units: agreeing on a log position, or reading at it.
+   * A request of a read that must see all units at one consistent snapshot. It either helps to
+   * choose the unit's log position for that snapshot, or runs a query as of that position.
    * reads/consistent-reads.ts defines the body.
    */
   consistent: 22,
@@ -137,14 +138,14 @@ export const RequestKind = {
    */
   rules: 24,
   /**
-   * Finds the remittance information that the unit still stores for archived transfers, so that it
-   * can be erased. reads/old-notes.ts defines the body.
+   * Finds remittance information that the unit still stores although its transfers have been
+   * archived and deleted, so that it can be erased too. reads/old-notes.ts defines the body.
    */
   oldNotes: 25,
   /**
    * Proposes independent single transfers as one batch, and asks for each result as soon as it is
-   * known. Once the sender has some results, it resends the request without a body, so that no
-   * transfer is retried whose caller already has a result.
+   * known. After the first results, a resend has no body and only asks for the missing results.
+   * That way no transfer runs again after its caller has got a result.
    */
   bundle: 26,
   /**
@@ -196,8 +197,9 @@ export interface RequestMessage {
    */
   readonly epoch: number;
   /**
-   * The request's id within the sender's process (u32). If the body holds several writes, they have
-   * the ids ref, ref + 1 and so on.
+   * The id by which a reply is matched to this request: a u32, chosen by the sender's process. Each
+   * write in the body counts as a request of its own, so several have the ids ref, ref + 1 and so
+   * on.
    */
   readonly ref: number;
   readonly body: Uint8Array;
@@ -215,15 +217,16 @@ export const ReplyOutcome = {
   /** Nothing was done, because the leader's disk is full and no other server could take over. */
   diskFull: 4,
   /**
-   * The body holds the results so far of independent transfers that were sent as one request. Those
-   * still in flight between units have the status `crossing_opened`. Another reply follows.
+   * An interim reply to a batch of independent transfers, after which another reply follows. The
+   * body has a result for each transfer. Those that still wait for another unit have the status
+   * `crossing_opened`.
    */
   partial: 5,
 } as const;
 
 /**
- * A unit leader's reply to a request. The outcome `done` answers only the request with the id
- * `ref`; any other outcome applies to `count` consecutive ids from `ref` on.
+ * A server's reply to a request for a unit's leader. `ref` is the request's id. Results answer only
+ * that request, but a refusal may cover several: `count` consecutive ids from `ref` on.
  */
 export interface ReplyMessage {
   readonly type: 'reply';
@@ -254,8 +257,9 @@ export interface RelayMessage {
 
 export const SnapshotKind = {
   /**
-   * Requests one of the parts in which a snapshot of a unit's database is fetched. The body
-   * describes what the receiver already has (state-text.ts).
+   * Starts a download. A snapshot of a unit's database may be huge, so a replica fetches it in
+   * parts, and requests each with this message. The body describes what the replica already has
+   * (state-text.ts).
    */
   open: 1,
   /**
@@ -272,13 +276,16 @@ export const SnapshotKind = {
   again: 4,
   /** The body holds rows of a table. */
   chunk: 5,
-  /** Ends one of the parts in which a snapshot is fetched. `sequence` is its number of chunks. */
+  /**
+   * Tells the snapshot's receiver that all chunks of the current download have been sent.
+   * `sequence` is their number.
+   */
   end: 6,
   /** Refuses or aborts a snapshot. The body is the reason, as text. */
   refused: 7,
   /**
-   * Tells the snapshot's sender that the receiver has all of the requested part, or has abandoned
-   * it.
+   * Tells the snapshot's sender that a download is over: the receiver has all chunks that it
+   * requested, or has given up.
    */
   close: 8,
   /**
@@ -303,7 +310,8 @@ export interface SnapshotMessage {
   readonly unit: number;
   readonly kind: number;
   /**
-   * Identifies the download of one part of a snapshot (u32). The snapshot's receiver chooses it.
+   * Identifies the download that this message belongs to (u32), as a snapshot may be fetched in
+   * several. The snapshot's receiver chooses it.
    */
   readonly session: number;
   /** A chunk number, counted from 0. Its meaning depends on `kind`. */

@@ -134,8 +134,9 @@ export class PeerPort {
   }
 
   /**
-   * Checks for broken links; call it in every maintenance step. Returns the peers whose messages
-   * are relayed from now on. Messages already sent to them may be lost.
+   * Detects broken links to peers. Call it periodically. Returns the peers whose link has just been
+   * found broken, and whose messages now go through a third server. Messages already sent to them
+   * may be lost.
    */
   step(nowMs: number): readonly ServerId[] {
     return this.#relay.step(nowMs);

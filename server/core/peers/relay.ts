@@ -24,7 +24,7 @@ export class Relay {
   readonly #options: RelayOptions;
   /** Since when each unreachable peer has been silent. */
   readonly #silentSinceMs = new Map<ServerId, number>();
-  /** The peers whose link counted as down in the last step, ascending. */
+  /** The peers to which the direct link was down at the last periodic check, in ascending order. */
   #cutOff: readonly ServerId[] = [];
   /** When a request from each peer last arrived through a relay. */
   readonly #relayedMs = new Map<ServerId, number>();
@@ -36,8 +36,9 @@ export class Relay {
   }
 
   /**
-   * Checks for broken links; call it in every maintenance step. Returns the peers whose messages
-   * are relayed from now on. Messages already sent to them may be lost.
+   * Detects broken links to peers. Call it periodically. Returns the peers whose link has just been
+   * found broken, and whose messages now go through a third server. Messages already sent to them
+   * may be lost.
    */
   step(nowMs: number): readonly ServerId[] {
     const { cluster, isInTouch } = this.#options;

@@ -24,10 +24,12 @@ import { type ReplyMessage, ReplyOutcome, RequestKind, type RequestMessage } fro
 import { SendBatcher } from './send-batcher.ts';
 
 /**
- * Completion callback of a request to a unit's leader. It is called once, with ReplyOutcome.done
- * and the response, or with diskFull if the caller opted into that; never after cancel(). A request
- * that asks for its transfers' results one by one may get `partial` calls first, and may then end
- * with `unknown`.
+ * Completion callback of a request to a unit's leader. It gets one final outcome, unless the
+ * request is cancelled:
+ * - `done`, with the response in `words`;
+ * - `diskFull`, only if the caller has allowed that failure;
+ * - `unknown`, only after `partial` calls. Those report early results, if the request has asked
+ *   for them.
  */
 export type RouterDone = (outcome: number, words: Uint32Array) => void;
 
@@ -216,7 +218,10 @@ export class Router {
     return counts;
   }
 
-  /** Whether there is new work since the last `sendWaiting`. */
+  /**
+   * Whether `sendWaiting` should run again, because something has happened since its last call,
+   * such as a new request or a lost connection.
+   */
   get hasNew(): boolean {
     return this.#hasNew;
   }
@@ -313,8 +318,9 @@ export class Router {
   }
 
   /**
-   * Ends a request whose transfers have been answered only in part with the outcome `unknown`,
-   * instead of resending it, because only its caller knows which transfers may be retried.
+   * Ends a request with the outcome `unknown` instead of retrying it. Used for a batch of transfers
+   * that fails after some results were reported, because only the caller knows which of them may be
+   * retried.
    */
   #giveUp(pending: PendingRequest): void {
     this.#cancel(pending);
@@ -440,9 +446,9 @@ export class Router {
   }
 
   /**
-   * Whether a request has waited too long for an unreachable server. A redirect may name a leader
-   * that has just died, whereas one behind a broken link would have replied through a third server
-   * by now.
+   * Whether to stop waiting for a server that may lead the unit: it is unreachable, has had time to
+   * reply, and the unit has a list of servers to try. It has probably died, because if only the
+   * link were broken, it would have replied through a third server by now.
    */
   #isAway({ unit, sentTo, sentMs }: PendingRequest, now: number): boolean {
     if (now - sentMs < OUT_OF_TOUCH_ANSWER_MS || this.#options.isInTouch(sentTo)) return false;

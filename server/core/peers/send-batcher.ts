@@ -9,19 +9,24 @@ import { GATHER_ANSWER_SHARE, GATHER_MS_MAX, GATHER_UNANSWERED_MIN } from '../li
 export class SendBatcher {
   readonly #sentMs = new Map<ServerId, number>();
   /**
-   * By server: whether its requests wait in this event-loop iteration. One decision covers all its
-   * units, or a unit with fast responses would starve one with slow responses.
+   * For each destination server, whether requests to it are delayed in this event-loop iteration.
+   * This is decided once for all units that the server leads. Otherwise a unit with fast responses,
+   * which is delayed less, would starve one with slow responses.
    */
   readonly #waits = new Map<ServerId, boolean>();
 
-  /** Resets the decisions. Call it in each event-loop iteration before requests are sent. */
+  /**
+   * Forgets to which servers requests were delayed, so that `mustWait` decides anew. Call it in
+   * each event-loop iteration before requests are sent.
+   */
   beginIteration(): void {
     if (this.#waits.size > 0) this.#waits.clear();
   }
 
   /**
-   * Whether requests to `to` should wait. `unanswered` counts the whole gateway's requests, and
-   * `answerMs` is the current response time.
+   * Whether to delay requests to the server `to`, so that more can share a message. If not, it
+   * records that they are sent now. `unanswered` is the number of the gateway's open requests: with
+   * few, nothing is delayed. The delay grows with `answerMs`, the current response time.
    */
   mustWait(to: ServerId, nowMs: number, unanswered: number, answerMs: number): boolean {
     if (unanswered < GATHER_UNANSWERED_MIN) return false;

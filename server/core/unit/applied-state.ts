@@ -268,8 +268,8 @@ export class AppliedState implements StateMachine {
   }
 
   /**
-   * Records in the Raft log store up to which entry the SQLite database is written. That state is
-   * the snapshot offered to a peer whose next entry has been compacted.
+   * Tells the Raft log up to which entry the SQLite database on disk is up to date. Raft offers
+   * that state as the snapshot to a peer whose next entry has been compacted away.
    */
   markBooks(meta: SnapshotMeta): void {
     this.#log.unit(this.#unit).setBooksMeta(meta);

@@ -29,8 +29,9 @@ interface PartialResults {
   /** Number of the request's cross-unit transfers that are still in flight. */
   missing: number;
   /**
-   * Whether the requester wants results as they become known, and has been sent all so far. The
-   * next change must then be queued for reporting.
+   * True if the requester wants early results and has been sent all that are known. The next new
+   * result clears it and queues a report, so that a request is queued only once. Always false if
+   * the requester wants no early results.
    */
   isUpToDate: boolean;
 }
@@ -47,10 +48,11 @@ interface Range {
 }
 
 /**
- * The cross-unit transfers to one other unit for which requests wait, as ranges of sequence numbers
- * in ascending order. Ranges never overlap in part, but one may be listed twice: if a multi-unit
- * chain passes through this unit, each successive leader of the previous unit sends it again. A
- * deposed leader's request may arrive last, so all are answered.
+ * An index from the sequence numbers of the in-flight transfers to one other unit to the requests
+ * that wait for them, as ranges in ascending order. Two ranges are disjoint or identical. Identical
+ * ones arise when a linked chain passes through this unit, and a new leader of the unit before it
+ * sends it again. All such requests are answered, because the last to arrive may be a deposed
+ * leader's.
  */
 interface Ranges {
   all: Range[];
@@ -59,7 +61,10 @@ interface Ranges {
    * usually there too, which saves a search.
    */
   last: number;
-  /** Number of requests answered since their ranges were last removed from `all`. */
+  /**
+   * Number of requests that have been answered since `all` was last cleaned up. Their ranges are
+   * removed lazily, once they may make up half of the list.
+   */
   answered: number;
 }
 
@@ -112,10 +117,11 @@ export class AwaitedCrossings {
   }
 
   /**
-   * Records the final result of a cross-unit transfer, which is at word `at`, and answers its
-   * request if it was the last. `far` is the other unit's result if that adds the credit account's
-   * balances or a corrected balancing amount, or null. A transfer that no request waits for, as
-   * after a change of leader, is ignored.
+   * Passes the final result of a cross-unit transfer, at word `at` of `results`, to the request
+   * that waits for it, and answers that request if nothing else is missing. `far` is null, or the
+   * other unit's result if it has details to add: the credit account's balances, or a corrected
+   * amount for a balancing transfer. If no request waits, as after a change of leader, nothing
+   * happens.
    */
   complete(results: Uint32Array, at: number, stride: number, far: Uint32Array | null): void {
     const ranges = this.#byUnit[results[at + ResultWord.unit]!];
@@ -153,8 +159,9 @@ export class AwaitedCrossings {
   }
 
   /**
-   * Counts an answered request, and drops the answered requests' entries from each unit's list once
-   * they may make up half of it, for amortized constant time.
+   * Call it when a request has been answered. Removes the answered requests from the lists of those
+   * that wait for cross-unit transfers, but only once they may make up half of a list, for
+   * amortized constant time.
    */
   #removeAnswered(): void {
     for (const ranges of this.#byUnit) {

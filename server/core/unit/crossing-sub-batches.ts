@@ -103,17 +103,18 @@ export function completeOf(
 }
 
 /**
- * Whether the status that the other unit returned for a cross-unit transfer is a decision that this
- * unit has yet to apply. `decision_forgotten` means that it was applied before, and `in_flight`
- * that there is no decision yet.
+ * Whether the other unit's status for a cross-unit transfer is an outcome (booked or refused) that
+ * this unit should now record in its log. Two statuses are not: `in_flight` means that there is no
+ * outcome yet, and `decision_forgotten` that this unit has recorded it before.
  */
 function isDecision(status: number): boolean {
   return status !== InternalStatus.decision_forgotten && status !== InternalStatus.in_flight;
 }
 
 /**
- * Writes a log command's header into `all`, and returns the command. Its optional trailing list of
- * amounts, from word offset `amounts` on, is cut off unless `flags` has SubBatchFlag.amounts.
+ * Finishes a log command whose body is already in `all`: writes its header, and returns it. The
+ * body ends with space for a list of amounts, from word offset `amounts` on, which is cut off
+ * unless `flags` has SubBatchFlag.amounts.
  */
 function withHeader(
   all: Uint32Array,

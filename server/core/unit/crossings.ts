@@ -30,8 +30,8 @@ interface Channel {
   readonly farUnit: number;
   readonly isChains: boolean;
   /**
-   * The highest sequence number queued so far. It keeps a multi-unit chain from being forwarded
-   * twice when the previous unit resends it.
+   * The highest sequence number of a transfer that was put into this queue. A linked chain that
+   * passes through this unit may be sent here twice, and this keeps it from being forwarded twice.
    */
   openedThrough: number;
   /**
@@ -63,16 +63,17 @@ export class Crossings {
   /** The outgoing queues, ordered by the unit that they lead to. */
   #channels: Channel[] = [];
   /**
-   * Details from the other units' decisions that clients need, but that this unit's log won't
-   * contain: the credit account's balances, or a corrected amount for retrying a chain's balancing
-   * transfer. Keyed by unit and sequence number, and kept until the transfer is completed here.
+   * Parts of the other units' responses that a requester needs, but that are not written to this
+   * unit's log: the credit account's balances, or a corrected amount for retrying a balancing
+   * transfer. They are kept here, by unit and sequence number, until the cross-unit transfer is
+   * finished and its result is reported.
    */
   #farResults = new Map<string, Uint32Array>();
   #driving = false;
   /**
-   * Whether this server, once it leads, must tell the other units which decisions on cross-unit
-   * transfers they may forget. That is a one-time cleanup after an upgrade: at startup the unit's
-   * cluster version was below RuleVersion.reminders.
+   * Whether a one-time cleanup after an upgrade is still due. Other units remember the outcome of
+   * each cross-unit transfer from this unit until told to forget it, and before cluster version
+   * RuleVersion.reminders some were never told. True if the unit was on such a version at startup.
    */
   #mustRemind: boolean;
   #toRemind: [farUnit: number, lastSequence: number][] = [];
@@ -132,9 +133,9 @@ export class Crossings {
   }
 
   /**
-   * Requeues the cross-unit transfers that could not be decided yet, at most every
-   * IN_FLIGHT_MS_MAX, because the wait may last hours and each attempt costs a log entry. Call it
-   * on every server step.
+   * Requeues the cross-unit transfers that the other unit could not book or refuse yet. Call it
+   * periodically. It acts at most every IN_FLIGHT_MS_MAX, because the wait may last hours and each
+   * attempt costs a log entry.
    */
   tick(nowMs: number): void {
     if (this.#retries.length === 0 || nowMs < this.#retryMs) return;
@@ -165,11 +166,12 @@ export class Crossings {
   }
 
   /**
-   * A one-time cleanup after an upgrade: sends each other unit an empty request, whose header tells
-   * it which of its decisions on this unit's transfers it may forget. Under older cluster versions
-   * a restore left gaps among the remembered decisions, and between idle units those kept a
-   * disaster recovery from finding a consistent state. A gap may follow a transfer in flight, so
-   * that must be complete first.
+   * A one-time cleanup after an upgrade. Each other unit remembers the outcomes of this unit's
+   * cross-unit transfers, until a later request's header says that they are finished. This sends
+   * each unit an empty request, just for that header. Under older cluster versions a restore left
+   * gaps among the remembered outcomes, and between idle units those kept a disaster recovery from
+   * finding a consistent state. A gap may follow a transfer in flight, so the request waits until
+   * the earlier transfers are finished.
    */
   #remind(): void {
     const { ruleVersion, channels } = this.#state.machine;
@@ -206,9 +208,9 @@ export class Crossings {
   }
 
   /**
-   * If the applied result at word `at` is for a multi-unit chain that another unit has sent here
-   * and that continues to a further unit, queues it for that unit. A resent chain has the same
-   * result, and is not queued again.
+   * Forwards a linked chain that visits several units in turn. If the result at word `at` shows
+   * that a chain from another unit must continue to a further one, this queues it for that unit. A
+   * chain that arrives twice is queued only once.
    */
   #passedOn(words: Uint32Array, at: number): void {
     if (words[at + ResultWord.status] !== InternalStatus.crossing_opened) return;
@@ -245,8 +247,9 @@ export class Crossings {
   }
 
   /**
-   * Whether the in-flight cross-unit transfer is a post or void outside any longer chain. The other
-   * unit decides it at once, so it may share a message with single transfers.
+   * Whether the cross-unit transfer is a single post or void, which is stored as a linked chain of
+   * 1. Unlike a real chain it never waits for further units, so it may share a message with
+   * ordinary transfers.
    */
   #isLoneResolution(rows: Uint32Array, row: number): boolean {
     const isChain = crossingKindOf(rows, row) === CrossingKind.chain;

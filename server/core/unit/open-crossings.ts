@@ -31,7 +31,8 @@ export const CrossingWord = {
   homeUnit: RECORD_WORDS,
   farUnit: RECORD_WORDS + 1,
   /**
-   * 1 if the leader has the deciding unit's response but has not applied it yet, and otherwise 0.
+   * 1 if the other unit has already booked or refused the transfer, and this unit's leader knows
+   * that but has not applied it yet. Otherwise 0.
    */
   isDecided: RECORD_WORDS + 2,
   /** Time since the transfer was opened: a u64, in ns. */

@@ -15,13 +15,13 @@ const STALLED_NS = BigInt(PRIORITY_STALLED_MS * NS_PER_MS);
 
 interface Grant {
   /**
-   * The age (ticket) of the request for which the account is reserved. If the bit EXCLUSIVE is also
-   * set, newer requests can't use the account at all.
+   * Identifies the waiting request that may go first on the contended account, by its 16-bit
+   * arrival time. If the bit EXCLUSIVE is also set, newer requests can't use the account at all.
    */
   readonly priority: number;
   /**
-   * Time (ns) at which the account's reservation lapses, unless the waiting request claims it
-   * again.
+   * Time (ns) at which a waiting request loses its right to go first on a contended account. Each
+   * retry that has to wait again extends it.
    */
   readonly untilNs: bigint;
 }
@@ -46,9 +46,9 @@ export class PriorityGrants {
   }
 
   /**
-   * Updates the reservations of contended accounts from the last applied entry: drops those whose
-   * request got through, and reserves each account that requests had to wait for, for the oldest of
-   * them.
+   * Updates which request may go first on each contended account, after an entry was applied. An
+   * account whose request got through is released. An account on which requests had to wait is
+   * reserved for the oldest of them.
    */
   applied({ priorities: { served, claims }, lastTimestamp }: Machine): void {
     for (const account of served) this.#grants.delete(account);
@@ -71,9 +71,9 @@ export class PriorityGrants {
   }
 
   /**
-   * Returns the log command that lists which contended account is reserved for which waiting
-   * request, to begin the entry with timestamp `nowNs`. Drops lapsed reservations, and returns null
-   * if none is left.
+   * Returns the log command that tells the state machine which waiting request may go first on each
+   * contended account. It belongs at the start of the next entry, whose timestamp is `nowNs`.
+   * Expired reservations are dropped, and the result is null if none is left.
    */
   subBatch(machine: Machine, nowNs: bigint): Uint32Array | null {
     if (this.#grants.size === 0 && this.#stalled.isEmpty) return null;
@@ -90,16 +90,17 @@ export class PriorityGrants {
 interface Stall {
   readonly handles: Set<number>;
   /**
-   * Sequence number of the next cross-unit transfer to check for being in flight too long. There
-   * may be very many, so each is checked only once.
+   * Where the scan for stalled cross-unit transfers (in flight for too long) resumes: the sequence
+   * number of the next one to check. There may be very many, so the scan doesn't start over.
    */
   next: number;
 }
 
 /**
- * The accounts with a cross-unit transfer that has been in flight for too long, as when the other
- * unit is down. They are not reserved for waiting requests, which would only block others. An
- * account stays in the set until no such transfer to that unit is left.
+ * Tracks the accounts with a cross-unit transfer that has been in flight for too long, as when the
+ * other unit is down. The leader normally reserves a contended account for the oldest waiting
+ * request, but not these, because that would only block other requests. An account stays in the set
+ * until no stalled transfer to that other unit is left.
  */
 class StalledAccounts {
   #byFarUnit = new Map<number, Stall>();

@@ -37,8 +37,9 @@ interface ProposedEntry {
  */
 export class Proposals {
   /**
-   * The high-priority queue, for the second and third commit of cross-unit transfers (deciding and
-   * completing them). Without it such a transfer would wait behind new requests three times.
+   * The high-priority queue, for commands that continue a cross-unit transfer. Such a transfer
+   * takes 3 commits: to start it, to book or refuse it in the other unit, and to finish it in the
+   * first. Without this queue it would wait behind new requests each time.
    */
   #continuing: Proposal[] = [];
   #waiting: Proposal[] = [];
@@ -81,8 +82,9 @@ export class Proposals {
   }
 
   /**
-   * Refuses the queued requests with this outcome, so that their senders can find another leader.
-   * The leader's own proposals and the steps of cross-unit transfers stay.
+   * Refuses the queued new requests with this ReplyOutcome, so that their senders can find another
+   * leader. Proposals that the leader made itself stay queued, and so do those that continue a
+   * cross-unit transfer.
    */
   refuse(outcome: number): void {
     const refused = this.#waiting.filter(({ request }) => request !== null);
