@@ -38,7 +38,7 @@ export interface ReceivingUnit {
   /**
    * Pauses or resumes applying committed entries, and returns the last applied index. A replica
    * that replaces its corrupt database pauses, so that it doesn't get ahead of the snapshot that it
-   * is fetching.
+   * is fetching. A leader resumes by itself.
    */
   pauseApplying(isPaused: boolean): number;
   /**
