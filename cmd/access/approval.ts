@@ -10,8 +10,9 @@ import { awaitFullReplicas, movesLeft } from '../cluster/unit-moves.ts';
 import { watchCluster } from '../cluster/watch-cluster.ts';
 
 /**
- * Default `--wait` of `access approve`. It is long because carrying out the request may involve
- * checking an archive horizon or taking an epoch seal (balance snapshot).
+ * Default `--wait` of `access approve`. It is long because the servers carry out the approved
+ * request before they respond. That may involve validating a request to archive old transfers, or
+ * recording the balances of all units.
  */
 const WAIT_SECONDS = 60;
 

@@ -32,8 +32,10 @@ export function identityText(
 }
 
 /**
- * For a token name, returns a remark that lists all groups of its identity provider that have a
- * role; otherwise ''. All are listed because only the provider knows who is in which group.
+ * A caller who logs in with a token also has the roles of the groups that the token lists. For such
+ * a caller's `name`, returns a remark that lists every group of its identity provider that has a
+ * role, because only the provider knows who is in which group. Returns '' for other names, or if
+ * there is no such group.
  */
 export function groupsText(grants: readonly Grant[], name: string): string {
   const prefix = /^token[^:]*:/.exec(name)?.[0].replace('token', 'group');

@@ -138,8 +138,9 @@ function idOf({ names }: BankRecords, ledgers: ReadonlySet<number>, { name }: Ac
 }
 
 /**
- * Whether account names and business days are available: through `--look-up`, or because the bundle
- * has whole ledgers from their beginning.
+ * Whether a camt.053 statement can use account names (such as IBANs) and the bank's business days.
+ * They are available with `--look-up`, or if the audit export (bundle) contains whole ledgers from
+ * their beginning.
  */
 function hasRecords({ isWhole, fromTime }: Bundle, { lookUp }: CamtFlags): boolean {
   return lookUp === true || (isWhole && fromTime === 0n);

@@ -8,7 +8,10 @@ import { credentialsOf } from '../cluster/credentials.ts';
 import { queryAll, viewsOf } from '../cluster/query-servers.ts';
 import type { ServersFlags } from '../cluster/servers-flags.ts';
 
-/** Timeout of a key rotation, during which all audit logs must be sealed and signed in 2 zones. */
+/**
+ * Timeout for rotating the keys that sign the audit logs. Within it, every audit log must get a
+ * checkpoint that servers in 2 zones have signed.
+ */
 const ROTATION_MS_MAX = 60_000;
 
 export function register(audit: Command): void {
@@ -31,9 +34,11 @@ async function rotateKeys(flags: ServersFlags): Promise<void> {
 }
 
 /**
- * Returns the address of the server to ask for a key rotation. It prefers one that knows a leader
- * for every unit, and among those a full replica, because older releases let no other server
- * rotate. There is no failover, because a retry after an unknown outcome could rotate twice.
+ * Picks the server to ask to rotate the audit logs' signing keys, and returns its address. It
+ * prefers one that knows every unit's leader. Among those it prefers one that stores all units,
+ * because in older releases only such a server can rotate keys.
+ *
+ * Only one server is asked, because a retry after an unknown outcome could rotate twice.
  */
 async function chooseServer(flags: ServersFlags): Promise<string> {
   const results = await queryAll(flags);

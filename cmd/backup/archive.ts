@@ -117,16 +117,17 @@ async function archive(flags: Flags): Promise<void> {
 }
 
 /**
- * Returns the code that the operator must pass to `--confirm`: a prefix of the base backup's hash.
+ * Returns the code with which the operator confirms archiving (`--confirm`). It is a prefix of the
+ * hash of the base (full) backup that the archiving relies on.
  */
 function confirmCodeOf({ baseHash }: { readonly baseHash: string }): string {
   return baseHash.slice(0, 12);
 }
 
 /**
- * Returns the responding server's archive status. Throws if it has no audit log, or if it is of
- * release 0.3.0 or older, which would ignore one of the base backup's retention rules and lose
- * transfer notes.
+ * Returns the archiving status from a server's topology response, or throws if archiving must not
+ * be started. That is the case if the server has no audit log, which backups need, or if it runs
+ * release 0.3.0 or older, which would delete remittance information that must be kept.
  */
 function archiveOf({ archive, serverId, ruleVersion }: Topology): NonNullable<Topology['archive']> {
   const isOld = ruleVersion < RuleVersion.keptNotes;
@@ -137,7 +138,11 @@ function archiveOf({ archive, serverId, ruleVersion }: Topology): NonNullable<To
   throw new FailedError(`server ${serverId} ${why}`, { code });
 }
 
-/** Waits until every unit has adopted the archive horizon at `epoch`. False with `--background`. */
+/**
+ * Archiving deletes the transfers from before a cluster-wide snapshot (the horizon). Waits until
+ * every unit has adopted snapshot number `epoch` as its horizon, and returns true. With
+ * `--background` it returns false at once.
+ */
 async function awaitHorizon(client: EvenkeelClient, flags: Flags, epoch: number): Promise<boolean> {
   const state = await watchCluster(client, flags, 'units adopt the horizon', (now) => {
     const have = now.views.flatMap(({ archive }) =>

@@ -47,8 +47,9 @@ export function pointOf({ to }: BackupFlags): CutPoint {
 }
 
 /**
- * Parses a flag that selects a base backup or an increment: an epoch, a time (its first instant) or
- * a day (its last instant). Returns undefined if the flag was not given.
+ * Parses a flag that selects a point in a backup's history: a snapshot number (epoch), a time or a
+ * day. A time means its first instant, and a day its last. Returns undefined if the flag was not
+ * given.
  */
 export function parseCut(flag: string, text?: string): NonNullable<CutPoint> | undefined {
   if (text === undefined) return undefined;

@@ -26,8 +26,8 @@ import { confirmCut } from './confirm.ts';
 import { identitiesIn, identityOption, recipientOptions, recipientsIn } from './key-flags.ts';
 
 /**
- * Default `--wait` of `backup`. It is long because the servers first seal and sign all acknowledged
- * writes, which takes a while after heavy load.
+ * Default `--wait` of `backup`. It is long because the servers first record all acknowledged writes
+ * in the audit log and sign it, which takes a while after heavy load.
  */
 const WAIT_SECONDS = 60;
 

@@ -107,8 +107,8 @@ export async function addCopiedBase(place: string, flags: BaseFlags): Promise<vo
 }
 
 /**
- * Runs `backup --listObsolete-before`: lists the folders that a base backup makes unnecessary, but
- * deletes nothing.
+ * Runs `backup --forget-before`: lists the older folders of a backup that a base (full) backup
+ * makes unnecessary, so that the operator can delete them. It deletes nothing itself.
  */
 export async function listObsolete(place: string, flags: BaseFlags): Promise<void> {
   const from = parsePoint('--forget-before', flags.forgetBefore!, 'start');

@@ -6,8 +6,9 @@ import { credentialsOf } from '../cluster/credentials.ts';
 import type { ServersFlags } from '../cluster/servers-flags.ts';
 
 /**
- * Reports to the cluster that the backup increment (cut) taken at `time` is stored, which archiving
- * requires. Tries each server once, and only warns if all fail.
+ * Reports to the cluster that its snapshot (cut) taken at `time` is now stored in a backup. Until
+ * the cluster knows that, it can't archive (delete) the transfers that the snapshot covers. Tries
+ * each server once, and only warns if all fail.
  */
 export async function confirmCut(flags: ServersFlags, time: string): Promise<void> {
   const calls = new AuditCalls(new UserCalls(credentialsOf(flags)));

@@ -84,9 +84,10 @@ export function planOnMachines(
 }
 
 /**
- * Returns the backed-up cluster's certificate administrators, who get new certificates from the new
- * CA, or else the default one, because client.json needs a certificate. Other administrators are
- * carried over as settings.
+ * A restored cluster has a new CA, so administrators who log in with a certificate need a new one.
+ * Returns their names from the backed-up settings. If there are none, it returns the default
+ * administrator's name, because the generated client.json needs a certificate. Other administrators
+ * are carried over as settings.
  */
 function adminsToReissue(settings: CutSettings | null): string[] {
   let names: string[] = [];

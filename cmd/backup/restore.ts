@@ -132,8 +132,9 @@ Auditors tie both clusters together by ${formerCheckpoint}. Give the new one a b
 }
 
 /**
- * Returns a warning if the restore starts from a base backup that is newer than the cluster's
- * archive horizon, so that it omits transfers which the servers still had.
+ * A restore from a base (full) backup treats all earlier transfers as archived, so the new servers
+ * won't have them. Returns a warning if the backed-up cluster had not archived that far itself, and
+ * so still had some of them.
  */
 function lostHistory({ base, last }: BackupChain): DroppedSetting[] {
   if (base === null || base.epoch <= (last.about.registry.horizon?.epoch ?? 0)) return [];

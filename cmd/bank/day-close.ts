@@ -17,7 +17,10 @@ import { exitWith } from '../exit-with.ts';
 import { closeByService, needingService } from './day-service.ts';
 import { errorIn, type InstitutionsFlags, idFields } from './institutions.ts';
 
-/** Number of events read from which closing a day shows progress. Fewer take only seconds. */
+/**
+ * Closing a business day reads the ledger's events. A progress line appears once it has read this
+ * many, because fewer take only seconds.
+ */
 const MANY_EVENTS = 50_000;
 
 /**

@@ -45,8 +45,9 @@ export async function runDays(
 }
 
 /**
- * Books and prints one institution's outstanding end-of-day work. If `pace` is null, the Bank
- * service does the work. Throws at the end if any booking was refused.
+ * Books one institution's interest and charges for the closed business days that still need them,
+ * and prints a line per day. With a `pace` (rate limits) this process does the work; with null, the
+ * servers do. Throws at the end if any booking was refused.
  */
 async function run(
   institution: Institution,
@@ -95,8 +96,8 @@ function depositsText(institution: Institution, { deposits }: WorkedDay): string
 }
 
 /**
- * Formats a count of charges. From books version 1 on it mentions collections too, because only
- * such an institution can have instalment loans.
+ * Formats a count of end-of-day bookings, such as "3 charges and collections". An institution whose
+ * stored format has version 0 can't have instalment loans, so for it the text omits collections.
  */
 function chargesText({ version }: Institution, count: number): string {
   if (version === 0) return plural(count, 'charge');

@@ -18,8 +18,9 @@ import type { BankResponse } from '../../client/index.ts';
 import { hasRole, unwrap } from '../cluster/bank-calls.ts';
 
 /**
- * Returns the institutions in which the caller has the role lender but not writer, and so must
- * close days through the Bank service.
+ * Returns the institutions for which the caller must ask the servers' Bank service to close
+ * business days, instead of booking the transfers from this process. They are those in which it has
+ * the role `lender` but not `writer`.
  */
 export async function needingService(all: readonly Institution[]): Promise<Set<Institution>> {
   const caller = await all[0]!.client.whoami();
@@ -56,8 +57,9 @@ export async function closeByService(
 }
 
 /**
- * Books the outstanding interest and charges like `workDays`, but through the Bank service, with
- * one call per closed day. With nothing to do it makes no call, and so no access log entry.
+ * Has the servers' Bank service book the interest and charges of each closed business day that
+ * still needs them, and yields each day's result. It makes one call per day. If no day is
+ * outstanding, it doesn't call the service, and so adds no entry to the access log.
  */
 export async function* workByService(institution: Institution): AsyncGenerator<WorkedDay> {
   const { client, ledger } = institution;
@@ -71,7 +73,8 @@ export async function* workByService(institution: Institution): AsyncGenerator<W
 }
 
 /**
- * Converts the Bank service's summary of a day to the library's form, reading its interest totals.
+ * Converts the servers' summary of one day's interest and charges into a `WorkedDay`, as if this
+ * process had booked them. The day's interest totals per product are read from the ledger.
  */
 async function workedOf(
   institution: Institution,

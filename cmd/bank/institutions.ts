@@ -18,11 +18,14 @@ export interface InstitutionsFlags extends ConnectionFlags {
   readonly all?: true;
 }
 
-/** Concurrency limit for short reads, one per institution. */
+/**
+ * Maximum number of institutions that a command queries concurrently, for quick reads such as their
+ * status.
+ */
 export const LEDGERS_AT_ONCE = 32;
 /**
- * Concurrency limit for long jobs, one per institution. Each job reads all units in parallel, so
- * more would delay customers' requests.
+ * Maximum number of institutions for which a command runs a long job concurrently. Each job reads
+ * all units in parallel, so more would delay customers' requests.
  */
 const JOBS_AT_ONCE = 16;
 
@@ -126,9 +129,9 @@ export function reportJson(institution: Institution, report: object): object {
 }
 
 /**
- * Loads the institution of each ledger, omitting ledgers for which `read` returns null. With
- * `skip`, an error specific to one ledger, such as unreadable control records, goes to `skip` and
- * is not thrown, provided that at least one institution loads.
+ * Loads each ledger's institution (bank) with `read`, which returns null to omit a ledger. If
+ * `skip` is given, it receives errors that concern only one ledger, such as unreadable bank
+ * settings, and loading continues. If no institution loads at all, the last such error is thrown.
  */
 async function readEach(
   ledgers: readonly Ledger[],
@@ -173,9 +176,9 @@ function theOnly(found: readonly Institution[]): Institution {
 }
 
 /**
- * Prints a warning about skipped foreign accounts or records (strays), which have the bank's form
- * but were made by another program. They don't affect the exit code, because they block none of the
- * bank's work and cannot be removed.
+ * Warns that the bank skipped accounts or transfers that have its id format but were made by
+ * another program (strays). They don't affect the exit code, because they block none of the bank's
+ * work and cannot be removed.
  */
 export function warnOfStrays(name: string, strays: NamedStrays | undefined): void {
   if (strays === undefined) return;

@@ -104,7 +104,10 @@ export function addChanges(loan: Command): void {
   );
 }
 
-/** Returns the flags with `--reason` turned into the text of the order's transfer note. */
+/**
+ * Returns the flags with `--reason` renamed to `--text`, so that the reason for a change to a loan
+ * is stored as its remittance text (note).
+ */
 function asNote({ reason, ...flags }: ReasonFlags): OrderFlags {
   return { ...flags, ...(reason !== undefined && { text: reason }) };
 }

@@ -63,8 +63,8 @@ export async function showCost(loan: Loan, prices: Prices, flags: CostFlags): Pr
 }
 
 /**
- * Returns the topology response of every server. Throws `server_silent` if one is missing, because
- * the cost summed over the servers would be too low.
+ * Fetches every server's topology response, from which the cost of a loan is measured. Throws
+ * `server_silent` if a server doesn't respond, because the sum over all servers would be too low.
  */
 async function queryEach(flags: CostFlags): Promise<Topology[]> {
   const results = await queryAll(flags);

@@ -12,8 +12,9 @@ import { type CheckedRow, type Importer, sumOf } from './importer.ts';
 import { plural } from './institutions.ts';
 
 /**
- * Tolerance for an imported loan's last instalment, as a divisor: the loan is reported if that
- * instalment, less any balloon, exceeds the old system's instalment by more than 1/20.
+ * The import recomputes each loan's schedule, and reports loans whose instalments differ from the
+ * file's. The last instalment, without any balloon, may exceed the file's regular one by up to 1/20
+ * (5 %) before it is reported.
  */
 const LAST_TOLERANCE = 20n;
 

@@ -35,7 +35,10 @@ export type OrderAck = BankResponse<'draw'> & {
   readonly paid?: Record<string, bigint>;
   readonly recovered?: bigint;
 };
-/** Completes a loan order's request, and sends it to the Bank service. */
+/**
+ * Sends one command on a loan, such as a repayment, to the servers' Bank service. It builds the
+ * request from the common fields in `order` and the command's own.
+ */
 export type OrderCall = (bank: BankCalls, order: OrderArgs, ledger: Ledger) => Promise<OrderAck>;
 
 export function withOrder(command: Command): Command {

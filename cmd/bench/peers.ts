@@ -50,7 +50,10 @@ interface PlanFlags
     'workloads' | 'turns' | 'seconds' | 'accounts' | 'batches' | 'callers' | 'rates'
   > {
   readonly replicas: PeersPlan['replicas'] | null;
-  /** Each is a number of even units, and perhaps a plus and a number of spare ones. */
+  /**
+   * The cluster layouts to benchmark, from `--units`. "4" means 4 equally sized units (shards), and
+   * "1+3" means 1 unit plus 3 nearly empty ones that are kept for growth.
+   */
   readonly units: readonly string[];
   readonly crossings: number | null;
   readonly clients: number | null;

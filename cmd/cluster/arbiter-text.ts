@@ -13,8 +13,9 @@ export interface ArbiterReport extends Omit<ArbiterStatus, 'problem' | 'aloneMs'
 }
 
 /**
- * Merges the servers' views of the arbiter (the tie-breaker between 2 cities), taking its state
- * from the newest record. Returns null if the cluster has no arbiter.
+ * Summarizes what the servers report about the arbiter, the storage bucket that decides which of 2
+ * cities may continue alone. Its state is taken from the server that has seen its latest version.
+ * Returns null if the cluster has no arbiter.
  */
 export function arbiterReport(views: readonly Topology[]): ArbiterReport | null {
   const { arbiter } = registryViewOf(views);

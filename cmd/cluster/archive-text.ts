@@ -1,8 +1,8 @@
 import type { Topology } from '../../client/index.ts';
 
 /**
- * Returns the `status` line with the archive horizon and each server's progress in deleting older
- * rows, or no line if nothing is archived.
+ * Returns the `status` line about archiving: the time up to which transfers are archived, and how
+ * far the servers are in deleting them. Returns no line if nothing is archived.
  */
 export function archiveLines(views: readonly Topology[]): string[] {
   const [newest] = views.flatMap(({ archive }) => archive ?? []).sort((a, b) => b.epoch - a.epoch);

@@ -17,8 +17,8 @@ const RETRY_MS = 500;
 /** Maximum attempts, including the first, at an export or backup whose server fails midstream. */
 const ATTEMPTS_MAX = 3;
 /**
- * Minimum timeout for the next chunk of an export or backup. It is long because a server may wait a
- * minute for a seal's signatures before it sends the first chunk.
+ * Minimum timeout for the next chunk of an audit export or backup. It is long because, before the
+ * first chunk, a server may wait a minute for the audit log to be signed.
  */
 const STALL_MS = 120_000;
 
@@ -27,8 +27,8 @@ class MidstreamError extends FailedError {}
 
 /**
  * Returns a function that streams an audit export or backup from the first server that can supply
- * it, following redirects to full replicas. A server that failed midstream is tried last on the
- * next call, because it may stall at the same point.
+ * it. A server may redirect it to one that stores all units. A server that failed midstream is
+ * tried last on the function's next call, because it may stall at the same point.
  */
 export function auditChunks(
   flags: ConnectionFlags,

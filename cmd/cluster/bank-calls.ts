@@ -10,8 +10,9 @@ import { type ErrorFacts, FailedError } from '../../tools/terminal/exit.ts';
 type Status = Pick<BankResponse<'draw'>, 'status' | 'message' | 'ok'>;
 
 /**
- * Awaits a Bank service call, and returns its response if `ok`. Otherwise throws the rejection as a
- * `BankError`, with the field in its message named as the bank library names it.
+ * Awaits a call to the servers' Bank service, and returns the response if it succeeded. A rejection
+ * is thrown as a `BankError`. Field names in its message are translated from the API's to the bank
+ * library's, so that commands can handle errors from both alike.
  */
 export async function unwrap<Response extends Status>(call: Promise<Response>): Promise<Response> {
   const response = await call.catch((error: unknown) => {

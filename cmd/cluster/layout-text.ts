@@ -23,7 +23,10 @@ export interface UnitServers {
  */
 export interface LayoutReport {
   readonly survives: Survives;
-  /** Number of units that have already switched to the commit rule in `survives`. */
+  /**
+   * Number of units that already use the configured commit quorum rule (`survives`), which says
+   * whether a commit needs 2 zones or 2 cities.
+   */
   readonly unitsGoneOver: number;
   readonly arbiter: ArbiterReport | null;
   readonly keepers: readonly number[];
@@ -101,8 +104,9 @@ function cityWarnings(registry: Topology, placed: readonly UnitPlacement[]): str
 }
 
 /**
- * Returns a warning that names the explicitly placed units with too few live replicas. A replica is
- * live if its server is a member and has responded.
+ * Returns a warning that names the units with fewer live replicas than the replication factor, or
+ * none. Only units that are assigned to specific servers are checked. A replica is live if its
+ * server is a cluster member and has responded.
  */
 function replicaWarnings(views: readonly Topology[], placed: readonly UnitPlacement[]): string[] {
   const { copies, servers: members } = registryViewOf(views);

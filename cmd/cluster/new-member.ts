@@ -6,8 +6,9 @@ import type { ServersFlags } from './servers-flags.ts';
 import { isSettledIn, type PollState, unitsLeft } from './watch-cluster.ts';
 
 /**
- * Throws `release_too_old` if any responding server is of the first release. Such a server would
- * register a new member without its certificate name, and the member's id could not be used again.
+ * Call this before adding a server with a certificate name. Throws `release_too_old` if a
+ * responding server runs the first release, which would register the new member without that name.
+ * Adding it again would need another id, because server ids are never reused.
  */
 export async function checkAllKnowCertNames(
   client: EvenkeelClient,
@@ -23,8 +24,9 @@ export async function checkAllKnowCertNames(
 }
 
 /**
- * Describes what a new server still has to catch up on, or returns '' when it is done. A unit is
- * outstanding while the server should hold it, but neither votes in it nor is a caught-up standby.
+ * Returns progress text for a command that waits for the new server `id` to join, or '' once it
+ * has. It has joined when it is a voter or a caught-up non-voting replica in every unit that it
+ * should store.
  */
 export function unitsBehind(state: PollState, id: number): string {
   const knows = ({ servers }: PollState['registry']) => servers.some((server) => server.id === id);
@@ -43,8 +45,10 @@ export function unitsBehind(state: PollState, id: number): string {
 }
 
 /**
- * Summarizes a new server's replicas, as JSON fields and as text to append to a sentence. The text
- * is empty if the server votes in all units, or if the cluster was not polled (null).
+ * Describes the role of the newly added server `id`, for the command's output. `voting` is whether
+ * it stores any unit, and `standsByIn` is the number of units in which it is a non-voting replica.
+ * `text` explains that, as a clause to append to a sentence. It is empty if the server votes in all
+ * units, or if `state` is null because the command did not wait.
  */
 export function replicaSummary(
   state: PollState | null,

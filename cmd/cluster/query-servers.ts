@@ -11,9 +11,11 @@ import type { ServersFlags } from './servers-flags.ts';
 const TIMEOUT_MS = 2_000;
 
 /**
- * Fetches the topology from each configured server, then from any further members that they list,
- * and returns a response or error per address. Throws `NoServerError` if all configured servers
- * refuse the connection, and the credential error if all fail and one does so over credentials.
+ * Asks every server for its view of the cluster (topology): first the configured addresses, then
+ * any other members that they list. Returns a response or an error for each address.
+ *
+ * Throws `NoServerError` if no configured server accepts a connection. If all their calls fail, and
+ * at least one because of the caller's credentials, it throws that error.
  */
 export async function queryAll(flags: ServersFlags): Promise<TopologyResult[]> {
   const addresses = addressesOf(flags);

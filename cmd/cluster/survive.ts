@@ -78,8 +78,10 @@ function droppingText(url: string, survives: Survives): string {
 }
 
 /**
- * Waits until all units have switched to the commit rule `survives`, and any arbiter (tie-breaker)
- * has recorded that both cities take part. Returns the final state, or null with `--background`.
+ * Waits until all units use the commit quorum rule `survives`: 'zone' if a commit needs 2 zones,
+ * 'city' if it needs 2 cities. If the cluster has a tie-breaker between its cities (arbiter), also
+ * waits until that has recorded that both cities take part. Returns the final state, or null at
+ * once with `--background`.
  */
 export function awaitRule(
   client: EvenkeelClient,

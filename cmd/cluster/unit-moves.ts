@@ -126,8 +126,8 @@ function keepers(one: string, other: string | undefined, flags: ChangeFlags): Pr
 }
 
 /**
- * Waits until the servers `ids`, just made full replicas, have caught up in every unit, unless
- * `--background` is set. Returns a line that describes the outcome.
+ * The servers `ids` have just been assigned a replica of every unit. Waits until they have caught
+ * up in all of them, unless `--background` is set, and returns a line that describes the outcome.
  */
 export async function awaitFullReplicas(
   client: EvenkeelClient,
@@ -147,7 +147,8 @@ export async function awaitFullReplicas(
 }
 
 /**
- * Waits until the units `unitIds` are on their target servers. Returns false with `--background`.
+ * Waits until the units `unitIds` have moved to the servers that `plan` assigns them, and returns
+ * true. With `--background` it returns false at once.
  */
 async function awaitMoves(
   client: EvenkeelClient,
@@ -161,9 +162,9 @@ async function awaitMoves(
 }
 
 /**
- * Returns a condition for `watchCluster` that describes the moves still in progress, or returns ''
- * once `unitIds` are on their target servers. It throws `move_superseded` if a later change has
- * placed one of them elsewhere.
+ * Returns a function that checks, on each poll of the cluster, whether the units `unitIds` have
+ * moved to their planned servers. That function returns progress text, or '' once all have. It
+ * throws `move_superseded` if a later change has moved one of them elsewhere.
  */
 export function movesLeft({ moves }: LayoutPlan | ApprovedChange, unitIds: readonly number[]) {
   const goals = new Map(moves.map(({ unitId, toServerIds }) => [unitId, toServerIds]));

@@ -15,8 +15,9 @@ export function unitsLedIn(
 }
 
 /**
- * Returns the minimum number of units that the zone leads once every unit has its preferred leader:
- * by the units' explicit placements or, if none has one, by the zone's leader weight.
+ * Returns how many units should at least have their leader in `zone` once leadership is balanced.
+ * If any units are assigned to specific servers, it counts those whose preferred leader is in the
+ * zone. Otherwise the units are divided among the zones in proportion to their leader weights.
  */
 export function leadersDueIn({ registry, units }: PollState, zone: string): number {
   const placed = units.filter(({ isPlaced }) => isPlaced);
@@ -32,8 +33,9 @@ export function leadersDueIn({ registry, units }: PollState, zone: string): numb
 }
 
 /**
- * Describes how many units are still moving or not yet led by their preferred leader, or returns ''
- * if none. A unit whose preferred leader is down or unhealthy is not waited for, unless it moves.
+ * Returns progress text for a command that waits for leadership transfers, or '' when they are
+ * done. A unit is outstanding while its replicas are moving, or while its preferred leader is up
+ * and healthy but doesn't lead it yet.
  */
 export function handOversLeft(state: PollState): string {
   const fit = state.views.filter(({ ailment }) => ailment === '').map(({ serverId }) => serverId);

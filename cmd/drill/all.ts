@@ -62,14 +62,18 @@ async function all(flags: Flags, signal: AbortSignal): Promise<void> {
 }
 
 /**
- * Returns a `--rate` override that keeps a contended drill at its built-in rate, because its few
- * accounts handle far fewer requests than the rates that suit the other drills.
+ * Returns the flags that make a high-contention drill (failure rehearsal) ignore the user's
+ * `--rate` and keep its own. All its load goes to a few accounts, which can't sustain the rates
+ * that suit other drills. Returns `{}` for any other drill.
  */
 function rateOf({ load }: Drill): PlanFlags {
   return load.contended ? { rate: String(load.perSecond) } : {};
 }
 
-/** Returns a drill's plan on a built-in topology, overriding the flags that it can't run with. */
+/**
+ * Builds the simulation plan of a drill (failure rehearsal) for when the user has named no cluster.
+ * `flags` apply to all drills at once, so those that don't suit this drill are overridden.
+ */
 function builtInPlan(drill: Drill, flags: PlanFlags): RunPlan {
   // A drill of two cities is meaningless under another commit rule, or without a far city.
   const cities = drill.bounds.banks && {

@@ -121,7 +121,9 @@ export function withSeedAndRate(plan: RunPlan, { seed, rate }: PlanFlags): RunPl
 }
 
 /**
- * Returns the plan's fields that describe the cluster. Names of topology and weights are unchecked.
+ * Returns the cluster settings of a drill's simulation plan, such as topology, unit counts and
+ * commit quorum rule. They come from the flags, else from the user's cluster (`custom`), else from
+ * the drill. The values of `--topology` and `--weights` are not validated here.
  */
 function specOf(drill: Drill, flags: PlanFlags, custom: UserCluster | null) {
   const survives = flags.survive ?? (custom ?? drill).survives ?? 'zone';
@@ -141,7 +143,10 @@ function specOf(drill: Drill, flags: PlanFlags, custom: UserCluster | null) {
   };
 }
 
-/** Returns the numbers of units and spare units. Either flag overrides both defaults. */
+/**
+ * Returns how many units a drill's cluster has, and how many of them are spare (nearly empty, kept
+ * for growth). The counts in `preset` apply only if neither `--units` nor `--spare-units` is given.
+ */
 function unitsOf(preset: UnitCounts, { units, spareUnits }: PlanFlags): UnitCounts {
   return parseUnits({
     units: units ?? impliedUnits(spareUnits) ?? `${preset.units}`,

@@ -23,8 +23,8 @@ interface Flags extends Partial<Readonly<Record<SwarmMode, true>>> {
 const SEED_MAX = 0xffff_ffff;
 const TEXT_MAX = 500;
 /**
- * Help text for each flag that restricts the swarm to one kind of small plan. The flags are
- * mutually exclusive.
+ * `drill swarm` runs many random simulations. Each key here is a flag that restricts it to small
+ * runs of one kind, and the value ends that flag's help text. The flags are mutually exclusive.
  */
 const MODE_HELP: Readonly<Record<SwarmMode, string>> = {
   contended: 'in which all clients use the same few accounts',

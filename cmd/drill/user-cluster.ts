@@ -73,8 +73,9 @@ function clusterOfFile(file: string): UserCluster {
 }
 
 /**
- * Builds the model of a running cluster from the topologies that its servers report. A unit that is
- * moving counts as arrived, and a drained zone as restored.
+ * Builds a model of a running cluster for simulation, from the topologies that its servers report.
+ * Temporary states are ignored: a unit whose replicas are moving is modelled on its target servers,
+ * and a zone that is drained for maintenance as in service.
  */
 export function clusterOfViews(views: readonly Topology[]): UserCluster {
   const view = registryViewOf(views);

@@ -46,13 +46,15 @@ export function parseAccount(field: string, typed: string, max = 2n ** 128n - 1n
 }
 
 /**
- * Resolves an account argument to an id. Throws `account_ambiguous` if its digits are both an id
- * and the name of another account in the same ledger.
+ * Resolves an account argument, which is an id or a name such as an IBAN, to an id. Digits can be
+ * both. They are read as an id, but this throws `account_ambiguous` if they are also the name of
+ * another account in the same ledger.
  *
- * - `ledger`, a number or a flag's text, limits the search for a name. By default all readable
- *   ledgers are searched.
- * - `isMeant` says whether an account with those digits as its name is the intended one anyway.
- * - `lookUp` replaces the name search, for a caller who may not read name claims.
+ * - `ledger` (a number, or the text of `--ledger`) limits the search for a name. By default all
+ *   readable ledgers are searched.
+ * - `isMeant` receives the id of an account that has the digits as its name, and returns true if
+ *   that is no conflict.
+ * - `lookUp` replaces the search, for a caller who may not read the stored names directly.
  */
 export async function accountIdOf(
   client: EvenkeelClient,

@@ -69,9 +69,9 @@ async function claim(
 }
 
 /**
- * Assigns a name, such as an IBAN, to an account. Uses the Bank service if the caller's grants
- * cover the whole ledger. The service rejects grants limited to some account codes, so other
- * callers book the claim directly.
+ * Assigns a name, such as an IBAN, to an account. If the caller has the necessary roles for the
+ * whole ledger, it asks the servers' Bank service to do so. That service rejects callers whose
+ * roles cover only some account codes, so otherwise this process books the name's record itself.
  */
 async function sendClaim(client: EvenkeelClient, claim: Claim): ReturnType<typeof claimName> {
   const { accountId, name: typed } = claim;

@@ -175,8 +175,9 @@ function stoppedText(
 }
 
 /**
- * Resolves an account argument to its id. The role `compliance` cannot read name claims, so for a
- * caller with that role the servers resolve the name.
+ * Resolves an account argument, which is an id or a name such as an IBAN, to an id. Normally the
+ * client reads the ledger's records of names itself. The role `compliance` may not read them, so
+ * for a caller with that role the servers resolve the name.
  */
 async function resolveId(
   client: EvenkeelClient,
@@ -212,9 +213,10 @@ async function accountOf(client: EvenkeelClient, accountId: bigint): Promise<Acc
 }
 
 /**
- * Creates the ledger's counter-account for blocks (freezes) if it is missing. It is a spread
- * (sharded) account, whose creation needs all units to be up, so this first checks for it in the
- * unit of `accountId` alone.
+ * An account freeze (block) is booked as a pending transfer against one special account per ledger.
+ * Creates that account if it is missing. It is sharded over all units, so creating it needs them
+ * all to be up. To avoid that where possible, this first looks for it in the unit of `accountId`
+ * alone.
  */
 async function ensureBlockAccount(
   client: EvenkeelClient,

@@ -16,8 +16,9 @@ export interface FoundPending {
   readonly pending: PendingTransfer;
   readonly ledger: Ledger;
   /**
-   * Whether to send the post or void with account ids of 0, so that the server refuses it if
-   * several holds share the id. A lookup returns only one of them, which might be the wrong one.
+   * Whether to send the post or void with account ids of 0. Several pending transfers may share an
+   * id, and a lookup returns only one of them, perhaps the wrong one. Without account ids the
+   * server refuses such an ambiguous request.
    */
   readonly omitsAccounts?: boolean;
 }

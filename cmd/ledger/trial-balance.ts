@@ -60,7 +60,10 @@ async function print(client: EvenkeelClient, flags: Flags): Promise<void> {
   }
 }
 
-/** Rethrows an error, as wrong usage of `--at` if the epoch does not exist or is no longer kept. */
+/**
+ * Rethrows the error of a trial balance request. If the snapshot number (epoch) given by `--at`
+ * does not exist or is no longer kept, it becomes a `MisuseError`.
+ */
 function explainEpoch(error: unknown): never {
   const isMisuse =
     error instanceof ClientError &&
@@ -69,9 +72,10 @@ function explainEpoch(error: unknown): never {
 }
 
 /**
- * Formats a trial balance: first each ledger's settled sums, which count an unfinished cross-unit
- * transfer on both sides or neither, then the sums as the units booked them, where they differ.
- * `only` is the requested ledger, or null for all.
+ * Formats a trial balance. An in-flight transfer between units may be booked on only one side so
+ * far. So it first shows each ledger's "settled" sums, which count such a transfer on both sides or
+ * neither, and then the sums as actually booked, if they differ. `only` is the requested ledger, or
+ * null for all.
  */
 export function balanceText(
   balance: Pick<TrialBalance, 'epoch' | 'ledgers'>,
@@ -112,8 +116,8 @@ function totalOf(codes: readonly CodeBalance[], column: (typeof COLUMNS)[number]
 }
 
 /**
- * Returns the line that says whether debits equal credits. It is only for display: the command
- * fails because the server also lists an imbalance in `wrong`.
+ * Returns the line that says whether debits equal credits. It is only for display: the command's
+ * exit code depends on the imbalances that the server reports.
  */
 function verdictOf(codes: readonly CodeBalance[]): string {
   const isEven =

@@ -11,8 +11,8 @@ export const SPARE_UNITS_HELP =
   'how many of the units stay nearly empty, for the customers of later years. Without --units, one more unit holds all others (default: 0)';
 
 /**
- * Returns the number of units that `--units` sets or `--spare-units` implies, or undefined if the
- * default applies.
+ * Returns the number of units (shards) that the user chose: `--units` or, if only `--spare-units`
+ * is given, that number plus 1. Undefined if the default applies.
  */
 export function givenUnits(command: Command): string | undefined {
   const { units, spareUnits } = command.opts<UnitFlags>();

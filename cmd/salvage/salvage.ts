@@ -142,8 +142,9 @@ async function assertSuccessor(client: EvenkeelClient, report: PromotionReport):
 }
 
 /**
- * Throws unless the caller has `roles` for all ledgers and codes, because transfers that it cannot
- * read would look missing. Returns whether it also has the roles compliance and overdrawer.
+ * Throws unless the caller has `roles` for all ledgers and account codes, because transfers that it
+ * cannot read would look lost. The result says whether it also has the roles `compliance`
+ * (`complies`) and `overdrawer` (`overdraws`) for all of them.
  */
 async function assertRoles(
   client: EvenkeelClient,
@@ -162,8 +163,10 @@ async function assertRoles(
 }
 
 /**
- * Returns the path of the predecessor cluster's audit secret. It is looked for beside the promotion
- * report or, if that file is saved output of `promote --json`, beside the report that it names.
+ * Returns the path of the secret from which the old cluster derived its audit signing keys, before
+ * `evenkeel promote` replaced it in a forced failover. The secret is looked for beside
+ * `reportFile`, that command's report. If `reportFile` is saved output of `promote --json`, the
+ * folder of the report that it names is tried too.
  */
 function formerSecretOf(reportFile: string): string {
   const { files } = readJsonFile(reportFile) as { files?: { report?: unknown } };

@@ -14,8 +14,9 @@ import { toJson } from '../../tools/terminal/show.ts';
 import { timeText } from '../../tools/terminal/time.ts';
 
 /**
- * Minimum `--when-alone`, the isolation after which the remote server promotes itself. In a mere
- * network partition the primary city should win, and it needs a few seconds to continue alone.
+ * Minimum value of `--when-alone`: how long a server in the remote city must hear from no other
+ * server before it forces a failover to itself. In a mere network partition the primary city should
+ * win, and it needs a few seconds to continue alone.
  */
 const WHEN_ALONE_MS_MIN = 5_000;
 

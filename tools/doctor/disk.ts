@@ -92,8 +92,9 @@ function fileSystemFindings(folder: string): DoctorFinding[] {
 }
 
 /**
- * Fails if this server is a founder of a cluster restored from a backup, but its data folder has no
- * books.
+ * Reports a failure if this is one of the first servers of a cluster restored from a backup, but
+ * its data folder lacks the restored databases. Two such servers could form a quorum, and start an
+ * empty bank.
  */
 export function restoredFindings(config: ServerConfig, keys: AuditKeys | null): DoctorFinding[] {
   try {

@@ -78,8 +78,9 @@ export function exposureFindings(
 }
 
 /**
- * Warns about institutions whose ledgers are not reserved for the bank, so that any writer can
- * change their loans, deposits and business days.
+ * Warns about each bank whose ledger has not been protected with `evenkeel ledger reserve`. In such
+ * a ledger, any caller with the role `writer` can change the bank's loans, deposits and business
+ * days.
  */
 export function bankFindings(config: ServerConfig, visits: readonly Inspection[]): DoctorFinding[] {
   const views = responsesOf(config, visits).map(({ topology }) => topology);

@@ -4,8 +4,9 @@ import { ARRIVALS_MAX } from '../../server/system/net/limits.ts';
 import { type DoctorFinding, ok, warn } from './finding.ts';
 
 /**
- * File descriptors for connections that have not completed TLS. Each of the 3 ports holds up to
- * `ARRIVALS_MAX` that have sent nothing, and as many that wait for a handshake.
+ * File descriptors that a server may need for connections that have not completed their TLS
+ * handshake. Each of its 3 ports accepts up to `ARRIVALS_MAX` that have sent nothing yet, and as
+ * many again that wait for a handshake.
  */
 const ARRIVING_FILES = 3 * 2 * ARRIVALS_MAX;
 /**

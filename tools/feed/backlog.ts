@@ -19,8 +19,8 @@ interface UnitBacklog {
   readonly unit: number;
   waiting: FedEvent[];
   /**
-   * A stream position after all buffered events, to be stored with them. The server sends one when
-   * it has skipped records that yield no event for this feed.
+   * A stream position beyond the unit's last buffered event, to be stored as the point to resume
+   * from. The server sends one when it has skipped records that yield no event for this feed.
    */
   passed?: TargetPosition | undefined;
   /**
@@ -54,15 +54,19 @@ export class Backlog {
   #writingCount = 0;
   #firstAddedMs = 0;
 
-  /** The lag initially counts from now, because nothing is known about earlier times. */
+  /**
+   * Creates an empty buffer for the units with these ids. Each unit's lag is measured from now,
+   * until its first batch of events arrives.
+   */
   constructor(units: readonly number[]) {
     const fresh = { writingSinceMs: null, readToMs: Date.now(), state: 'reading' } as const;
     this.#units = new Map(units.map((unit) => [unit, { ...fresh, unit, waiting: [], events: 0 }]));
   }
 
   /**
-   * Drops all buffered events, which will be read again from the positions of the newly opened
-   * target, and adopts its batch limits.
+   * Resets the buffer after the feed has opened or reopened its target, and adopts the target's
+   * batch limits. All buffered events are dropped, because reading restarts at the positions that
+   * the target has stored.
    */
   restart({ batchEvents, gatherMs }: Batching): void {
     this.#batching = { batchEvents, gatherMs };
@@ -79,8 +83,9 @@ export class Backlog {
   }
 
   /**
-   * Backpressure: waits while the buffer is full. A unit with no buffered events never waits, so
-   * that its lag stays known whatever other units do.
+   * Backpressure for the reader of `unit`: waits while the buffer, which all units share, is full.
+   * A unit with nothing in the buffer never waits, because its lag is computed from its oldest
+   * buffered event.
    */
   async waitForSpace(unit: number, signal: AbortSignal): Promise<void> {
     const of = this.#units.get(unit)!;

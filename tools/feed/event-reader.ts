@@ -26,8 +26,9 @@ export interface EventReaderOptions {
 
 const TRANSIENT: readonly ClientErrorCode[] = ['unavailable', 'overloaded'];
 /**
- * After this long without a batch from a unit, the cluster's identity and the position are checked
- * again, because another cluster may have taken over the addresses.
+ * While the feed isn't reading a unit, another cluster may take over the servers' addresses. So if
+ * a new stream's first batch comes more than this long after the unit's previous one, the cluster's
+ * id and the feed's position are validated again.
  */
 const TRUSTED_MS = 10_000;
 
@@ -92,8 +93,9 @@ export class EventReader {
   }
 
   /**
-   * Reads one time slice of a unit's events, and returns whether the unit has caught up. If there
-   * is a stream for every unit, a slice has no limit.
+   * Streams one unit's events into the buffer, and returns true if it stopped because the unit has
+   * caught up. With more than `STREAMS_MAX` units, they take turns, and this returns when the
+   * unit's time slice ends. Otherwise there is no such limit.
    */
   async #readSlice(unit: number): Promise<boolean> {
     const { cluster, backlog, units, endsCaughtUp, notes } = this.#options;

@@ -68,8 +68,9 @@ export class Feed {
   #failures = 0;
   #failuresInARow = 0;
   /**
-   * Opens of the target that timed out. Each may still succeed and fence off a later open, whose
-   * `superseded` error is then retried.
+   * Number of attempts to open the target that timed out but may still complete. If one does, it
+   * fences off this process's own newer connection, which looks as if another feed had taken over.
+   * So this many `superseded` errors are retried instead of ending the feed.
    */
   #abandonedOpens = 0;
 

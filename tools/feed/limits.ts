@@ -4,30 +4,31 @@
  */
 export const STREAMS_MAX = 16;
 /**
- * Maximum number of events that a unit reads in one time slice on a shared stream. The server has
- * sent up to 4 MiB ahead when a slice ends, which is wasted, so slices must be much longer than
- * that.
+ * With more units than event streams, a feed reads the units in turns (time slices). A turn ends
+ * after this many events. Ending one discards up to 4 MiB that the server has sent ahead, so a turn
+ * must be much larger than that.
  */
 export const SLICE_EVENTS_MAX = 100_000;
 /**
- * Timeout for the first batch of a unit's time slice on a shared stream, after which the unit
- * counts as unavailable. It allows the client to try all servers.
+ * With more units than event streams, a feed reads the units in turns. If a unit sends nothing for
+ * this long at the start of its turn, it counts as unavailable. The time allows the client to try
+ * all servers.
  */
 export const FIRST_BATCH_MS = 15_000;
 /**
- * A unit gives up its time slice on a shared stream after this long without a further batch, or
- * without buffer space.
+ * With more units than event streams, a feed reads the units in turns (time slices). A turn ends
+ * early after this long without progress, because no events arrive or the feed's buffer is full.
  */
 export const SLICE_IDLE_MS = 5_000;
 /**
- * Pause before a caught-up unit is read again, multiplied by the number of units. It applies when
- * units share streams.
+ * With more units than event streams, a feed reads the units in turns. A unit that has no new
+ * events is polled again after this many ms times the number of units.
  */
 export const REST_MS_PER_UNIT = 8;
 
 /**
- * How long a unit's report that it has caught up keeps its lag at 0. After that, the lag counts
- * from the report.
+ * After a unit reports that it has no further events for the feed, it counts as up to date (lag 0)
+ * for this long. If no newer report arrives, its lag is then measured from that report.
  */
 export const CAUGHT_UP_HOLDS_MS = 5_000;
 

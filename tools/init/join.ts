@@ -36,8 +36,9 @@ export interface JoiningServer {
   /** Zones that must be added to the cluster before the server is. */
   readonly newZones: NonNullable<ConfigInput['zones']>;
   /**
-   * Whether the cluster has enough zones for units to be balanced across servers. With fewer, as
-   * after a disaster promotion, every server holds every unit.
+   * Whether to advise running `evenkeel unit balance` after the server has joined. False if the
+   * cluster has fewer zones than the default replication factor, as after a forced failover,
+   * because every server then stores every unit.
    */
   readonly canBalance: boolean;
 }
@@ -83,8 +84,9 @@ export async function writeJoiner(
 }
 
 /**
- * Returns the shared host names (`--host`) in the template server's certificate: all its names
- * except that server's own two.
+ * Returns the host names that all servers' certificates share (`init --host`), so that a joining
+ * server's certificate gets them too. They are read from an existing server's certificate, leaving
+ * out that server's own member name and host.
  */
 async function sharedNamesOf({ folder, config }: ServerTemplate): Promise<string[]> {
   const { certFile } = tlsFilesIn(folder, SERVER_PAIR);
@@ -111,8 +113,9 @@ function isSameHost(a: string, b: string): boolean {
 }
 
 /**
- * Returns the file name of the template server's audit secret. A disaster promotion writes a new
- * secret, and this throws if that file is missing.
+ * Returns the name of the file with the audit log's signing secret, for a joining server to copy
+ * from an existing server's folder. A forced failover (`evenkeel promote`) creates a new secret
+ * under another name. Throws if the configuration names such a file and the folder lacks it.
  */
 function secretOf({ folder, config }: ServerTemplate): string {
   const name = basename(config.audit?.secretFile ?? SECRET_FILE);
@@ -188,8 +191,9 @@ function joinerConfig({ config: model, lastId }: ServerTemplate, flags: JoinFlag
 }
 
 /**
- * Returns a joining server's console or HTTP address: `requested` if its flag was given, otherwise
- * one derived from the template server's, or none if that has none.
+ * Returns the setting with a joining server's listen address for the web console or the HTTP API.
+ * It is `requested`, if that is given. Otherwise it is an existing server's setting, adapted to the
+ * new server's `address`, or `{}` if the existing server has none.
  */
 function listenOf(
   field: 'consoleListen' | 'httpListen',

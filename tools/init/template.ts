@@ -11,11 +11,14 @@ export interface ServerTemplate {
   readonly folder: string;
   readonly config: ConfigInput;
   /**
-   * The highest server id in any configuration in the cluster's folder, including those of
-   * predecessor clusters.
+   * The highest server id in any configuration in the cluster's folder, including servers lost in a
+   * disaster. Ids are never reused, so a joining server needs a higher one.
    */
   readonly lastId: number;
-  /** Whether the cluster's folder also contains servers from before a disaster promotion. */
+  /**
+   * Whether this cluster replaced an earlier one in a forced failover (`evenkeel promote`), as
+   * shown by configurations with another cluster id in its folder.
+   */
   readonly isSuccessor: boolean;
   /** Whether `evenkeel up` wrote the folder, so that its servers run directly from it. */
   readonly isLocal: boolean;
@@ -23,9 +26,10 @@ export interface ServerTemplate {
 }
 
 /**
- * Picks the template for a joining server: the current cluster's server with the highest id, whose
- * configuration lists all earlier ones. `localCerts` is the certificate folder if `evenkeel up`
- * wrote `root`, otherwise null.
+ * Picks the existing server whose files are copied and adapted for a server that joins the cluster.
+ * `root` is the folder with all servers' files. It takes the current cluster's server with the
+ * highest id, whose configuration lists all earlier ones. `localCerts` is the certificate folder if
+ * `evenkeel up` wrote `root`, otherwise null.
  */
 export function templateIn(root: string, localCerts: string | null): ServerTemplate {
   const isLocal = localCerts !== null;

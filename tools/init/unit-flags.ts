@@ -24,8 +24,9 @@ export function parseUnits(flags: UnitFlags): UnitCounts {
 }
 
 /**
- * Returns the `--units` implied by `--spare-units` alone: the spare units plus 1. Undefined without
- * spare units.
+ * Returns the total number of units if only `--spare-units` is given: one ordinary unit plus the
+ * spare ones, which stay nearly empty and are kept for growth. Undefined if there are no spare
+ * units.
  */
 export function impliedUnits(spareText: string | undefined): string | undefined {
   const spareUnits = parseSpare(spareText);

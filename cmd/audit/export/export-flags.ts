@@ -29,8 +29,8 @@ import { type ExportSource, runningCluster, stoppedCluster } from './export-sour
 const EPOCH = /^\d{1,7}$/;
 
 /**
- * Default `--wait` of an audit export. It is long because the servers first seal and sign all
- * acknowledged writes, which takes a while after heavy load.
+ * Default `--wait` of an audit export. It is long because the servers first record all acknowledged
+ * writes in the audit log and sign it, which takes a while after heavy load.
  */
 export const EXPORT_WAIT_SECONDS = 60;
 const MEGABYTE = 1e6;
@@ -163,8 +163,9 @@ export function readCheckpoint(file: string, flag = '--since'): string {
 }
 
 /**
- * Converts those of `--from` and `--to` that are dates into the boundaries of business days.
- * Returns `{}` if neither is a date, or if the scope does not belong to a single institution.
+ * A plain date in `--from` or `--to` means a bank's business day. Returns the start or end of the
+ * export's period for each such date. Returns `{}` if neither flag is a date, or if the exported
+ * data (`scope`) does not belong to a single bank.
  */
 async function businessPeriod(
   scope: BundleScope,

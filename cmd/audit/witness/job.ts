@@ -31,8 +31,9 @@ export class WitnessJob {
   }
 
   /**
-   * Runs one round: has the cluster seal everything booked so far, and the witness cosign the
-   * checkpoints. `bundled` is an audit bundle's checkpoint, to be proved consistent with them.
+   * Has the cluster sign checkpoints of its audit logs that cover everything booked so far, and has
+   * the witness cosign them. `bundled` is a checkpoint from an earlier audit export. If it is
+   * given, the logs must also be proved to extend it.
    */
   once(bundled?: string): Promise<WitnessRound> {
     const { url, signal } = this.#witness;

@@ -13,8 +13,9 @@ export const CURSORS_KEY = 'evenkeel-feed';
  */
 const VERSION = 1;
 /**
- * Format version of a topic that contains remittance information (notes). Older releases, which
- * would miss its erasures, refuse it.
+ * Format version of a topic whose events include remittance information (notes), which can later be
+ * erased. Older releases would not pass on those erasures, so this version makes them refuse the
+ * topic.
  */
 const VERSION_NOTES = 2;
 
@@ -31,7 +32,10 @@ export interface KafkaFeedState extends Pick<FeedSource, 'clusterId' | 'feedName
   readonly format: MessageFormat;
   readonly topicId: string;
   readonly partitions: number;
-  /** Timestamp in ns after which a unit without a position begins. */
+  /**
+   * The feed's start time, in ns since 1970. A unit that has no entry in `positions` yet is read
+   * from after this time.
+   */
   readonly after: bigint;
   readonly positions: ReadonlyMap<number, TargetPosition>;
 }

@@ -53,8 +53,9 @@ export async function endHanging(
 }
 
 /**
- * Whether the committed cursors (`stored`) already cover the events of the transaction with this
- * `number`.
+ * Whether the feed's committed resume positions are already past the events of the hanging Kafka
+ * transaction `number`. If so, it must be committed, because those events will not be sent again.
+ * `stored` is the last committed message of the topic that holds the positions.
  */
 function isCovered(number: bigint | null, stored: KafkaRecord | null): boolean {
   if (stored === null) return false;
@@ -64,9 +65,10 @@ function isCovered(number: bigint | null, stored: KafkaRecord | null): boolean {
 }
 
 /**
- * Whether a hanging message of the cursor topic is a feed's first write, which takes over the topic
- * and moves no position. It must be committed: the feed relies on it, and it has no events that
- * would show its outcome.
+ * A starting feed claims its topic by writing the stored resume positions again, unchanged, with
+ * its own id. Returns whether the uncommitted message `last` is such a claim; `stored` is the last
+ * committed message. A claim must be committed, because the feed relies on it, and it has no events
+ * that would show its outcome.
  */
 function isTakeover(last: KafkaRecord, stored: KafkaRecord | null, name: string): boolean {
   if (last.key?.toString() !== CURSORS_KEY) return false;

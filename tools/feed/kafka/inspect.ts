@@ -10,13 +10,15 @@ import type { Topic, TopicAdmin } from './topics.ts';
 export interface FeedWriter {
   readonly id: string;
   /**
-   * Whether this writer has stored its id in the cursor topic. Any other id found there afterwards
-   * belongs to a later feed.
+   * Whether this feed process has claimed the target, by storing its id in the Kafka topic that
+   * holds the resume positions. Finding another id there afterwards means that a newer process has
+   * taken over.
    */
   hasTakenOver: boolean;
   /**
-   * This writer's last write to the cursor topic, or null before the first. A read that ends before
-   * it is stale.
+   * Where this feed process last wrote to the Kafka topic that holds its resume positions, or null
+   * before its first write. It detects stale reads: a broker that doesn't show this offset yet is
+   * out of date.
    */
   lastWrite: CursorWrite | null;
 }

@@ -19,7 +19,8 @@ const TRANSACTION_HEADER = Buffer.from('evenkeel-transaction');
 /** Upper bound on Kafka's framing overhead per message. */
 const MESSAGE_FRAME_BYTES = 32;
 /**
- * Upper bound on Kafka's framing overhead per batch, including the one transaction header in it.
+ * Upper bound on the bytes that a Kafka record batch needs besides its messages. It includes the
+ * header with the transaction's number, which the feed adds to one message per partition.
  */
 const BATCH_FRAME_BYTES = 128;
 

@@ -20,8 +20,9 @@ const GATHER_MS = 100;
 const CURSOR_SEGMENT_BYTES = 64 << 20;
 
 /**
- * A message that is written to the cursor topic and aborted, to learn a current offset. Its
- * separate key keeps compaction from treating it as newer cursors.
+ * A dummy message that the feed writes and aborts in the topic that holds its resume positions. A
+ * read of that topic is known to be current once it gets past the dummy's offset. The dummy has its
+ * own key, so that log compaction never lets it replace the real positions.
  */
 const PROBE = { partition: 0, key: Buffer.from('evenkeel-probe'), value: Buffer.from('{}') };
 
@@ -127,10 +128,12 @@ async function takeOver(
 }
 
 /**
- * Returns the feed process's fencing state, adjusted to what a read of the cursor topic can
- * confirm. If its own last write hangs without a commit marker, no read gets past it, and the
- * stored cursors may still name the previous feed. The process then counts as not having taken
- * over, instead of as superseded: a later feed would have ended that write.
+ * Returns the fencing state with which this feed process should check who owns its Kafka target.
+ *
+ * Normally that is `writer`. But if the process's last write of its resume positions still has no
+ * commit marker, reads stop before it, and may show the previous process as the owner. That must
+ * not be mistaken for a takeover by a newer process, which would have ended the hanging write. So
+ * in that case the state is reset to "has not taken over yet".
  */
 async function asVisible(
   topics: TopicAdmin,

@@ -153,9 +153,9 @@ export class TopicAdmin {
   /**
    * Returns the last committed message of a partition, or null if there is none.
    *
-   * It first waits until all transactions up to the offset `past` have ended (-1 for no wait). That
-   * rules out a stale read: a deposed leader still answers, but never gets past an offset that its
-   * successor has assigned.
+   * A deposed partition leader still answers, with stale data. To rule that out, pass the offset of
+   * a recent write as `past`: this then waits until the partition's last stable offset is beyond
+   * it. Pass -1 not to wait.
    */
   async lastCommitted(topic: Topic, past: bigint, partition = 0): Promise<KafkaRecord | null> {
     const start = (await this.#offsets(topic.name, EARLIEST))[partition] ?? 0n;

@@ -6,8 +6,9 @@ import { createOnce, LakeJournal, META_FOLDER, numberText } from './journal.ts';
 import type { DataFile, JournalRecord } from './record.ts';
 
 /**
- * Number of attempts to take over a folder by appending a journal record between those of a feed
- * that is still running.
+ * Number of attempts to take over a Parquet folder from an earlier feed process. A takeover appends
+ * a record to the folder's journal, and is retried if the earlier process is still running and
+ * appends one first.
  */
 const TAKEOVER_TRIES = 20;
 const FILES_AT_ONCE = 8;
@@ -74,8 +75,9 @@ export class Lake {
   }
 
   /**
-   * Adds one file to each partition folder in `contents`, and atomically advances the units in
-   * `moved` to their new positions.
+   * Atomically stores a batch of events with the feed's resume positions. `contents` maps each
+   * partition folder to the bytes of its new Parquet file. `moved` has the new position of each
+   * unit that has advanced, by unit id.
    */
   async write(
     contents: ReadonlyMap<string, Uint8Array>,

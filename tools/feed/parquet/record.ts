@@ -8,8 +8,9 @@ import type { FeedSource, TargetPosition } from '../target.ts';
  */
 const FORMAT = 1;
 /**
- * Format version of files with columns for remittance information (notes). Older releases, which
- * would miss its erasures, refuse it.
+ * Format version of a feed whose files include remittance information (notes), which can later be
+ * erased. Older releases would not pass on those erasures, so this version makes them refuse the
+ * folder.
  */
 const FORMAT_NOTES = 2;
 

@@ -3,9 +3,11 @@ import { noteColumnsOf } from '../note-columns.ts';
 import type { EventRun } from '../target.ts';
 
 /**
- * Returns the SQL that upserts transfers' remittance information (notes), given as a JSON array in
- * the parameter numbered `parameter`. An erasure leaves a tombstone row, because the other unit's
- * side of the transfer may have been read before the erasure and be written after it.
+ * Returns the SQL that upserts transfers' remittance information (notes). It takes them as a JSON
+ * array, in the SQL parameter numbered `parameter`.
+ *
+ * An erased note leaves a tombstone row. A transfer between 2 units is delivered once by each, and
+ * a copy that arrives after the erasure must not bring the text back.
  */
 export function notesStatement(schema: string, parameter: number): string {
   return `

@@ -8,8 +8,9 @@ import { COLUMNS, type ColumnType } from '../row.ts';
  */
 export const FORMAT = 1;
 /**
- * Format version of a schema that also has the table `notes`, for remittance information. Older
- * releases, which would miss its erasures, refuse it.
+ * Format version of a schema that also has the table `notes`, for remittance information, which can
+ * later be erased. Older releases would not apply those erasures, so this version makes them refuse
+ * the schema.
  */
 export const FORMAT_NOTES = 2;
 

@@ -30,9 +30,9 @@ export function assertRewritable(file: string, config: ServerConfig): void {
 }
 
 /**
- * Atomically rewrites a configuration file for the joining member `id`. It lists the current
- * members, because the server must know whichever of them leads. All other settings, and the file's
- * owner and mode, are kept.
+ * Atomically rewrites a replaced server's configuration file, so that it joins the cluster as the
+ * new member `id`. The lists of servers and zones are updated from `now`, because the server must
+ * be able to reach the current leader. All other settings, and the file's owner and mode, are kept.
  */
 export function rewriteConfig(file: string, config: ServerConfig, id: number, now: Members): void {
   const servers = now.servers.map((member, i): ServerRow => {

@@ -35,8 +35,9 @@ export async function assertBlank(folder: string): Promise<void> {
 }
 
 /**
- * Prepares a blank data folder for a new server id, by moving whatever a refused server left there
- * into a subfolder. Nothing is deleted. Throws as `assertBlank` does.
+ * Prepares a replacement disk's data folder for a new server id. If a server has already been
+ * started on it, its files are moved into a subfolder; nothing is deleted. Throws if the folder is
+ * missing, locked or contains log entries.
  */
 export async function setAside(folder: string): Promise<void> {
   await whileBlank(folder, ({ server }) => {

@@ -10,8 +10,9 @@ import type { Progress } from '../../terminal/progress.ts';
 
 const POLL_MS = 250;
 /**
- * Maximum number of server ids to try. A concurrent replacement may take one first, and servers up
- * to release 0.2.0 don't report which ids were used.
+ * Maximum number of ids to try when adding a replacement server. Ids are never reused, and one that
+ * seems free may not be: a concurrent replacement may take it first, and servers up to release
+ * 0.2.0 don't report the ids of removed servers.
  */
 const IDS_TRIED_MAX = 64;
 
@@ -34,8 +35,9 @@ export async function removeMember(context: ChangeContext, id: number): Promise<
 }
 
 /**
- * Returns the id of the member at the address of the removed server `former`, adding one if there
- * is none yet. A rerun requests the same id, so that it finds its pending approval request again.
+ * Adds a new cluster member at the address of the removed server `former`, unless there is one
+ * already, and returns its id. The change may need a second person's approval. A rerun asks for the
+ * same id, so that it finds that pending request again.
  */
 export async function addSuccessor(context: ChangeContext, former: ClusterServer): Promise<number> {
   const { client } = context;

@@ -67,8 +67,9 @@ export async function replaceServer(options: ReplaceOptions): Promise<number> {
 }
 
 /**
- * Returns the id of the member at the configured peer address, if any. Throws if the server id or
- * the configuration file is the wrong one.
+ * Checks, before server `formerId` is replaced, that the configuration file is of this cluster and
+ * that server, and throws otherwise. Returns the id of the current member at `peerAddress`, which
+ * is that server or its replacement, or undefined if there is none.
  */
 function checkedHolder(
   { formerId, file, config }: ReplaceOptions,

@@ -256,7 +256,11 @@ class BalanceReader {
     }
   }
 
-  /** Emits the row's balance and returns null, or returns the column that is still ambiguous. */
+  /**
+   * Passes a row's balance to the consumer, and returns null. If the row can't be interpreted yet,
+   * because the file's decimal mark or date order is still unknown, it returns the ambiguous column
+   * instead.
+   */
   #emit({ row, section, account, parts, date }: ParsedRow): Content | null {
     const balance = this.#balanceOf(row, parts);
     if (typeof balance !== 'bigint') return balance;
@@ -286,8 +290,9 @@ class BalanceReader {
   }
 
   /**
-   * Interprets a line without an account number as a total. Returns its amount and the minimum
-   * number of rows that it must cover, or null if it can't be a total.
+   * A line without an account number may be a total, or a faulty row. Returns what it would state
+   * as a total, for checking against the rows above: its amount, and the minimum number of rows
+   * that must add up to it. Returns null if it can't be a total.
    */
   #claimOf(row: SourceRow): RowSection | null {
     const hasDay = /\d/.test(this.#cell(row, 'day'));

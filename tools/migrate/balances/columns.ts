@@ -9,15 +9,18 @@ export interface ImportColumn {
   readonly type?: 'key' | 'amount' | 'day';
   readonly isNeeded?: true;
   /**
-   * Matches the column's usual names, in lower case and without punctuation. None of them may be
-   * ambiguous.
+   * Matches other names that exports commonly use for this column, after they are lowercased and
+   * stripped of punctuation. It must not match a name that could also mean something else.
    */
   readonly spellings?: RegExp;
 }
 
 /** Command-line options about the names of an import file's columns. */
 export interface ColumnNaming {
-  /** The file's column names by our column names, from `--column`. */
+  /**
+   * Maps the import's standard column names to the names that this file uses, as given by `--column
+   * OURS=NAME`.
+   */
   readonly names: ReadonlyMap<string, string>;
   readonly ignored: readonly string[];
   readonly encoding?: string | undefined;
@@ -35,8 +38,9 @@ export const RATE: ImportColumn = {
 const TERMS =
   /(^|_)(rate|term|fee|due|apr|dpd|emi|upb|type|method|status|count|every|until|ccy|curr?|tax)s?(_|$)|interest|principal|balance|amount|payment|instal|arrear|overdue|delinq|freq|pmt|pymnt|repay|cycle|interval|tenor|prolong|block|pledg|period|matur|margin|balloon|penalt|charge|accru|grace|amorti[sz]|product|currency|renew|roll_?over|variable|floating|fixed|bullet|compound|capitali[sz]|pay_?out|zins|tilgung|laufzeit|währung|利|息|期|还款|币种/u;
 /**
- * Matches a column name or cell that suggests an interest rate. A rate of 0 is significant, because
- * a contract without a rate follows its product's.
+ * Matches a column name or cell that suggests an interest rate. An import may ignore a column of
+ * zeros, but not one of rates: a loan or deposit imported without a rate gets its product's rate,
+ * and not 0 %.
  */
 const RATES = /%|rate|apr|zins|利率/i;
 const HARMLESS =
@@ -45,8 +49,9 @@ const NUMERIC =
   /^\P{L}*[1-9]\P{L}*$|\d[.,]\d\d|\d{4}|\d ?%|\d[- ]?[a-z]{3}[- ]?\d|(week|month|quarter|year|annual)(s|ly)\b/iu;
 
 /**
- * Maps each of our columns that the file has to the file's column. A currency marker (`signs`) may
- * appear in a name, as in "Fees (EUR)".
+ * Finds an import's expected `columns` in the header of a CSV file whose first bytes are `head`.
+ * Returns the file's column for each that it has, by standard name. `signs` matches currency
+ * markers, which are ignored in a name such as "Fees (EUR)".
  */
 export function findColumns(
   path: string,
@@ -94,7 +99,8 @@ export function findColumns(
 export class UnreadColumns {
   readonly #names: Map<number, string>;
   /**
-   * For each unread column that seems to hold contract terms, its first such cell, by column index.
+   * The columns that the import doesn't read but that seem to hold terms of a loan or deposit. Maps
+   * each column's index to its first suspicious cell, for the error message.
    */
   readonly #flagged = new Map<number, string>();
   readonly #suspects: (readonly [place: number, isTerm: boolean])[];
@@ -116,8 +122,8 @@ export class UnreadColumns {
   }
 
   /**
-   * Inspects one row. Cells with only blanks, zeros or the ledger's currency don't make a column
-   * suspicious, except for a rate of 0.
+   * Checks one row for values in the unread columns that look like terms of a loan or deposit.
+   * Blanks, zeros and currency markers are harmless, except for an interest rate of 0.
    */
   add(cells: readonly string[]): void {
     for (const [index, isTerm] of this.#suspects) {

@@ -19,8 +19,9 @@ export interface ContractLayout<Item extends Contract, Name extends string = str
   readonly noun: 'loan' | 'deposit';
   readonly side: CellFormat['side'];
   /**
-   * Our columns by name. The first must be the customer, and the second the balance. The bank's
-   * error messages spell the names with hyphens.
+   * The columns that the import reads, by their standard names. The first must be the customer, and
+   * the second the balance. The bank's validation errors use the same names, with hyphens for
+   * underscores.
    */
   readonly columns: Readonly<Record<Name, ImportColumn>>;
   itemIn(cells: RowCells<Name>, record: FileRow): Item;
@@ -28,7 +29,7 @@ export interface ContractLayout<Item extends Contract, Name extends string = str
 
 export interface ContractFile<Item> {
   readonly rows: readonly { readonly line: number; readonly item: Item }[];
-  /** The file's name for each of our columns that it has. */
+  /** Maps the standard name of each column that was found to the name that it has in this file. */
   readonly names: ReadonlyMap<string, string>;
   /**
    * Messages for the user about what was skipped, and which columns were read under another name.
@@ -38,8 +39,8 @@ export interface ContractFile<Item> {
 
 interface Line extends FileRow {
   /**
-   * Set for a line of totals. A `sum` has no label, so it may instead be a row whose customer is
-   * missing.
+   * Undefined for a data row. 'total' is a line that is labelled as a total. 'sum' has an amount
+   * but no customer and no label, so it is either a total or a faulty row.
    */
   readonly kind?: 'total' | 'sum';
 }
@@ -129,8 +130,9 @@ export async function readContracts<Item extends Contract>(
 }
 
 /**
- * Returns the first total that is neither the sum of all rows nor the sum of the rows since an
- * earlier total, or null. A trailer with the row count is accepted.
+ * Checks the file's lines of totals for one amount column, which `amountIn` reads. A total must be
+ * the sum of all rows, or of the rows since an earlier total. A trailer that only gives the row
+ * count is accepted too. Returns the first wrong total with the sum of the rows above it, or null.
  */
 function wrongTotal(
   records: readonly Line[],

@@ -5,8 +5,9 @@ import type { ContractLayout } from './contracts.ts';
 import { definedFields } from './row-cells.ts';
 
 /**
- * The columns of a loan import. "balance" and "term" are not recognized as names, because a balance
- * may include interest, and a term may be the original one.
+ * The columns of a loan import, with the other names under which exports have them. A column named
+ * just "balance" or "term" is deliberately not recognized: it may include interest, or be the
+ * original term and not the remaining one.
  */
 const COLUMNS = {
   borrower: CUSTOMER,

@@ -13,7 +13,10 @@ import type { OldBalance } from './worksheet.ts';
 export interface SuspectTransfer {
   readonly reason: (typeof REASONS)[number];
   readonly transfer: PostedChange;
-  /** Number of transfers that fit for this reason. `transfer` is the last of them. */
+  /**
+   * Number of transfers that would each explain the balance difference in the same way (`reason`).
+   * `transfer` is the last of them.
+   */
   readonly alike: number;
 }
 
@@ -119,7 +122,10 @@ function indexOfDay(olds: readonly OldBalance[], day: Day): number {
 class SuspectSearch {
   readonly #explains: (amount: bigint) => boolean;
   readonly #suspects = new Map<SuspectTransfer['reason'], SuspectTransfer>();
-  /** Sum of the balance changes that have not yet been passed to `take`. */
+  /**
+   * Net balance change of the transfers that have not been examined yet. If it matches the
+   * difference, the balances would agree without those transfers.
+   */
   #rest: bigint;
   #transfers = 0;
   #firstTransfer: PostedChange | null = null;

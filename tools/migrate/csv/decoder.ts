@@ -13,7 +13,8 @@ const FOREIGN = /\P{ASCII}/u;
 /** Matches the characters that result from bytes that an encoding can't decode. */
 const UNDECODED = /[\ufffd\u0080-\u009f\p{Co}]/u;
 /**
- * Matches a field that has only characters that occur in account numbers, dates, amounts and sides.
+ * Matches a field whose characters can all occur in account numbers, dates, amounts or words for
+ * debit and credit. Any other character in such a field suggests a wrong encoding.
  */
 const PLAIN_FIELD =
   /^[\p{ASCII}\p{Sc}\p{Zs}\uff01-\uff5e’−–—čłéè年月日년월일원元圆円人民币借贷貸方平]*$/u;
@@ -23,7 +24,10 @@ const PLAIN_FIELD =
  */
 const AMBIGUOUS_BAR = /[\u0081-\u00fe]\|/;
 
-/** A candidate encoding is dropped once it has this many more faults than the best one. */
+/**
+ * Each candidate encoding collects penalty points for lines that look wrong in it. A candidate is
+ * dropped once it is this many points behind the best one.
+ */
 const LEAD_MAX = 1_000;
 
 interface Candidate {
@@ -42,7 +46,10 @@ interface Candidate {
 export class CsvDecoder {
   readonly #path: string;
   readonly #header: CsvHeader;
-  /** The cell counts of the rows seen so far. */
+  /**
+   * The numbers of cells that the file's rows have had so far. An encoding that splits a line into
+   * another number of cells is probably wrong.
+   */
   readonly #widths: ReadonlySet<number>;
   /** The possible encodings, the best first. */
   readonly #candidates: Candidate[];
@@ -128,8 +135,9 @@ export class CsvDecoder {
   }
 
   /**
-   * Returns the cell counts of the rows that every encoding splits identically or, if there are
-   * none, the counts that the header allows.
+   * Returns the numbers of cells that a correctly decoded row may have, to judge lines in which a
+   * "|" might be half of a double-byte character. They come from earlier rows and from the
+   * unambiguous lines in `raw` or, if there are none, from the header.
    */
   #plainWidths(raw: readonly string[]): ReadonlySet<number> {
     const { cells, indexes } = this.#header;

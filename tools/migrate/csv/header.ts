@@ -80,8 +80,9 @@ function splitLine(text: string, line: number, delimiter: string, form: CsvSpec)
 }
 
 /**
- * Whether a line has all the wanted columns. If columns are given by number, the file has no
- * header, and this finds its first data row instead.
+ * Whether a line is the header, that is, has all the wanted columns. If the user gave the columns
+ * by number, the file has no header. This then returns whether the line looks like a data row, with
+ * a number in the first wanted column.
  */
 function isHeader(cut: SplitLine, form: CsvSpec): boolean {
   if (cut.indexes.includes(-1)) return false;

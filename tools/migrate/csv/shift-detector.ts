@@ -11,13 +11,17 @@ interface SuspectRow {
   readonly row: CsvRow;
   /** Number of columns by which the last wanted cell may have been shifted. */
   readonly reach: number;
-  /** Index of the last unread column whose text may continue in the next cell, or -1. */
+  /**
+   * Index of the last ignored column whose text may have been split in two by an unquoted
+   * delimiter, because both it and the next cell contain letters. -1 if there is none.
+   */
   readonly split: number;
 }
 
 /**
- * What the rows with one cell count contain in the unread columns: by column index, the first row
- * with text there, and the first with a number.
+ * Where text and numbers occur in the ignored columns, among all rows with the same number of
+ * cells. Each map has the first such row by column index. A number where longer rows have only text
+ * reveals a missing field.
  */
 interface Shape {
   readonly texts: Map<number, CsvRow>;
@@ -43,19 +47,27 @@ export class ShiftDetector {
   /** Indexes of the unread columns before the last wanted one. */
   readonly #unread: readonly number[];
   readonly #mayLastBeEmpty: boolean;
-  /** The first possibly shifted row for each combination of cell count, `reach` and `split`. */
+  /**
+   * Rows whose cells may have been shifted by an unquoted delimiter, to be judged at the end of the
+   * file. To bound memory, only the first row with each width and pattern of suspected shift is
+   * kept.
+   */
   readonly #suspects = new Map<string, SuspectRow>();
-  /** Cell counts above the header's that some row has although it can't be shifted. */
+  /**
+   * Row widths (cell counts) that exceed the header's but are known to be legitimate, because some
+   * row of that width can't be explained by an unquoted delimiter.
+   */
   readonly #proven = new Set<number>();
   /**
-   * Cell counts above the header's that some row has without any sign of a split field. That
-   * doesn't excuse a row with such a sign.
+   * Row widths (cell counts) that exceed the header's, and that some row has without any sign of a
+   * text or amount split by an unquoted delimiter. This is weak evidence that the width is
+   * legitimate, so it doesn't excuse a row whose text looks split.
    */
   readonly #harmless = new Set<number>();
   readonly #shapes = new Map<number, Shape>();
   /**
-   * The widest row whose amount seems to continue in the next cell, as with an unquoted thousands
-   * comma.
+   * The row with the most cells among those whose amount seems split by an unquoted thousands
+   * comma, as in 1,234.50. The file is refused if any row has fewer cells.
    */
   #withThousands: CsvRow | undefined;
   #narrowest: CsvRow | undefined;

@@ -10,8 +10,9 @@ export interface RowSection {
  */
 export class TotalsCheck<Total> {
   /**
-   * The open section. A caller may keep it and add rows after it is closed, once their amounts are
-   * unambiguous.
+   * The sum and count of the rows since the last line of totals, which the caller updates. For a
+   * row whose amount is still ambiguous, the caller may keep this object and add the row later,
+   * even after `close`.
    */
   current: RowSection = { sum: 0n, rows: 0 };
   readonly #closed: (readonly [RowSection, Total | null])[] = [];
@@ -23,9 +24,9 @@ export class TotalsCheck<Total> {
   }
 
   /**
-   * Returns the first total that is not the sum of the rows since the start or since an earlier
-   * total, or null. `claimOf` returns a total's amount and the minimum number of rows that it must
-   * cover, or null if it can't be a total.
+   * Checks that each line of totals equals the sum of the rows since the file's start or since an
+   * earlier total. Returns the first that doesn't, or null. `claimOf` returns a line's amount and
+   * the minimum number of rows that must add up to it, or null if the line can't be a total.
    */
   firstWrong(claimOf: (total: Total) => RowSection | null): Total | null {
     /** For each running sum seen at a total, the smallest row count at which it occurred. */

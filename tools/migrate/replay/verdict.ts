@@ -21,8 +21,8 @@ export interface ReplayVerdict extends Omit<BalanceStatistics, 'rows'> {
     readonly expected: bigint;
   } | null;
   /**
-   * Number of customers whose opening balance, as implied by the file, differs from their ledger
-   * balance before the file.
+   * Number of customers for whom the file doesn't continue where the ledger left off: the opening
+   * balance that their rows imply differs from their ledger balance before those rows.
    */
   readonly gaps: number;
 }
