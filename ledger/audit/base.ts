@@ -24,19 +24,21 @@ import type { AuditImage, SealState } from './seal-state.ts';
 import type { AuditCursor, AuditSource } from './source.ts';
 
 /**
- * The kinds of chunk in the summary that replaces an audit log's archived records (base). The
- * numbers are stored. A chunk is keyed by the snapshot number (epoch) at which archiving ends, or
- * by 0 if all later summaries share it.
+ * When old audit records are archived, a summary (base) is stored in their place, in chunks of
+ * these kinds. The values are stored on disk. A chunk's key also has the number (epoch) of the
+ * balance snapshot up to which records are archived, or 0 if later summaries reuse the chunk.
  */
 export const BasePartKind = {
   /**
-   * The states of PART_STATES accounts at the point where archiving ends, from account `number *
-   * PART_STATES`. Keyed by that point's snapshot number.
+   * In the summary of archived audit records: the states, such as balances, of PART_STATES accounts
+   * after the last archived record. Chunk n starts at account `n * PART_STATES`. Keyed by the
+   * number of the snapshot up to which records are archived.
    */
   states: 1,
   /**
-   * A chunk of the totals and in-flight cross-unit transfers at the point where archiving ends.
-   * Keyed by that point's snapshot number.
+   * In the summary of archived audit records: a chunk of the balance totals and in-flight
+   * cross-unit transfers after the last archived record. Keyed by the number of the snapshot up to
+   * which records are archived.
    */
   content: 2,
   /**
@@ -45,8 +47,8 @@ export const BasePartKind = {
    */
   seal: 3,
   /**
-   * The audit log entry with the map from hash slots to units: its leaf index (u64), its record and
-   * the map. The chunk's number is 0.
+   * The archived audit record that says which unit (shard) owns each hash slot of account ids. The
+   * chunk has the record's index in the log (u64), the record and that map. Its chunk number is 0.
    */
   slots: 4,
   /**
@@ -93,9 +95,9 @@ export interface BaseSeal extends Pick<SealState, 'epoch' | 'leaf' | 'accountCou
 export interface StoredBase {
   readonly epoch: number;
   /**
-   * The number under which the unit recorded its balances for the cluster-wide snapshot at which
-   * archiving ends (`epoch`). It may be greater, because a unit that has missed snapshots records
-   * once for all of them.
+   * Records are archived up to the cluster-wide snapshot number `epoch`. This is the number under
+   * which this unit recorded its balances for that snapshot. It may be greater than `epoch`,
+   * because a unit that has missed several snapshots records its balances once for all of them.
    */
   readonly sealEpoch: number;
   readonly read: ReadBasePart;
@@ -174,11 +176,12 @@ export function* basePartsOf(base: StoredBase): Generator<BasePart> {
 }
 
 /**
- * Builds the summary (base) that replaces an audit log's records up to a new archiving point
- * (`horizon`), by replaying the records since the `previous` summary. Yields chunks to store
- * (possibly none) after every few thousand records, and returns the balance snapshot (seal) at that
- * point. Chunks may overwrite stored ones before the new summary is in force. Throws
- * `audit_differs` if the records don't lead to `horizon.root`.
+ * Builds the summary (base) that is stored in place of an audit log's archived records. It replays
+ * the records from the `previous` summary up to the balance snapshot that `horizon` names, and
+ * returns that snapshot.
+ * After every few thousand records it yields the chunks to store, possibly none. They may overwrite
+ * stored chunks before the new summary is in force. Throws `audit_differs` if the records don't
+ * lead to the Merkle root `horizon.root`.
  */
 export function* makeBase(
   { saltKey, hasher, source }: { saltKey: Uint8Array; hasher: Hasher; source: AuditSource },

@@ -24,8 +24,9 @@ const LINKS = HEADS + LANES_MAX * HASH_BYTES;
 const EXPECTED = expectedResults();
 
 /**
- * Throws unless the hasher agrees with node:crypto on a sample, which overwrites its free memory.
- * Does nothing for a 4-lane hasher.
+ * Self-test of the SIMD SHA-256 hasher: throws unless it agrees with node:crypto on a sample. It
+ * overwrites data that callers keep in the hasher's memory. Only the 8-lane hasher is tested,
+ * because it depends on V8 merging vectors correctly.
  */
 export function checkHasher(hasher: Hasher): void {
   if (hasher.lanes === VECTOR_LANES) return;

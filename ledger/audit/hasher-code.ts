@@ -41,8 +41,8 @@ const MESSAGES = SHA256_BYTES;
 export const RESERVED_BYTES = MESSAGES + LANES_MAX * ENTRY_BYTES;
 
 /**
- * Word offsets in a link, which describes one extension of a hash chain: the address of the chain's
- * head, and the address of the hash to append.
+ * Layout of one instruction (link) for the hasher to extend a hash chain, as word offsets. `head`
+ * has the address of the chain's current hash, and `added` the address of the hash to append.
  */
 export const LinkWord = { head: 0, added: 1 } as const;
 export const LINK_WORDS = 2;
@@ -81,9 +81,9 @@ function hashEntries(lanes: Lanes): Procedure {
 }
 
 /**
- * Generates the WebAssembly function that appends hashes to several hash chains in parallel. Each
- * loop iteration has `lanes` slots for (chain head, added hash) pairs, of which it processes the
- * first `used`.
+ * Generates the WebAssembly function that extends several hash chains in parallel. Its input is a
+ * list of groups, each of `lanes` pairs of addresses: a chain's head, and the hash to append to it.
+ * Only the first `used` pairs of each group are processed.
  */
 function link(lanes: Lanes, used: number): Procedure {
   const [prefix, links, left] = [0, 1, 2];

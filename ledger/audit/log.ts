@@ -43,8 +43,9 @@ export interface AuditLogOptions {
 }
 
 /**
- * Progress of hashing a snapshot of the unit's balances (seal) into the audit log: how many
- * accounts have changed since the previous snapshot, and how many of them are hashed so far.
+ * To record a snapshot of a unit's balances (seal), the audit log must rehash every account that
+ * has changed since the previous snapshot. This reports the progress: `hashed` of those `accounts`
+ * are done.
  */
 export interface SealProgress {
   readonly timestamp: bigint;

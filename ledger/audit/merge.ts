@@ -124,9 +124,10 @@ function isOfRow(requested: Uint32Array, req: number, rows: Uint32Array, row: nu
 }
 
 /**
- * Converts stored transfers to audit records. `requested` has the originally requested amounts of
- * those that booked a different amount, and the offset of its next unused row is returned. Rows are
- * as long as records, so one bulk copy places all bodies, and the headers are written afterwards.
+ * Converts the stored transfers in `rows` to audit records in `records`. If a transfer booked
+ * another amount than the client requested, its record also gets the requested amount, read from
+ * `requested` from offset `firstReq` on. Returns the offset at which to continue in `requested`.
+ * Rows and records have the same size, so one bulk copy places all bodies.
  */
 function writeTransfers(
   rows: Uint32Array,

@@ -46,9 +46,9 @@ export class PostingChains {
   #chains = 0;
   #steps = 0;
   /**
-   * Appends to hash chains are scheduled in steps, each a parallel SHA-256 of several chains. The
-   * first step that still has a free SIMD lane. No later step is full, because each of its chains
-   * also has an append in the step before.
+   * Appends to the accounts' hash chains are scheduled into steps, each of which hashes one append
+   * per SIMD lane. This is the first step with a free lane. No later step is full either, because
+   * every chain in a step also has an append in the step before.
    */
   #openStep = 0;
 

@@ -33,8 +33,9 @@ export class Postings {
    */
   readonly #effects = new Uint8Array(TILE_HASHES);
   /**
-   * Prefetched account lookups for the current batch: for each posting that is not on a clearing
-   * account, the account number that its id's hash suggests, or -1. The id is compared before use.
+   * Account numbers that were looked up ahead of time for the current batch of records, so that the
+   * cache misses overlap. There is one per posting, except those on clearing accounts, and -1 means
+   * not found. Only the id's hash was matched, so the id must be compared before use.
    */
   readonly #likely = new Int32Array(2 * TILE_HASHES);
   readonly #clearingId = new Uint32Array(4);

@@ -13,8 +13,9 @@ export const SUBTREE_STATES = 4_096;
 export interface SealState {
   readonly epoch: number;
   /**
-   * The number of the unit's previous balance snapshot. A unit can miss cluster-wide snapshots, so
-   * this one counts for every number above `after`, up to `epoch`.
+   * The number of the previous cluster-wide snapshot at which this unit recorded its balances. A
+   * unit can miss snapshots, so the balances in this state serve for all snapshots from `after + 1`
+   * to `epoch`.
    */
   readonly after: number;
   /**

@@ -6,8 +6,8 @@ import { joinSumNodes, SUM_NODE_WORDS, sumNodeOf } from './sum-node.ts';
 import { addLeaves, multiproof } from './tree.ts';
 
 /**
- * The totals of one account group: all accounts of a ledger that have the same code, or the
- * clearing accounts for one other unit.
+ * The balance totals of a group of accounts in one ledger. A group is either all accounts with the
+ * same account code, or the internal clearing accounts that represent one other unit (shard).
  */
 export interface AccountGroup {
   readonly ledger: number;

@@ -88,8 +88,9 @@ const isTail = 11;
 /** WebAssembly local: index of the first message in the current SIMD vector. */
 const firstLane = 12;
 /**
- * WebAssembly local: byte offset, 0 or 16, that selects the first or second 4 of the 8 messages
- * whose words are stored side by side.
+ * Index of a WebAssembly local. SHA-256 runs on up to 8 messages at once, but a SIMD vector holds a
+ * word of only 4. The local is the byte offset of the current vector: 0 for the first 4 messages,
+ * and 16 for the others.
  */
 const offset = 13;
 const I32_LOCALS = 9;
@@ -177,9 +178,9 @@ function loadBlock(): WasmCode {
 }
 
 /**
- * Generates code that loads the precomputed SHA-256 message schedule for the final block of a
- * 65-byte message. No block follows, so the messages' read pointers (`next`) are reused to point
- * into the table of schedules.
+ * Generates code that loads the SHA-256 message schedule for the final block of a 65-byte message.
+ * That block has only 1 data byte, so its schedule is looked up in a precomputed table. This
+ * overwrites the pointers into the messages, which are not needed again.
  */
 function loadTail(): WasmCode {
   const scheduleOf = (local: number) =>

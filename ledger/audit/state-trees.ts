@@ -22,8 +22,9 @@ export class StateTrees {
   readonly #hasher: Hasher;
   readonly #accounts: ChangingTree;
   /**
-   * The Merkle sum trees over account balances, by ledger and then by account code (combined, for
-   * clearing accounts, with the unit that they represent).
+   * One Merkle sum tree of balances for each group of accounts. The outer key is the ledger. The
+   * inner key is the account code, which for a clearing account is combined with the other unit
+   * (shard) that it represents.
    */
   readonly #groups = new Map<number, Map<number, GroupTree>>();
   /** The number of accounts in the trees. */

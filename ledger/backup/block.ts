@@ -24,9 +24,9 @@ export interface BackupBlock {
    */
   readonly contents: readonly Uint32Array[];
   /**
-   * Word offsets in `records`, ascending, of the voids of pending transfers that the client sent
-   * with the amount 0. The audit record can't show this, because its `requested` field is also 0
-   * when the request equalled the booked amount.
+   * A client may void a pending transfer with either its full amount or 0, and a restore must know
+   * which. The audit record is the same for both. This lists the voids that were sent with 0, as
+   * ascending word offsets in `records`.
    */
   readonly zeroVoids: Uint32Array;
 }

@@ -12,11 +12,11 @@ import type { CrossingRows } from '../state/channels.ts';
 import { concat, readSafeU64, writeSafeU64 } from '../words.ts';
 
 /**
- * Prepares the state of cross-unit transfers for a restore. `units` has that state for each unit,
- * from unit 1 on, at one consistent snapshot. A unit remembers its decisions on the numbered
- * transfers that another unit starts. The result drops those before the starting unit's oldest
- * in-flight transfer, as its next request would. All later ones are kept, because a gap would look
- * like a lost log entry.
+ * Drops obsolete two-phase commit decisions from a snapshot that is being restored. `units` has
+ * each unit's state of cross-unit transfers at that snapshot, from unit 1 on.
+ * A unit numbers the transfers that it sends to another, and the receiver remembers its decision on
+ * each. Decisions before the sender's oldest in-flight transfer are dropped. All later ones are
+ * kept, because a gap in the numbers would look like a lost log entry.
  */
 export function crossingsForBooks(units: readonly CrossingRows[]): CrossingRows[] {
   // The keys begin with the unit that starts the transfer, and the unit that decides it.

@@ -28,8 +28,8 @@ export const BackupFormat = {
    */
   overdrawer: 4,
   /**
-   * The format for a cluster with reserved ledgers: those in which only the built-in banking
-   * service may book on its own accounts.
+   * The backup format that is required if the cluster has a reserved ledger: one in which clients
+   * may not book directly on the accounts that the built-in banking service manages.
    */
   reserved: 5,
   /** The format for a cluster in which roles are granted to groups of callers. */
@@ -103,9 +103,10 @@ export function erasuresFile(unit: number, block: number): string {
 }
 
 /**
- * Encodes a unit's state of cross-unit transfers for a backup: 3 lengths in words, then the tables
- * of sequence numbers (`channels`), of transfers in flight (`opened`), and of decisions on other
- * units' transfers.
+ * Encodes for a backup what a unit (shard) needs to continue its transfers with other units. The
+ * result has 3 lengths in words, followed by 3 tables: the sequence numbers per other unit
+ * (`channels`), the transfers in flight (`opened`), and this unit's decisions on transfers that
+ * other units started.
  */
 export function encodeCrossings({ channels, opened, decisions }: CrossingRows): Uint32Array {
   const tables = [channels, opened, decisions];

@@ -81,8 +81,8 @@ export function notesOf(records: Uint32Array, contents: Uint32Array): Uint32Arra
 }
 
 /**
- * Whether a transfer's remittance information (note) was in the backup at first, and was later
- * erased there.
+ * Whether a transfer's remittance text (note) was erased from the backup file after it had been
+ * backed up, as opposed to being erased before and never backed up.
  */
 export function isErasedInBackup(notes: Uint32Array, at: number): boolean {
   return notes[at + NoteWord.form] === NoteForm.archived;
@@ -117,9 +117,10 @@ export function withoutTexts(
 }
 
 /**
- * Lists the erasures of remittance information (notes) among audit records that start at log index
- * `first`, so that a restore can omit those texts. The automatic erasures for refused transfers can
- * be numerous, so they are left out if the note is in `notes` and already has no text.
+ * A transfer's remittance text (note) can be erased later. Lists the erasures among `records`,
+ * which start at audit log index `first`, so that a restore can omit those texts.
+ * The notes of refused transfers are erased automatically, which can be frequent. Such an erasure
+ * is left out if `notes`, the notes of `records`, already has that note without its text.
  */
 export function erasuresOf(
   records: Uint32Array,

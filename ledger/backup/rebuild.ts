@@ -50,7 +50,10 @@ export const RESTORED_TERM = 1;
 
 const BODY = AuditRecordWord.body;
 const NO_CROSSINGS: CrossingRows = { channels: NO_WORDS, opened: NO_WORDS, decisions: NO_WORDS };
-/** Options that keep no transfer ids in memory, because a restore looks none up. */
+/**
+ * Options for the ledger state during a restore. They turn off the cache and the Bloom filter of
+ * transfer ids, because a restore makes no duplicate checks.
+ */
 const NO_IDS = { residentTransfersMax: 0, idFilter: { bytesMax: 0, windowIds: 1 } };
 
 /**
@@ -64,8 +67,8 @@ export interface RebuildStart {
   /** Rows of the transfers that are still pending. */
   readonly pending: Iterable<Uint32Array>;
   /**
-   * The remittance information (notes) in the base (full) backup that a later audit record erases.
-   * These notes were restored without their texts.
+   * Remittance texts (notes) of transfers in the full backup that were restored without their
+   * content, because a later audit record erases them.
    */
   readonly erased: readonly Uint32Array[];
 }
@@ -81,9 +84,9 @@ export class Rebuild {
   readonly #failedIds = new WordBuffer();
   readonly #erasures: BackupErasures;
   /**
-   * Erasures to append to the restored audit log at the end, by note key. Each is for remittance
-   * information (a note) that was restored without its text, and whose erasure no replayed record
-   * has shown.
+   * A transfer's remittance text (note) is restored without its content if the backup shows that it
+   * was erased, even after the restore point. This has those erasures that the replay has not
+   * reached, by note key. They are appended to the restored audit log at the end.
    */
   readonly #toErase = new Map<string, Uint32Array>();
   #leaf = 0;
@@ -154,9 +157,9 @@ export class Rebuild {
   }
 
   /**
-   * Ends a rebuild whose result will become a base (full) backup, and returns the last changes to
-   * write to the database. They set the point up to which transfers count as archived (horizon) to
-   * the last replayed balance snapshot, and append nothing after it.
+   * Ends a rebuild whose result will become a full (base) backup instead of a running unit. Returns
+   * the last changes to write to the database. They mark all transfers up to the last replayed
+   * balance snapshot as archived (`horizon`), and add no record after that snapshot.
    */
   finishAt(horizon: Omit<HorizonFields, 'row'>): WriteBatch {
     const { lastRowLo, lastRowHi } = this.#state;

@@ -54,9 +54,9 @@ export class ChannelProgress {
   }
 
   /**
-   * Whether this unit has processed the cross-unit transfer that `homeUnit` started under this
-   * sequence number: has accepted or refused it, or, for linked transfers that span more units,
-   * forwarded it to the next.
+   * Each unit numbers the cross-unit transfers that it sends to another. Returns whether this unit
+   * has processed number `sequence` from `homeUnit`: accepted it, refused it, or forwarded it
+   * because linked transfers involve a further unit.
    */
   hasTaken(homeUnit: number, sequence: number): boolean {
     const channel = this.#state.channels.find(homeUnit);
@@ -65,8 +65,9 @@ export class ChannelProgress {
   }
 
   /**
-   * Visits, in ascending ranges of sequence numbers, the cross-unit transfers that another unit
-   * (`homeUnit`) has started and for which this unit has a final decision.
+   * Each unit numbers the cross-unit transfers that it sends to another. Visits the received
+   * transfers that this unit has finally accepted or refused. For each sender (`homeUnit`), `visit`
+   * gets ascending ranges of `count` numbers from `first`.
    */
   visitAnswered(visit: (homeUnit: number, first: number, count: number) => void): void {
     for (const { otherUnit, forgottenThrough, decided } of this.#state.channels.all) {
@@ -89,8 +90,8 @@ export class ChannelProgress {
   }
 
   /**
-   * Whether an in-flight chain of linked events that spans units will create the account with this
-   * id if it commits.
+   * Whether the account with this id is about to be created, by an atomic group of linked events
+   * that spans several units and has not yet committed or aborted.
    */
   isComing(id: Uint32Array, at: number): boolean {
     return this.#state.claimedAccounts.has(id, at);

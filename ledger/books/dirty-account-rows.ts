@@ -78,8 +78,9 @@ export function visitAccountRows(
 }
 
 /**
- * Whether the booked transfer at offset `row` debits the account. The account must be one of the
- * transfer's 2 accounts, or the clearing account that replaces one of them in another unit.
+ * Whether the booked transfer at offset `row` debits the account, as opposed to crediting it. The
+ * account must be one that the transfer changed in this unit. For a cross-unit transfer, that may
+ * be the clearing account that stands in for the remote account.
  */
 function debits(words: Uint32Array, row: number, accountId: Uint32Array): boolean {
   return clearsDebit(words, row)

@@ -88,9 +88,9 @@ function listTransfer(state: LedgerState, event: number, words: Uint32Array, at:
 }
 
 /**
- * Handles one item of another unit's reply that completes cross-unit transfers. If the item is a
- * post or void within a linked chain, queues a disk lookup of its pending transfer: such a post or
- * void is booked only now, and needs the pending transfer again.
+ * Queues any disk lookup that is needed to finish one in-flight cross-unit transfer, whose outcome
+ * `unit` has reported at `words[at]`. Only a post or void among linked transfers needs one: it is
+ * not booked until the outcome arrives, and must then read its pending transfer again.
  */
 function listCompleted(
   state: LedgerState,

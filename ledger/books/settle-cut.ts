@@ -40,8 +40,8 @@ export interface BalanceSums {
  */
 export interface Settlement extends Readonly<BalanceSums> {
   /**
-   * The unit that has the account. For an account that is sharded over all units, the unit whose
-   * share is affected.
+   * The unit (shard) that holds the account to adjust. If the account's balance is split over all
+   * units, the unit whose portion is adjusted.
    */
   readonly unit: number;
   readonly accountId: bigint;
@@ -108,10 +108,11 @@ export function* openRows(seals: readonly Seal[]): Generator<OpenRow> {
 }
 
 /**
- * Returns a function that finds the outcome, within a snapshot of all units (`seals`), of an
- * in-flight cross-unit transfer. It follows the transfer to the last unit on its route, and returns
- * null unless that unit has booked it. Otherwise it returns the booked amount for a transfer that
- * is capped at both accounts' balances, and 0 for any other. Snapshots list no refusals.
+ * A cross-unit transfer takes effect when the last of the units that it passes through books it.
+ * Returns a function that tells whether this has happened to an in-flight transfer, within a
+ * snapshot of all units (`seals`).
+ * Its result is null if not, which includes a refusal. Otherwise it is the booked amount for a
+ * balancing transfer that both accounts' balances limit, and 0 for any other.
  */
 function decisionsIn(seals: readonly Seal[]): (open: OpenRow) => bigint | null {
   const booked = new Map<string, bigint>();
@@ -170,9 +171,10 @@ function recordOf(row: Uint32Array, decided: bigint | null): Uint32Array {
 }
 
 /**
- * Returns the balance adjustment for the account on which an in-flight cross-unit transfer has
- * booked its amount as pending. If the transfer has taken effect (`counts`), the amount becomes
- * posted, unless it is a pending transfer. Otherwise the amount is removed.
+ * While a cross-unit transfer is in flight, the unit that started it shows the amount as pending on
+ * its account. Returns the correction to that account's balances. If the transfer has taken effect
+ * (`counts`), the amount moves to posted, unless the client asked for a pending transfer. If it has
+ * not, the pending amount is removed.
  */
 function ofHold(record: Uint32Array, counts: boolean): Change {
   const amount = u128At(record, TransferWord.amount);

@@ -10,10 +10,11 @@ import {
 const COLUMNS = ['debitsPending', 'debitsPosted', 'creditsPending', 'creditsPosted'] as const;
 
 /**
- * Completes a trial balance with each ledger's `settled` sums, in which cross-unit transfers in
- * flight count on both sides or on neither. Adds a message to the result's `wrong` for each
- * imbalance. `codeOf` returns the account code of an account that needs such an adjustment, because
- * the units' snapshots don't record it.
+ * In a snapshot of all units (shards), a transfer between 2 units may be booked in only one. This
+ * corrects a trial balance for that: it adds each ledger's `settled` totals, in which such a
+ * transfer counts on both sides or on neither. Each imbalance is reported in the result's `wrong`.
+ * `codeOf` must look up the account code of an account to be corrected, because the snapshot
+ * doesn't have it.
  */
 export function settledBalance(
   { settlements, ...balance }: SealedBalance,

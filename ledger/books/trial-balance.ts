@@ -53,7 +53,8 @@ export interface LedgerBalance {
 export interface UnitCut {
   readonly unit: number;
   /**
-   * Time in ns up to which, inclusive, the unit's part of the trial balance contains all bookings.
+   * The time, in ns, at which this unit (shard) recorded its balances for the trial balance. They
+   * include all its bookings up to and including this time.
    */
   readonly timestamp: bigint;
 }
@@ -71,9 +72,10 @@ export interface TrialBalance {
 }
 
 /**
- * An intermediate trial balance, computed only from the totals that the units recorded at a
- * cluster-wide snapshot. It lists per-account adjustments for cross-unit transfers in flight
- * (`settlements`), but has not applied them, because the snapshot lacks those accounts' codes.
+ * A trial balance that only adds up the totals that each unit (shard) recorded at a cluster-wide
+ * snapshot. A transfer between 2 units may still count on one side only. `settlements` lists the
+ * corrections for that, by account. They are not applied yet, because the snapshot doesn't have
+ * those accounts' codes.
  */
 export interface SealedBalance extends TrialBalance {
   readonly settlements: readonly Settlement[];

@@ -70,14 +70,20 @@ export interface AppliedPosition {
  */
 export class WriteBack {
   readonly #state: LedgerState;
-  /** The end of the last batch of changes that was handed out for writing to SQLite. */
+  /**
+   * Position in the Raft log and in the in-memory queues up to which changes have been handed out
+   * for writing to SQLite. The next batch starts here.
+   */
   #taken: BatchEnd;
   /**
    * Batches of changes that were handed out for writing and that SQLite has not yet committed,
    * oldest first.
    */
   #inFlight: BatchEnd[] = [];
-  /** The end of the last batch of changes that SQLite has committed. */
+  /**
+   * Position in the Raft log and in the in-memory queues up to which SQLite has committed all
+   * changes. Only transfers before it may be evicted from memory.
+   */
   #written: BatchEnd;
   #slotsTaken: boolean;
   #horizonTaken: Horizon | null;

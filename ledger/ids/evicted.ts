@@ -9,8 +9,8 @@ export interface IdFilterOptions {
    */
   readonly bytesMax: number;
   /**
-   * Transfer ids are checked for duplicates, and counted in windows of this many. A Bloom filter is
-   * built as soon as more than 1 in 16 of a window's ids need a disk lookup.
+   * Number of duplicate checks of transfer ids over which disk lookups are counted. If more than 1
+   * in 16 of them need the disk, a Bloom filter of the evicted ids is built to avoid that.
    */
   readonly windowIds: number;
 }
@@ -27,15 +27,15 @@ const WORTH = 16;
 const SAMPLES = 128;
 const OUTLIERS = 3;
 /**
- * The Bloom filter of evicted transfer ids covers a range around recently checked ids. The range
- * extends above them by this multiple of their spread (greatest minus least), because ids may
- * ascend.
+ * The Bloom filter of evicted transfer ids covers only a range around recently checked ids. Because
+ * ids often ascend, the range extends above the greatest of them, by this many times the distance
+ * from the least to the greatest.
  */
 const HEADROOM = 64n;
 /**
- * 2 kinds of background disk read compete: those that load stored transfer ids into the Bloom
- * filter, and probes that look for a range without any stored id. The number of loading reads for
- * each probe.
+ * Duplicate checks avoid the disk with the help of 2 kinds of background read. A fill loads stored
+ * transfer ids into a Bloom filter, and a probe finds a range without any stored id. While both are
+ * wanted, this many fills run for each probe.
  */
 const FILLS_A_PROBE = 7;
 const ID_MAX = 2n ** 128n - 1n;
@@ -53,11 +53,13 @@ interface RangeFilter {
 }
 
 /**
- * Answers whether a transfer id may have been evicted from memory, so that a duplicate check must
- * read the disk. It has not if it is above the greatest evicted id, or in a range known to have no
- * evicted id (a gap), which covers ascending ids. If disk reads become frequent, it asks for a
- * search for such a range, and builds a Bloom filter incrementally. It affects only lookups, never
- * results, so replicas may differ.
+ * Tells the duplicate check whether a transfer id may have been evicted from memory, and so must be
+ * looked up on disk. No lookup is needed for an id that is:
+ * - above the greatest evicted id;
+ * - in a range known to have no evicted id, which serves clients whose ids ascend;
+ * - excluded by a Bloom filter of evicted ids.
+ * If lookups become frequent, it has its caller read stored ids, to find such ranges and to build
+ * the filter. This affects only speed, never results, so replicas may differ.
  */
 export class EvictedIds {
   readonly #hashSeed: number;
@@ -78,9 +80,9 @@ export class EvictedIds {
   readonly #samples = new Uint32Array(SAMPLES * 4);
   #sampled = 0;
   /**
-   * Number of ids that needed a disk lookup since the last probe. With enough of them, the next
-   * probe reads the first stored id above the latest checked one, to learn a range that needs no
-   * lookups.
+   * Number of duplicate checks that needed the disk since the last probe. Enough of them trigger
+   * the next. A probe reads the first stored id above a recently checked one: the ids in between
+   * are not on disk, and so need no lookup.
    */
   #missesSinceProbe = 0;
   #fills = 0;

@@ -102,9 +102,9 @@ export class IdGaps {
 }
 
 /**
- * Whether `id` exceeds `other` by more than 1,024 in the highest word. Time-ordered ids take 18
- * hours for such a step, so it indicates another source of ids, and the range in between may still
- * be in use.
+ * Whether 2 transfer ids are so far apart that another client may be using the ids between them:
+ * `id` exceeds `other` by more than 1,024 in its top 32 bits. One client's time-ordered ids take 18
+ * hours to advance that far.
  */
 export function isFarAbove(
   id: Uint32Array,

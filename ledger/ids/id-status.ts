@@ -26,14 +26,14 @@ import { RowRing } from './row-ring.ts';
 import { findRow } from './row-search.ts';
 
 /**
- * What a unit knows of a transfer id:
+ * What a unit (shard) knows of a transfer id, for the duplicate check:
  * - `none`: unused;
  * - `row`: booked;
  * - `failed`: its transfer was refused, and a retry may never succeed;
  * - `open`: used by a cross-unit transfer in flight;
  * - `archived`: booked, but the transfer has been archived;
- * - `retired`: the time in its leading bits is so old that archiving has forgotten whether it was
- *   used.
+ * - `retired`: the id begins with a timestamp so old that the unit no longer records whether it was
+ *   used. No new transfer may have it.
  */
 export const IdStatus = { none: 0, row: 1, failed: 2, open: 3, archived: 4, retired: 5 } as const;
 export type IdStatus = (typeof IdStatus)[keyof typeof IdStatus];
@@ -58,8 +58,9 @@ export class KnownIds {
   readonly lookUps = new LookUps();
   readonly resolved: ResolvedIds;
   /**
-   * Pending transfer ids that an in-flight post or void has not found in this unit, and is now
-   * looking for in other units. A new transfer with such an id must wait until that ends.
+   * A post or void that doesn't find its pending transfer in this unit looks for it in the other
+   * units. This set has the ids that are being looked for. A new transfer with such an id must wait
+   * until the search ends.
    */
   readonly searched: OpenById;
   readonly #index: IdIndex;
@@ -104,9 +105,10 @@ export class KnownIds {
   }
 
   /**
-   * Whether the transfer id must be looked up on disk before its Raft entry is applied. True even
-   * for the id of an in-flight cross-unit transfer, if an earlier use may have been evicted: the
-   * entry may finish that transfer, forget its id, and then use the id again.
+   * Whether the transfer id must be looked up on disk before its Raft entry is applied, because it
+   * may have been evicted from memory. That includes the id of an in-flight cross-unit transfer,
+   * although it is in memory: the same entry may end that transfer, drop its id from memory, and
+   * then use the id again.
    */
   needsLookUp(words: Uint32Array, at: number): boolean {
     const mayHaveLeft = this.evicted.mayContain(words, at);
@@ -137,10 +139,10 @@ export class KnownIds {
   }
 
   /**
-   * Returns whether the transfer id at `words[at]` is unused, booked, failed and so on. `event` is
-   * the transfer's index in the Raft entry, under which any disk lookup was prefetched. `rules` is
-   * the version of the ledger's rules in force. Sets `foundWords` and `foundAt` if a record is
-   * found.
+   * The duplicate check: returns whether the transfer id at `words[at]` is unused, booked, failed
+   * and so on. If a record with that id exists, points `foundWords` and `foundAt` at it. `event` is
+   * the transfer's index in the Raft entry, and selects the result of any disk lookup made
+   * beforehand. `rules` is the version of the ledger's rules in force.
    */
   locate(hash: number, words: Uint32Array, at: number, event: number, rules: number): IdStatus {
     this.hash = hash;
@@ -164,8 +166,9 @@ export class KnownIds {
   }
 
   /**
-   * Looks up the pending transfer that a post or void refers to, by its id at `words[at]`. `event`
-   * is the post's or void's index in the Raft entry, under which any disk lookup was prefetched.
+   * Returns the status of the pending transfer that a post or void refers to, whose id is at
+   * `words[at]`. `event` is the index of the post or void in the Raft entry, and selects the result
+   * of any disk lookup made beforehand.
    */
   locatePending(words: Uint32Array, at: number, event: number): IdStatus {
     const status = this.#locatePending(words, at, event);
@@ -175,9 +178,9 @@ export class KnownIds {
   }
 
   /**
-   * Looks up the pending transfer of a post or void that is a retry of the one booked at
-   * `stored[s]`. To compare the retry with the original, the pending transfer is not reported as
-   * archived as long as that booked post or void is too new to be archived.
+   * Looks up the pending transfer when a client retries the post or void that is booked at
+   * `stored[s]`. Comparing the retry with the original needs the pending transfer's fields. So it
+   * is not reported as archived, however old it is, until the booked post or void is archived too.
    */
   locateResolved(
     words: Uint32Array,
@@ -207,9 +210,9 @@ export class KnownIds {
   }
 
   /**
-   * Finds the transfer that was booked at the timestamp `words[at]`, in memory or among those
-   * prefetched from disk for the Raft entry's event number `event`. Returns whether it exists, and
-   * sets `foundWords` and `foundAt`.
+   * Finds the transfer whose booking timestamp is at `words[at]`. Returns whether it exists, and
+   * points `foundWords` and `foundAt` at it. An evicted transfer must have been read from disk
+   * beforehand, under `event`, the index in the Raft entry of the event that needs it.
    */
   locateRow(words: Uint32Array, at: number, event: number): boolean {
     if (this.needsRow(words, at)) {

@@ -27,9 +27,10 @@ export const LookUpRole = { own: 0, pending: 1 } as const;
 const ROLES = 2;
 
 /**
- * The keys that must be read from disk before one Raft entry is applied, and afterwards the
- * results. Results are read in the order of the entry's events, though a chain of linked transfers
- * may read its results twice.
+ * Lets a Raft entry be applied without I/O. It collects the keys that the entry needs from disk,
+ * each under a number (`ordinal`), and then holds the values that the caller has read. Values are
+ * fetched mostly in ascending order of that number, though linked transfers may go back and fetch
+ * theirs twice.
  */
 class KeyLookUps<T> {
   readonly #keyWords: number;
@@ -71,9 +72,9 @@ class KeyLookUps<T> {
   }
 
   /**
-   * Returns the disk lookup's result for the key that was listed under the number `ordinal`. Throws
-   * if none was. The result predates the Raft entry, so don't use it for a key that an earlier
-   * event of that entry has changed.
+   * Returns the value that was read from disk for the key that `ask` registered under `ordinal`.
+   * Throws if there is no such key. The value was read before the Raft entry was applied, so it is
+   * stale if an earlier event of that entry has changed it.
    */
   of(ordinal: number): T {
     const ordinals = this.#requested;

@@ -6,8 +6,8 @@ import { IdIndex, NONE } from './index.ts';
 import type { OpenPool } from './open-pool.ts';
 
 /**
- * A hash set of in-flight cross-unit operations, keyed by the id that each locks: that of the
- * pending transfer that it posts, voids or expires, or of the account that it creates.
+ * A set of the ids that in-flight cross-unit operations have locked. A post, void or expiry locks
+ * the id of its pending transfer, and the creation of an account locks the account's id.
  */
 export class OpenById {
   readonly #index: IdIndex;

@@ -6,8 +6,9 @@ const PAGE_SHIFT = 8;
 const PAGE_ROWS = 1 << PAGE_SHIFT;
 const PAGE_MASK = PAGE_ROWS - 1;
 /**
- * Words per slot of the pool: an in-flight cross-unit transfer's stored row, 3 words of scheduling
- * data that are kept only in memory, and the handles of its 2 accounts.
+ * Size in 32-bit words of the pool's slot for one in-flight cross-unit transfer. A slot has the row
+ * that is stored on disk, followed by data kept only in memory: 3 words for scheduling, and
+ * references to the transfer's 2 accounts.
  */
 const SLOT_WORDS = OPEN_HINTED_WORDS + 2;
 

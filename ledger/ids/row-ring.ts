@@ -4,8 +4,8 @@ const CHUNK_SHIFT = 12;
 const CHUNK_ROWS = 1 << CHUNK_SHIFT;
 const CHUNK_MASK = CHUNK_ROWS - 1;
 /**
- * Maximum number of dropped chunks (4,096 rows each) kept for reuse. The transfers of a full-sized
- * write to SQLite take 13 chunks, and may all be dropped at once.
+ * Maximum number of emptied chunks (4,096 rows each) that are kept for reuse. The largest batch of
+ * transfers that is written to SQLite fills 13 chunks, and may afterwards be evicted all at once.
  */
 const SPARES_MAX = 16;
 

@@ -17,9 +17,10 @@ const EXISTS: readonly number[] = Object.entries(S).flatMap(([name, status]) =>
 );
 
 /**
- * Whether the statuses `reported` for a transfer or linked chain, one of which is due to archiving
- * (ARCHIVED), are plausible: a ledger in the reference model's state could return them after
- * archiving some of its old transfers. The model itself never archives, and is left unchanged.
+ * The real ledger archives old transfers and the reference model doesn't, so their results can
+ * differ. Returns whether archiving can explain the statuses `reported` for `events`, a transfer or
+ * a chain of linked transfers. One of the statuses must be in ARCHIVED. The model is left
+ * unchanged.
  */
 export function mayBeArchived(
   ledger: ModelLedger,

@@ -182,9 +182,10 @@ function statusOfAccounts(
 }
 
 /**
- * Whether a freeze of the account refuses the transfer: because it may move money on the frozen
- * side (account flag `blocked`), or because it closes (transfer flag `closing`) an account that has
- * any freeze.
+ * Whether the transfer must be refused because the account is frozen. A transfer that may move
+ * money is refused if its side of the account is frozen, and one that closes the account if there
+ * is any freeze. `blocked` is the account flag, and `closing` the transfer flag, for the side
+ * (debit or credit) being checked.
  */
 function isStopped(
   event: TransferFields,

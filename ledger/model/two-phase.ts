@@ -19,7 +19,11 @@ export function resolvePending(state: ModelState, event: TransferFields, at: big
   return S.created;
 }
 
-/** Books a validated post or void whose inherited fields are filled in. */
+/**
+ * Books a transfer that posts or voids `pending`, in the tests' reference model. `record` must be
+ * validated, with the fields that the client omitted copied from the pending transfer. `requested`
+ * is the amount that the client sent.
+ */
 export function bookEnd(
   state: ModelState,
   record: TransferFields,

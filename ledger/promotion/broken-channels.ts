@@ -3,9 +3,8 @@ import { type Channel, DecidedWord, finishedThrough } from '../state/channels.ts
 import { InternalStatus } from '../status.ts';
 
 /**
- * An inconsistency between the unit that starts cross-unit transfers (`homeUnit`) and the unit that
- * decides them (`farUnit`): one shows a step of a transfer whose preceding step is missing in the
- * other.
+ * A violation of two-phase commit between 2 units (shards), such as a decision on a transfer that
+ * was never prepared. `homeUnit` starts the transfers, and `farUnit` decides whether they commit.
  */
 export interface BrokenChannel {
   readonly homeUnit: number;

@@ -64,7 +64,9 @@ export class CausalReplay {
   }
 
   /**
-   * Whether the other units have already applied everything on which this entry of `unit` depends.
+   * Whether the Raft entry `words` of `unit` may be replayed now. An entry can contain messages
+   * from other units, and must wait until their replay has reached the state that caused those
+   * messages.
    */
   mayApply(unit: number, words: Uint32Array): boolean {
     return readEntry(words).subBatches.every((subBatch) => {
@@ -93,9 +95,9 @@ export class CausalReplay {
   }
 
   /**
-   * Messages between units carry the number of the sender's latest balance snapshot (epoch).
-   * Returns the newest state of cross-unit transfers from which `unit` could have sent a message
-   * with this number: that at its next snapshot, or else the current one.
+   * Returns the state of `unit`'s cross-unit transfers against which to check a message from it.
+   * The message was sent after the unit's balance snapshot number `epoch` and before its next one.
+   * So the result is the state at that next snapshot, or the current state if there is none yet.
    */
   #channelsIn(unit: number, epoch: number): ChannelsView {
     const next = this.#sealed[unit - 1]!.find((seal) => seal.epoch > epoch);
@@ -169,8 +171,9 @@ function itemAt({ bodyAt }: SubBatch, item: number): number {
 }
 
 /**
- * Whether item number `item` of a request to decide cross-unit transfers (`decide`) describes
- * exactly the in-flight transfer in `row`, which the sending unit has.
+ * Whether a request to commit or refuse cross-unit transfers (`decide`) matches what its sender has
+ * recorded. Compares the request's transfer at index `item` with `row`, the sender's in-flight
+ * transfer.
  */
 function isSameCrossing(
   row: Uint32Array,

@@ -6,9 +6,9 @@ const PAUSE_MS = 100;
 /**
  * Resolves once the servers at all `addresses` have signed audit checkpoints that cover all
  * acknowledged writes. Throws after `withinMs`.
- * Each server is tried for starting the epoch seal (balance snapshot), because one that has just
- * lost contact with the leaders can't. A server without the log of epochs redirects to one that has
- * it.
+ * It first asks for a cluster-wide balance snapshot, trying the servers in turn because one may
+ * have lost contact with the leaders. Then it waits for that snapshot at every server. A server
+ * that doesn't keep the cluster-wide audit log redirects to one that does.
  */
 export async function sealEverywhere(
   calls: Pick<AuditCalls, 'seal'>,
@@ -18,8 +18,8 @@ export async function sealEverywhere(
   const untilMs = performance.now() + withinMs;
   const leftMs = () => Math.max(1, untilMs - performance.now());
   /**
-   * Tries the servers round-robin until one seals `epoch`, or a new epoch if that is 0. Returns the
-   * epoch.
+   * Tries the servers round-robin until one confirms the cluster-wide balance snapshot with the
+   * number `epoch`, or takes a new one if that is 0. Returns the snapshot's number.
    */
   const seal = async (among: readonly string[], epoch: number): Promise<number> => {
     for (let tried = 0; ; tried += 1) {

@@ -30,9 +30,10 @@ export interface BooksCheck {
 const CLEARING_PARTY = 2n ** 64n - 1n;
 
 /**
- * Queries whose results must be equal on all replicas. They omit the applied index, which idle
- * entries also raise, and the secondary indexes, whose layout depends on when each server wrote
- * back. `row_sum` covers the history index's entries.
+ * SQL queries whose results must be equal on all replicas of a unit. They omit what may differ: the
+ * applied Raft index, which also advances while the cluster is idle, and the secondary indexes,
+ * whose layout depends on when each server wrote to SQLite. The entries of the account history
+ * index are still compared, through `row_sum`.
  */
 const TABLES = [
   'SELECT id, timestamp, burnt FROM transfer_id WHERE burnt <> 0 ORDER BY id',

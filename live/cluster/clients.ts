@@ -53,7 +53,8 @@ export class RestartableClient {
   readonly addresses: readonly string[];
   readonly #settings: Settings;
   /**
-   * The client instances that have switched to the successor cluster after a disaster promotion.
+   * The client instances that have switched to the new cluster that a surviving server founded
+   * after a disaster.
    */
   readonly followers = new Set<EvenkeelClient>();
   onSwitched: () => void = () => {};

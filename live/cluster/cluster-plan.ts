@@ -20,9 +20,9 @@ import {
 import { excludePorts, freePorts, isFree } from './free-ports.ts';
 
 /**
- * Offset from `firstPort` of the first server's port, by purpose. Each further server listens one
- * port higher. HTTP uses the control sockets' ports unless a drill needs them, because any other
- * range might belong to a second cluster.
+ * Offset from `firstPort` of the first server's port for each purpose. Each further server listens
+ * one port higher. `http` shares its range with `control`, because any other range might belong to
+ * a second cluster. In a failure drill, which needs the control sockets, HTTP gets other ports.
  */
 const PORT_OFFSETS = { client: 0, peer: 10, control: 20, http: 20, console: 25, metrics: 30 };
 

@@ -61,8 +61,8 @@ interface LocalClusterEvents extends Pick<LocalServerEvents, 'exit' | 'restarted
 
 const PROGRESS_MS = 1_000;
 /**
- * Maximum time for a server to learn that the supervising process has been granted the auditor
- * role.
+ * This process grants itself the auditor role, to force audit checkpoints. Timeout for each server
+ * to catch up with that grant.
  */
 const GRANT_MS_MAX = 30_000;
 /**
@@ -72,9 +72,9 @@ const GRANT_MS_MAX = 30_000;
 const STOP_MS_MAX = 5_000;
 const STOP_UNIT_MS_MAX = 50;
 /**
- * Base timeout for the audit log's final checkpoints when the cluster stops. A healthy cluster with
- * few units needs about 200 ms, unless a large epoch seal (balance snapshot) is paced because
- * clients are still booking.
+ * Base timeout for signing the audit log's final checkpoints when the cluster stops. A healthy
+ * cluster with few units needs about 200 ms. While clients are still booking, servers may spread
+ * the hashing of many changed accounts over PACED_MS_MAX.
  */
 const SEAL_MS_MAX = 5_000 + PACED_MS_MAX;
 const SEAL_UNIT_MS_MAX = 200;
@@ -333,8 +333,9 @@ export class LocalCluster extends EventEmitter<LocalClusterEvents> {
 
   /**
    * Sets the network emulation to the configured rules plus `rules`, so an empty list restores the
-   * configured ones. A promoted server (`successor`) doesn't know the other servers, so it is cut
-   * off either from all of them or from none.
+   * configured ones. `successor` is a server that has founded a new cluster after a disaster. Its
+   * rules can't name the old servers, so it is cut off from all of them if the rules isolate it,
+   * and otherwise from none.
    */
   async addLinks(rules: readonly LinkRule[], successor: LocalServer | null = null): Promise<void> {
     const all = [...(this.servers[0]?.plan.config.links ?? []), ...rules];

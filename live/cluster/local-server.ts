@@ -38,8 +38,8 @@ interface LocalServerOptions {
 
 export interface LocalServerEvents {
   /**
-   * Emitted when a server's process has ended. `asked` is true if a call to kill, restart or stop
-   * caused it.
+   * Emitted when a server's process has ended. `isExpected` is true if a call to kill, restart or
+   * stop caused it.
    */
   exit: [{ readonly id: number; readonly isExpected: boolean } & ChildExit];
   /** Emitted when a server whose process had ended gets a new one, before it is ready. */
@@ -77,8 +77,8 @@ const EXIT_MS_MAX = 200;
 export class LocalServer extends EventEmitter<LocalServerEvents> {
   readonly plan: ServerPlan;
   /**
-   * Whether the server exited because a disaster promotion has replaced its cluster. It is then not
-   * restarted automatically.
+   * Whether the server exited because its cluster has been replaced by a new one after a disaster.
+   * It is then not restarted automatically.
    */
   isSuperseded = false;
   readonly #options: LocalServerOptions;

@@ -100,8 +100,8 @@ export function describeExit({ code, signal }: ChildExit): string {
 
 /**
  * Returns the environment for a child server: this process's, without the `EVENKEEL_` variables,
- * which would override the child's configuration file. The stall limit is passed on, because it
- * depends on the machine and not on the cluster.
+ * which would override the child's configuration file. EVENKEEL_CONSENSUS_STALL_MS is kept, because
+ * how long a server may stall depends on the machine and not on the cluster.
  */
 export function childEnvironment(): NodeJS.ProcessEnv {
   const kept = Object.entries(process.env).filter(

@@ -130,8 +130,8 @@ export class DrillEngine {
   }
 
   /**
-   * The servers that currently form the cluster: all, or only the promoted server after a disaster
-   * promotion.
+   * The servers that currently form the cluster. That is all of them, unless a disaster failover
+   * has made one surviving server a new cluster of its own.
    */
   get members(): readonly LocalServer[] {
     const { successor } = this.promotion;
@@ -139,8 +139,8 @@ export class DrillEngine {
   }
 
   /**
-   * Number of servers of the predecessor cluster that have not yet stopped permanently after a
-   * disaster promotion.
+   * After a surviving server has founded a new cluster in a disaster failover, the number of the
+   * old cluster's servers that have not yet stopped for good.
    */
   get unfenced(): number {
     const { members } = this;

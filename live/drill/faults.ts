@@ -22,8 +22,8 @@ import type { LivePromotion } from './promotion.ts';
  */
 const TOGETHER_MS = 5;
 /**
- * Lead time with which leaders and link counters are polled before a fault starts or ends, so that
- * the polling doesn't delay it.
+ * How long before a fault starts or ends the drill polls the servers for their leaders and message
+ * counters, so that the polling doesn't delay the fault.
  */
 const POLL_AHEAD_MS = 50;
 const COUNT_MS = 500;
@@ -153,8 +153,9 @@ export class LiveFaults {
   }
 
   /**
-   * Whether a manual disaster promotion has started. Unlike one with `--when-alone`, it always
-   * terminates, so it can be awaited.
+   * Whether the drill has begun a manual failover, which promotes a surviving server to found a new
+   * cluster. That always ends, so it can be awaited. An automatic one (`--when-alone`) may wait
+   * forever for the server to become isolated.
    */
   get #isConfirming(): boolean {
     return this.#begun.some(
@@ -259,8 +260,9 @@ export class LiveFaults {
   }
 
   /**
-   * Credits active link faults with the effects counted so far. Link counters vanish with their
-   * process, and a disaster promotion may end the last process that has any.
+   * Updates how many messages each active network fault has affected, if none were counted yet.
+   * Call it before a disaster failover: the counters are in the servers' memory, and the failover
+   * may end the last process that has any.
    */
   async #countSoFar(): Promise<void> {
     const unmet = this.#active.filter(({ links, effects }) => links.length > 0 && effects === 0);

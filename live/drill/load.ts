@@ -37,8 +37,8 @@ const ACCOUNTS_AT_ONCE = 4_096;
 /** Number of warm-up transfers after which the servers' code is JIT-compiled. */
 const WARM_UP_TRANSFERS = 10_000;
 /**
- * Caps the warm-up at the number of transfers that the load sends in this many seconds, because a
- * light load needs less speed.
+ * The warm-up sends at most as many transfers as the drill's load does in this many seconds,
+ * because servers keep up with a light load even before their code is optimized.
  */
 const WARM_UP_SECONDS = 10;
 const WARM_UP_ACCOUNTS = 64;
@@ -71,7 +71,8 @@ export class LiveLoad {
   readonly accounts: LoadAccounts;
   readonly wire: WireEncoder;
   /**
-   * Resends the requests that a disaster promotion may have lost. Null until a server is promoted.
+   * Resends the requests that may have been lost when a surviving server founded a new cluster
+   * after a disaster. Null until that happens.
    */
   resending: Resender | null = null;
   readonly #cluster: LocalCluster;
@@ -176,8 +177,8 @@ export class LiveLoad {
   }
 
   /**
-   * Prepares to resend what a disaster promotion may have lost. Call it after the server is
-   * promoted and before it starts.
+   * Prepares to resend the writes that a disaster failover may have lost. Call it after a surviving
+   * server has been promoted to found the new cluster, and before that server starts.
    */
   onPromoted(promised: PromotionNotice): void {
     const send = (request: NewRequest) => this.#add(request, this.#nowMs());
@@ -191,8 +192,8 @@ export class LiveLoad {
   }
 
   /**
-   * Makes every client send one call, because an idle client would never discover the promoted
-   * cluster.
+   * Makes every client send one call. After a failover to a new cluster, an idle client would
+   * otherwise never discover it.
    */
   async callOnce(): Promise<void> {
     await Promise.allSettled(this.#clients.map(({ client }) => client.current.topology()));
@@ -329,9 +330,9 @@ export class LiveLoad {
   }
 
   /**
-   * Records the results of the request with index `row`, and returns its `Outcome`. For a failed
-   * chain it stores the status of the transfer that caused the failure, and for a booked chain that
-   * of the first transfer.
+   * Records the results of the request with index `row`, and returns whether it was booked or
+   * refused, as an `Outcome`. Linked transfers succeed or fail together, so their overall status is
+   * that of the transfer that caused the failure, or else that of the first.
    */
   #record(row: number, results: readonly TransferResult[]): number {
     const [first] = results;

@@ -9,9 +9,15 @@ import type { LocalServer } from '../cluster/local-server.ts';
 import { childEnvironment } from '../cluster/supervised-child.ts';
 import { endProcess } from '../faults/processes.ts';
 
-/** Text that `promote --when-alone` logs after a promotion was refused. */
+/**
+ * Text by which to recognize, in the log of the automatic failover command (`promote
+ * --when-alone`), that it refused to make the server a new cluster.
+ */
 const NOT_PROMOTED = 'the server was not promoted';
-/** Text that `promote --when-alone` logs while the arbiter forbids a promotion. */
+/**
+ * Text that the automatic failover command (`promote --when-alone`) logs while it must not act,
+ * because the tie-breaker between the cities (arbiter) has let the other city continue alone.
+ */
 const WENT_ON_ALONE = 'may go on alone';
 const ERROR_CODE = /\b[a-z]+(?:_[a-z]+)+(?=: )/;
 
@@ -37,8 +43,8 @@ export interface LivePromotionOptions {
 }
 
 /**
- * Performs the disaster promotion of a drill plan as an operator would, by running the real
- * `evenkeel promote`.
+ * Performs a drill's disaster failover as an operator would: runs the real `evenkeel promote`,
+ * which makes a surviving server the founder of a new cluster.
  */
 export class LivePromotion {
   /** The remote city's server once it has been promoted to found a new cluster, otherwise null. */
@@ -58,7 +64,10 @@ export class LivePromotion {
     return this.#options.cluster.server(this.#options.farServer);
   }
 
-  /** Whether an exit of this server's process is an expected result of the disaster promotion. */
+  /**
+   * Whether this server's process is expected to exit because of the disaster failover: it is being
+   * promoted to found the new cluster, or it belongs to the replaced one.
+   */
   explainsExitOf(server: LocalServer): boolean {
     return server === this.#far ? this.#isRunning : server.isSuperseded;
   }

@@ -3,22 +3,23 @@ import type { LoadReadResult } from '../../sim/load/read-results.ts';
 import type { NewRequest, RequestTable } from '../../sim/load/requests.ts';
 
 /**
- * Does what applications must do after a disaster promotion: once a client has switched to the new
- * cluster, it resends the requests that may have been lost.
+ * After a disaster, a surviving server founds a new cluster, which may lack the last acknowledged
+ * writes. This does what applications must then do: once a client has switched to the new cluster,
+ * it resends the requests that may have been lost.
  */
 export class Resender {
   sentAgain = 0;
   readonly #succession: PromotionCutover;
   readonly #send: (request: NewRequest) => void;
   /**
-   * For each client that has not yet switched to the promoted cluster, the indexes of the requests
-   * that the predecessor cluster answered.
+   * For each client that has not yet switched to the new cluster after a disaster failover, the
+   * indexes of its requests that the old cluster answered.
    */
   readonly #waiting: Map<number, number[]>;
 
   /**
-   * Must be called before the promoted server starts, while all responses so far are from the
-   * predecessor cluster.
+   * Create it before the server that founds the new cluster starts, because it attributes all
+   * responses so far to the old cluster. `promised` says which writes may have been lost.
    */
   constructor(
     requests: RequestTable,
@@ -51,8 +52,9 @@ export class Resender {
   }
 
   /**
-   * Whether a read may be used in the safety checks. It may not if the predecessor cluster answered
-   * it at or after `resendFrom` and the promotion was lossy, because it may show lost transfers.
+   * Whether a read may be used in the safety checks after a failover to a new cluster. It may not
+   * if it could show transfers that the failover lost: the old cluster answered it, at a time
+   * (`answeredNs`) from which writes may be lost.
    */
   isCheckable({ row }: LoadReadResult, answeredNs: bigint): boolean {
     const { promised, oldRows } = this.#succession;

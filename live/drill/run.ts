@@ -162,8 +162,9 @@ class LiveRun {
   }
 
   /**
-   * After a disaster promotion, waits until the predecessor cluster's servers have stopped and all
-   * clients have switched. Then discards the reads that may show lost transfers.
+   * Does nothing unless the drill has promoted a surviving server to found a new cluster. If it
+   * has, waits until the old cluster's servers have stopped and all clients use the new one. Then
+   * excludes from the checks any reads that may show transfers lost in the failover.
    */
   async #awaitSwitchover(): Promise<void> {
     const { load, findings } = this.#engine;

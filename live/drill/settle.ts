@@ -21,8 +21,8 @@ const POLL_MS = 50;
 const EXPIRED_MS = 9_000;
 const READY_SECONDS = 60;
 /**
- * Timeout for the predecessor cluster's servers to be fenced after a disaster promotion. They must
- * restart first, and the promoted server calls them only every 5 s.
+ * Timeout for the old cluster's servers to stop for good, after a surviving server has founded a
+ * new cluster. They must restart first, and the new cluster's server notifies them only every 5 s.
  */
 const FENCED_SECONDS = 60;
 
@@ -31,9 +31,10 @@ const GOALS = ['ready', 'restored', 'led', 'answered', 'home', 'equal'] as const
 export type SettleGoal = (typeof GOALS)[number] | 'fenced' | 'followed';
 
 /**
- * Liveness check after a drill: once the load has ended and the faults are healed, waits for each
- * of `goals` in turn, and returns a finding for each that times out. 'led', 'home' and 'equal' need
- * `views.poll` to be running.
+ * Liveness check after a failure drill, whose load must have ended and whose faults must be healed.
+ * Waits for each of `goals` in turn, such as all servers being ready, and returns a finding for
+ * each that times out. The goals about leaders and equal replicas ('led', 'home', 'equal') need
+ * `run.views.poll` to be running.
  */
 export async function settle(
   run: DrillEngine,

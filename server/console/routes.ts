@@ -79,8 +79,8 @@ export function isLive({ view }: Route): boolean {
 }
 
 /**
- * Returns the newest epoch (balance snapshot) that all units have sealed, or 0 if there is none.
- * Units with no reachable replica are ignored.
+ * Returns the number (epoch) of the newest cluster-wide snapshot for which all units have recorded
+ * their balances, or 0 if there is none. Units with no reachable replica are ignored.
  */
 export function newestEpochOf({ picture }: LiveState): number {
   const epochs = picture?.units.filter(({ leader }) => leader !== null).map(({ epoch }) => epoch);

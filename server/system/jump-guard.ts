@@ -48,8 +48,8 @@ export class JumpGuard {
   }
 
   /**
-   * Accepts an ignored jump as a correction if the cluster's time is near the machine's new time,
-   * or beyond it.
+   * Stops ignoring a forward jump of the machine's clock if the cluster's time, `clusterMs`, shows
+   * that the jump was right: it is near the machine's new time, or later.
    */
   compareWith(clusterMs: number): void {
     if (clusterMs > this.nowMs() + this.ignoredMs - this.#limitMs / 2) this.#follow();

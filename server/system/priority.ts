@@ -5,9 +5,9 @@ import { setPriority } from 'node:os';
 // Linux has priorities per thread, so elsewhere these functions do nothing.
 
 /**
- * Nice value (-20 to 19, where 19 is the lowest priority) of background work. On a busy machine the
- * books and the audit log must still get enough CPU to keep up, or their leader would have to
- * pause.
+ * Nice value (-20 to 19, where 19 is the lowest priority) of background threads. It is moderate
+ * because the SQLite writer and the audit log must keep up even on a busy machine, or the Raft
+ * leader would have to pause.
  */
 const WORK_NICENESS = 5;
 /**
@@ -33,7 +33,10 @@ export function snapshotInBackground(): void {
   if (process.platform === 'linux') attempt(() => setPriority(CALLING_THREAD, SNAPSHOT_NICENESS));
 }
 
-/** Gives the calling thread the lowest priority. That has effect only within its own cgroup. */
+/**
+ * Gives the calling thread the lowest CPU priority, so that a batch job doesn't slow servers on the
+ * same machine. Works only on Linux, and only against threads in the same cgroup.
+ */
 export function giveWayToServers(): void {
   if (process.platform === 'linux') attempt(() => setPriority(CALLING_THREAD, LOWEST_NICENESS));
 }

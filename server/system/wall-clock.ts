@@ -25,7 +25,8 @@ export function ignoredJumpMs(): number {
 }
 
 /**
- * Accepts an ignored clock jump if the cluster's time confirms it as a correction. Call it
+ * `wallMs` ignores a large forward jump of the machine's clock, which may be a fault. This accepts
+ * the jump if the cluster's time, from `clusterMs`, shows that the new time is right. Call it
  * periodically.
  */
 export function reviewJump(clusterMs: () => number): void {

@@ -188,8 +188,9 @@ function PastBalances({ session, account, lender, sign, at }: AccountProps): Mar
 }
 
 /**
- * Renders an account's balances. An overdraft limit is booked as a credit from the limit account
- * (whose balances are `lent`), so it is subtracted from the balance and shown separately.
+ * Renders an account's balances, `sums`. The ledger implements an overdraft limit by crediting the
+ * account from a separate account, whose balances are `lent`. That credit is not the customer's
+ * money, so it is subtracted from the balance and shown separately.
  */
 function balanceTiles(
   { format, ledgers }: Session,

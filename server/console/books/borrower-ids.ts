@@ -5,9 +5,9 @@ import { html, type Markup } from '../parts/html.ts';
 import { idText, numberOf } from '../text/u128.ts';
 
 /**
- * Returns the party number of the customer who holds this account of the bank, or null if there is
- * none. The guard account, a principal account without a product that exists only to stop earlier
- * releases' end-of-day job, belongs to no customer.
+ * Returns the number of the customer who holds this account, or null if it is not a customer's
+ * account. That includes a dummy account that looks like a loan's principal account but has no
+ * product. It exists only to stop the end-of-day job of earlier releases.
  */
 export function borrowerOf({ id, ledger, code, userData32, userData64 }: Account): bigint | null {
   const isGuard = code === BorrowerCode.principal && userData32 === 0 && userData64 >> 32n === 0n;
@@ -16,8 +16,9 @@ export function borrowerOf({ id, ledger, code, userData32, userData64 }: Account
 }
 
 /**
- * Returns the id of the principal account of the loan that an account belongs to. A loan's account
- * ids differ only in their code, except for the memo accounts of loan 0.
+ * A loan consists of several accounts. Given one, returns the id of the loan's principal account,
+ * by replacing the account code within the id. That doesn't hold for the memo accounts of a
+ * customer's loan number 0.
  */
 export function principalIdOf({ id }: Account): bigint {
   return siblingId(numberOf(id), BorrowerCode.principal);

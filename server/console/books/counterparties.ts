@@ -94,9 +94,9 @@ export async function readNames(
 }
 
 /**
- * Clears, in place, the party fields of each transfer note that doesn't name the counterparty of
- * account `id`. Both sides of a transfer see the same note, so it may name the statement's own
- * holder.
+ * A transfer's remittance information (note) can name one party, and payer and payee see the same
+ * note. The statement of account `id` should show only the counterparty, so this clears, in place,
+ * the party's name and account wherever they are not the counterparty's.
  */
 export function dropOwnParties(
   { ledger, id }: Omit<Props, 'session'>,

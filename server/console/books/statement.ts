@@ -63,8 +63,9 @@ export function Statement({
   const limits = useRef(new WeakMap<AccountTransfer, bigint>()).current;
   const names = useRef(new Map<bigint, readonly string[]>()).current;
   /**
-   * Records in `limits` the overdraft limit as of each row. It is read for the newest row and
-   * rolled back from there, or read for every row if an amount filter leaves gaps.
+   * Stores in `limits` the account's overdraft limit at the time of each statement row. It fetches
+   * the limit for the newest row, and derives the older ones by undoing the limit changes among the
+   * rows. An amount filter may hide such changes, so then it fetches the limit for every row.
    */
   const readLimits = async (rows: readonly AccountTransfer[], signal: AbortSignal) => {
     let limit = 0n;

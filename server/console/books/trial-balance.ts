@@ -12,11 +12,14 @@ import { badge, goTo, heading, problem, section, timeLabel } from '../parts/widg
 import { numberOf, parseNumber } from '../text/u128.ts';
 import { namedCode } from './codes.ts';
 
-/** Number of recent epochs (balance snapshots) whose sums each unit keeps. */
+/**
+ * Number of recent cluster-wide snapshots (epochs) whose balance totals each unit keeps for trial
+ * balances.
+ */
 const EPOCHS_KEPT = 16;
 /**
- * Rows per call: the API's maximum. A trial balance can be long, because 256 units have 65,280
- * pairs in each ledger.
+ * Rows per call: the API's maximum. A trial balance can be long, because it reconciles the
+ * transfers between each pair of units (shards), and 256 units make 65,280 pairs in each ledger.
  */
 const PAGE_ROWS = 8_190;
 const PAGES_MAX = 16;
@@ -36,9 +39,15 @@ const PAIR_SUMS = {
 
 interface Props {
   readonly session: Session;
-  /** The newest epoch (balance snapshot) that all units have sealed, or 0 if there is none. */
+  /**
+   * Number of the newest cluster-wide snapshot for which all units have recorded their balances, or
+   * 0 if there is none.
+   */
   readonly newest: number;
-  /** The epoch (balance snapshot) that the user chose, or empty until the form is submitted. */
+  /**
+   * Number of the cluster-wide snapshot whose trial balance the user chose, or empty until the form
+   * is submitted.
+   */
   readonly epoch: string;
   /** The ledger number that the user chose. Empty or 0 means all ledgers. */
   readonly ledger: string;

@@ -57,8 +57,9 @@ interface Recording {
 }
 
 /**
- * Maximum delay between a process's start and its first recorded change for that change to be shown
- * as "Server started". A longer gap means that the oldest changes were dropped.
+ * The event log shows "Server started" at the oldest entry of a server's history, but only if that
+ * is within this time of the process's start. A longer gap means that older entries have been
+ * dropped.
  */
 const START_MS_MAX = 600_000;
 
@@ -110,8 +111,9 @@ export class HistoryMerger {
   }
 
   /**
-   * Returns the merged history. `answering` has the latest metrics of the servers that still
-   * answer, and every other server's view is taken to end at its last sample.
+   * Returns the cluster's history, merged from all servers. `answering` has the latest metrics of
+   * the servers that still answer. What any other server reported about the cluster counts only up
+   * to its last sample.
    */
   past(answering: readonly ServerMetrics[]): ClusterHistory {
     const all = [...this.#recordings.values()].filter(({ changes }) => changes.length > 0);

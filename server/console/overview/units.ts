@@ -77,8 +77,9 @@ function leaderText({ leader }: UnitStatus, { servers }: ClusterStatus): Markup 
 }
 
 /**
- * Polls for the newest checkpoint of each audit log, keyed by unit, or by 0 for the log over all
- * units. It asks the server with the most replicas, and others only if they add a unit.
+ * A hook that polls for the newest signed checkpoint of each audit log. The key is the unit's
+ * number, or 0 for the cluster-wide log. It asks the server with the most replicas, and other
+ * servers only if they have a unit that is not yet covered.
  */
 function useCheckpoints(props: Props, isWanted: boolean): ReadonlyMap<number, CheckpointInfo> {
   const [checkpoints, setCheckpoints] = useState(new Map<number, CheckpointInfo>());

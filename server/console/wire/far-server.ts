@@ -25,8 +25,8 @@ export interface FarServer {
   readonly state: string;
   readonly serverId: number | null;
   /**
-   * Roughly how many ms of acknowledged writes a disaster promotion would lose now. Null if unknown
-   * or not promotable.
+   * Roughly how many ms of acknowledged writes would be lost if this server took over now, after a
+   * disaster. Null if that is unknown, or if it can't take over.
    */
   readonly lossMs: number | null;
   readonly text: string;
@@ -44,8 +44,9 @@ const REASONS: Readonly<Record<string, string>> = {
 };
 
 /**
- * Describes the server outside the leading city that is best prepared for a disaster promotion.
- * `views` are from the servers that answer.
+ * If the city with the Raft leaders is lost, a server elsewhere can be promoted to found a new
+ * cluster. Describes the best candidate: one that can be promoted, and would lose the fewest
+ * writes. `views` are the reports of the servers that answer.
  */
 export function farServerOf(views: readonly View[]): FarServer {
   const none = { isPromotable: false, serverId: null, lossMs: null };

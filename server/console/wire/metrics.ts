@@ -83,7 +83,7 @@ export interface ReplicaMetrics {
   readonly commit: number;
   readonly applied: number;
   readonly books: number;
-  /** The newest epoch (balance snapshot) that the unit has sealed. */
+  /** Number of the newest cluster-wide snapshot for which the unit has recorded its balances. */
   readonly epoch: number;
   /** Number of transfers that the server has applied as the unit's leader. */
   readonly transfers: number;

@@ -29,8 +29,8 @@ const identitySchema = z.strictObject({
   formatVersion: z.int().min(1),
   disk: z.string().regex(/^[0-9a-f]{32}$/),
   /**
-   * The notice that a disaster promotion has replaced this cluster. Older releases refuse a folder
-   * with this unknown field.
+   * Set once a surviving server has founded a new cluster that replaces this one after a disaster:
+   * the notice that says so. Older releases don't know the field, and so refuse the folder.
    */
   superseded: z.string().optional(),
 });
@@ -100,7 +100,8 @@ export function identityOf(folder: string): LogIdentity | null {
 }
 
 /**
- * Returns the stored notice that a disaster promotion has replaced this folder's cluster, or null.
+ * Returns the stored notice that this folder's cluster was replaced by a new one after a disaster,
+ * or null if there is none.
  */
 export function noticeIn(folder: string): string | null {
   const path = resolve(folder);
@@ -177,8 +178,8 @@ function readIdentity(path: string): Identity {
 }
 
 /**
- * Reads the checksummed copy of the identity file. Returns null if it is missing, corrupt, or from
- * before a disaster promotion.
+ * Reads the checksummed copy of the identity file. Returns null if it is missing or corrupt, or if
+ * it names an old cluster that this server has left by founding a new one after a disaster.
  */
 function readCopy(path: string): Identity | null {
   const copy = parseOrNull(copySchema, textOf(path, IDENTITY_COPY));

@@ -9,8 +9,9 @@ import { NodeDisk } from './disk.ts';
 const POLL_MS = 5;
 
 /**
- * Writes and flushes a server's first Raft log in `folder`, for a cluster that begins with existing
- * books (after a restore or a promotion). `snapshots` has the position of each unit's books.
+ * Writes and flushes a server's first Raft log in `folder`, for a new cluster that starts from
+ * existing databases, as after a restore or a disaster failover. `snapshots` has the Raft position
+ * of each unit's database, and `registry` the first entries of the cluster's metadata Raft group.
  */
 export async function writeFirstLog(
   folder: string,

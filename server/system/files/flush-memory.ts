@@ -1,8 +1,8 @@
 import type { DiskWrite } from '../../core/disk.ts';
 
 /**
- * Largest flush that the flush thread takes. A larger one is so slow that the extra thread switches
- * of Node's pool don't matter.
+ * Largest log write that goes through the dedicated flush thread, which saves thread switches. A
+ * larger one uses Node's thread pool, because it takes so long that the switches don't matter.
  */
 export const FLUSH_BYTES_MAX = 1 << 20;
 const WRITES_MAX = 2;

@@ -33,8 +33,9 @@ export class FlushThread {
   #isUnwatched = false;
 
   /**
-   * If `isUnawaited` returns true when a flush begins, that flush ends without waking the main
-   * thread. The caller must then call `poll`.
+   * `isUnawaited` is called as each flush begins, and returns true if nothing is waiting for that
+   * flush. The flush then ends without waking the main thread, and its callback runs only after the
+   * caller has called `poll`.
    */
   constructor(isUnawaited: () => boolean = () => false) {
     this.#isUnawaited = isUnawaited;
@@ -72,8 +73,8 @@ export class FlushThread {
   }
 
   /**
-   * Completes a flush that was started without a wake-up: now if it is done, or else as soon as it
-   * is.
+   * A flush that nothing was waiting for doesn't wake the main thread when it ends. This runs the
+   * callback of such a flush: now if it has ended, or else as soon as it does.
    */
   poll(): void {
     if (!this.#isUnwatched) return;

@@ -2,25 +2,30 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { EvenkeelError } from '../../core/error.ts';
 
-/** The file that exists in a data folder while its disaster promotion is unfinished. */
+/**
+ * After a disaster, a surviving server can be promoted to found a new cluster. This file exists in
+ * its data folder while that is unfinished.
+ */
 export const PROMOTION_FILE = 'promotion.json';
 export const FORMER_CLUSTER_PREFIX = 'former-cluster-';
 /**
- * The file with a copy of the configuration that a disaster promotion wrote for the new cluster.
+ * File name for a copy of the new configuration that is written when a surviving server is promoted
+ * to found a new cluster after a disaster.
  */
 export const SUCCESSOR_CONFIG = 'successor-config.json';
 
 /**
- * Returns the folder in which a disaster promotion keeps its report, and what it set aside of the
- * predecessor cluster.
+ * After a disaster, a surviving server can be promoted to found a new cluster. Returns the
+ * subfolder that then keeps the promotion's report and the files set aside from the old cluster.
  */
 export function formerFolderOf(dataDir: string, formerClusterId: string): string {
   return join(dataDir, `${FORMER_CLUSTER_PREFIX}${formerClusterId}`);
 }
 
 /**
- * Throws `promotion_unfinished` during a disaster promotion of the data folder, or
- * `folder_promoted` if one has moved it out of cluster `clusterId`.
+ * Guards against using a data folder in its old cluster after the server was promoted to found a
+ * new one. Throws `promotion_unfinished` if a promotion is running or was interrupted, and
+ * `folder_promoted` if one has taken the folder out of cluster `clusterId`.
  */
 export function assertNotPromoted(dataDir: string, clusterId: string, configFile = 'FILE'): void {
   if (existsSync(join(dataDir, PROMOTION_FILE))) {

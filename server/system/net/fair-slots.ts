@@ -2,15 +2,19 @@ import type { EvenkeelError } from '../../core/error.ts';
 import { overloaded } from '../../core/gateway/admission.ts';
 import type { ConnectionInfo } from './connection-info.ts';
 
-/** A fixed number of slots, such as those for open calls, shared fairly among caller names. */
+/**
+ * Shares a fixed number of slots, such as for concurrent calls, fairly among callers, so that one
+ * can't starve the others. Callers are identified by name. A `Holder` is what occupies one slot,
+ * such as a call.
+ */
 export class FairSlots<Holder> {
   readonly #byName = new Map<string, Set<Holder>>();
   readonly #reserve: number;
   #free: number;
 
   /**
-   * `reserve` is the number of slots that a lone name must leave free, so that a second name can
-   * get in.
+   * `count` is the number of slots. Even a caller that is alone must leave `reserve` of them free,
+   * so that a second caller can get in.
    */
   constructor(count: number, reserve = 0) {
     this.#reserve = reserve;
@@ -18,8 +22,9 @@ export class FairSlots<Holder> {
   }
 
   /**
-   * Whether the name may take another slot. Alone, it may take all except the reserve. With other
-   * holders, it must hold fewer slots than remain free.
+   * Whether the caller `name` may take another slot. If it is the only caller, it may take all
+   * except a reserve for newcomers. Among several callers, it must hold fewer slots than remain
+   * free.
    */
   canTake(name: string): boolean {
     const held = this.heldBy(name);
@@ -31,8 +36,9 @@ export class FairSlots<Holder> {
   }
 
   /**
-   * Returns the holder to evict for `name`: the newest one of the name with the most slots, if that
-   * has at least 2 more than `name`.
+   * Chooses whose slot to take away to make space for the caller `name`: the newest holder of the
+   * caller with the most slots. Returns undefined unless that caller has at least 2 more than
+   * `name`.
    */
   victimFor(name: string): Holder | undefined {
     const [most] = [...this.#byName.values()].sort((a, b) => b.size - a.size);
