@@ -22,7 +22,10 @@ export interface NewGrant {
    */
   readonly name: string;
   readonly role: Role;
-  /** Limits `reader`, `writer`, `lender`, `compliance` or `overdrawer` to these ledgers, at least one. @default all */
+  /**
+   * Limits `reader`, `writer`, `lender`, `compliance` or `overdrawer` to these ledgers, at least
+   * one. @default all
+   */
   readonly ledgers?: readonly number[] | undefined;
   /**
    * Limits `reader`, `writer` or `overdrawer` to accounts whose code is in these ranges, at least

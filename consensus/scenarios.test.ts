@@ -14,7 +14,7 @@ interface Scenario {
 }
 
 /**
- * Reads sections `### C17` with `DrillSetup:`, `Expected:` and ``LoanData by: `FILE` "TITLE"; `FILE` ``.
+ * Reads sections `### C17` with `Setup:`, `Expected:` and ``Shown by: `FILE` "TITLE"; `FILE` ``.
  */
 function parse(doc: string): Scenario[] {
   return doc

@@ -334,8 +334,8 @@ export const SubBatchFlag = {
   /**
    * The batch's transfers may have remittance information (notes). It ends with one note for each
    * record that has the flag `noted`, in order. In a batch without this flag, such a record is
-   * refused with `reserved_flag`. A request from another unit never carries notes, and sets the
-   * flag only so that the receiver first upgrades to RuleVersion.notes.
+   * refused with `reserved_flag`. A request from another unit has the flag too, but no notes: there
+   * it only requires the entry to have RuleVersion.notes or later.
    */
   notes: 1 << 7,
   /**

@@ -35,7 +35,9 @@ const OWNERS = slotOwners(UNITS.length);
 type Event = NewAccount | NewTransfer;
 type Results = { readonly status: string }[];
 
-/** A simulated cluster that loses its first city. Calls go to server 1, and later to the successor. */
+/**
+ * A simulated cluster that loses its first city. Calls go to server 1, and later to the successor.
+ */
 export class LostCity {
   readonly world: World;
   /** The last salvage has warned of this. */

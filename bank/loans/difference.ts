@@ -83,7 +83,9 @@ export function chargeAtOnce(loan: Loan, id: bigint, amount: bigint): NewTransfe
   ];
 }
 
-/** Returns the transfer that debits an account of the loan with a correction that counts from `day`. */
+/**
+ * Returns the transfer that debits an account of the loan with a correction that counts from `day`.
+ */
 export function correctionOf(loan: Loan, accountId: bigint, amount: bigint, day: Day): NewTransfer {
   const contra = loan.institution.own('corrections');
   return { ...loan.transfer(TransferCode.correction, accountId, contra, amount), userData32: day };

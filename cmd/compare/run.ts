@@ -34,7 +34,7 @@ interface Scope {
 }
 
 /**
- * Runs `reconcile`: reads and validates all CSV files first, then compares their balances with the
+ * Runs the command `compare`: reads and validates all CSV files first, then compares their balances with the
  * ledger and prints each difference.
  */
 export async function runCompare(files: readonly string[], flags: CompareFlags): Promise<void> {

@@ -67,7 +67,7 @@ export const PART_STATES = 64;
 
 /**
  * One stored chunk of the summary that replaces an audit log's archived records (base). Keyed by
- * kind, snapshot number (epoch) and chunk number.
+ * kind, snapshot number (epoch, or 0 if later summaries share the chunk) and chunk number.
  */
 export interface BasePart {
   readonly kind: number;

@@ -1,10 +1,10 @@
+// What the drills share: the default load, the guaranteed bounds, and builders for faults.
+
 import { MINUTE_MS } from '../../proto/time.ts';
 import type { Bounds } from '../plan/bounds.ts';
 import type { Fault, LinkTarget } from '../plan/faults.ts';
 import type { LoadPlan, TimedFault } from '../plan/plan.ts';
 import type { ClusterRoles } from './roles.ts';
-
-/** What the drills share: the default load, the guaranteed bounds, and builders for faults. */
 
 /** The default load of a drill: 10,000 requests per second, mostly simple transfers. */
 export const DEFAULT_LOAD: LoadPlan = {

@@ -43,7 +43,9 @@ const LENDING = /```ts\n(import [^`]*'evenkeel\/bank'[^`]*)```/.exec(
   readFileSync(join(ROOT, 'docs/develop/bank.md'), 'utf8'),
 )![1]!;
 const BANK_MISTAKE = '// @ts-expect-error\nexport const mistake: string = institution.firstDay;\n';
-/** The bank must know the errors of both packages' clients, or it could not read around a horizon. */
+/**
+ * The bank must know the errors of both packages' clients, or it could not read around a horizon.
+ */
 const KNOWS_ERRORS = `
 import * as own from 'evenkeel';
 import * as other from '@evenkeel/client';
@@ -52,7 +54,10 @@ console.log(closed instanceof own.ClientError, closed instanceof own.ArchivedErr
 console.log(new other.ArchivedError('x', 1n) instanceof own.ArchivedError);
 `;
 
-/** Checks the types of the manual's program for `evenkeel/bank` by the checkout's compiler, and runs it. */
+/**
+ * Checks the types of the manual's program for `evenkeel/bank` by the checkout's compiler, and runs
+ * it.
+ */
 export async function lendsInTypeScript(user: User): Promise<void> {
   user.writes('lend.mts', `${LENDING}${BANK_MISTAKE}${KNOWS_ERRORS}`);
   const tsc = join(ROOT, 'node_modules/.bin/tsc');

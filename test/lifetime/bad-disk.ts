@@ -14,7 +14,9 @@ const OLDER_MS = 3_000;
 const CHECK_MS = 10_000;
 const REPAIR_MS_MAX = 240_000;
 
-/** The disk of one server damages its books and audit files, and no operator does anything about it. */
+/**
+ * The disk of one server damages its books and audit files, and no operator does anything about it.
+ */
 export async function damageDisk({ office, random }: Life): Promise<string> {
   // A server that shares its zone may hold no unit, after a move or on a new disk.
   const machine = random.pick(office.machines.filter((one) => booksOf(one).length > 0));

@@ -26,7 +26,10 @@ export function carelessPayment(customers: Customers): Order {
   };
 }
 
-/** Books on an account that holds the bank's state. Every server refuses that, whatever it has been through. */
+/**
+ * Books on an account that holds the bank's state. Every server refuses that, whatever it has been
+ * through.
+ */
 export function trespass(customers: Customers): Order {
   const { random, model, institution } = customers;
   const { party } = random.pick(model.lines);

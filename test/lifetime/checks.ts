@@ -41,7 +41,9 @@ export async function checkAll(life: Life): Promise<void> {
   await Promise.all([checkArchived(life), checkErased(life)]);
 }
 
-/** Promotions and restores keep rights, four eyes and the reservation, which comes with the upgrade. */
+/**
+ * Promotions and restores keep rights, four eyes and the reservation, which comes with the upgrade.
+ */
 async function checkProtection(life: Life): Promise<void> {
   const { office, customers, setting } = life;
   const { ledgers } = await customers.client.topology();
@@ -186,7 +188,9 @@ async function checkFeed({ office, customers, model, feed }: Life): Promise<void
     deepStrictEqual([id, balances.get(`${id}`)], [id, `${model.currents.get(party)!.balance}`]);
 }
 
-/** An archived transfer is refused by reads, and can be proved from the backup, also by a successor. */
+/**
+ * An archived transfer is refused by reads, and can be proved from the backup, also by a successor.
+ */
 async function checkArchived(life: Life): Promise<void> {
   const { office, customers, archived } = life;
   if (archived === null) return;

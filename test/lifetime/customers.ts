@@ -48,7 +48,9 @@ export interface Acknowledged extends Order {
 export class Customers {
   readonly acknowledged: Acknowledged[] = [];
   readonly accounts = new Map<bigint, bigint>();
-  /** Only these are ever blocked. The others take instalment loans, which must be collected in full. */
+  /**
+   * Only these are ever blocked. The others take instalment loans, which must be collected in full.
+   */
   readonly payers = [1n, 2n, 3n, 4n, 5n, 6n];
   /** These customers have a block, or may have one at this moment. */
   readonly blocked = new Set<bigint>();

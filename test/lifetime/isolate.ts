@@ -19,7 +19,10 @@ const NAMESPACES = ['--mount', '--net', '--pid', '--fork', '--kill-child', '--mo
 // stays as the first process, and reaps those that lose their parents.
 const INIT = 'mount -t tmpfs tmpfs /dev/shm && "$@"; exit';
 
-/** Runs this program again with its own clock, network, mounts and processes, all of which end with it. */
+/**
+ * Runs this program again with its own clock, network, mounts and processes, all of which end with
+ * it.
+ */
 export function isolate(): never {
   const root = mkdtempSync(join(tmpdir(), 'evenkeel-lifetime-'));
   const clock = clockEnvironment(join(root, 'clock'));

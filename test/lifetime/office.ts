@@ -87,7 +87,9 @@ export class Office {
     return end.stdout;
   }
 
-  /** Runs a command, and as the manual says again if a fault has ended it. Bob approves what waits. */
+  /**
+   * Runs a command, and as the manual says again if a fault has ended it. Bob approves what waits.
+   */
   async type(line: string, typed: RunOptions = {}): Promise<string> {
     for (let tries = 1; ; tries += 1) {
       if ((await typed.before?.()) === true) return '';
@@ -126,7 +128,9 @@ export class Office {
     return this.#running?.kill('SIGKILL') ?? false;
   }
 
-  /** A command that waits for Bob repeats its request, so he tries again if a fault comes between. */
+  /**
+   * A command that waits for Bob repeats its request, so he tries again if a fault comes between.
+   */
   #approve(line: string): void {
     if (this.#approving.has(line)) return;
     this.#approving.add(line);

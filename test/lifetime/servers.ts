@@ -94,7 +94,9 @@ export function isUpgraded({ office }: Life): boolean {
   return office.program === EVENKEEL;
 }
 
-/** Upgrades one server. The cluster runs with both releases until later steps have done the others. */
+/**
+ * Upgrades one server. The cluster runs with both releases until later steps have done the others.
+ */
 export async function upgrade(life: Life): Promise<string> {
   const { office, random } = life;
   const machine = random.pick(
@@ -122,7 +124,10 @@ export async function followServers(life: Life): Promise<void> {
   await reserveLedger(life);
 }
 
-/** The programs that book for the bank get their role first. Overdrafts and other programs come after it. */
+/**
+ * The programs that book for the bank get their role first. Overdrafts and other programs come
+ * after it.
+ */
 async function reserveLedger({ office, customers, setting }: Life): Promise<void> {
   for (const name of BANKERS) await office.type(`access grant cert:${name} lender`, { as: 'ann' });
   await office.type('ledger reserve minibank', { as: 'ann' });

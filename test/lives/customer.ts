@@ -24,7 +24,10 @@ import { OVERDRAFT_PRODUCT, type Plan } from './plan.ts';
 /** Says that a promise is broken unless the two are equal. */
 export type Same = (promise: string, found: unknown, expected: unknown) => void;
 
-/** One customer's accounts, and the customer's own notes of what was brought to the bank and taken away. */
+/**
+ * One customer's accounts, and the customer's own notes of what was brought to the bank and taken
+ * away.
+ */
 export class Customer {
   cameIn = 0n;
   wentOut = 0n;
@@ -83,7 +86,10 @@ export class Customer {
     return readSchedule(this.loan, on);
   }
 
-  /** A garnishment, and interest beyond the limit, take what comes in. The manual names both exceptions. */
+  /**
+   * A garnishment, and interest beyond the limit, take what comes in. The manual names both
+   * exceptions.
+   */
   async isFree(): Promise<boolean> {
     if (this.garnishment !== null) return false;
     const { balance, limit } = await overdraftOf(this.institution, this.party);
@@ -97,7 +103,10 @@ export class Customer {
     ok((await client.transfer(this.garnishment)).ok);
   }
 
-  /** Lifts the garnishment, and pays the creditor in the same chain. Gives false if the money is gone. */
+  /**
+   * Lifts the garnishment, and pays the creditor in the same chain. Gives false if the money is
+   * gone.
+   */
   async payCreditor(amount: bigint): Promise<boolean> {
     const { client } = this.institution;
     const lift = () => liftOf(this.garnishment!, { id: id() });

@@ -37,7 +37,9 @@ export class Life {
   /** What the two have paid for it all. */
   cost = 0n;
   #day = 0;
-  /** The schedule as it was last read, and as it was printed after the last order that changed it. */
+  /**
+   * The schedule as it was last read, and as it was printed after the last order that changed it.
+   */
   #schedule!: LoanSchedule;
   #printed!: LoanSchedule;
   #instalments = 0;

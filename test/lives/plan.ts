@@ -113,7 +113,10 @@ export function planOf(seed: number) {
         : (terms() as Concession),
     },
     quote: { day: day(), daysAhead: between(1, 12) },
-    /** The twin lives the same life, apart from one further payment, or a mistake that is taken back. */
+    /**
+     * The twin lives the same life, apart from one further payment, or a mistake that is taken
+     * back.
+     */
     twin: {
       day: day(),
       extra: random.oneIn(2) ? amount(1, random.pick([5, 50_00, 3_000_00])) : null,

@@ -9,7 +9,7 @@ import { wordsOf } from '../../../ledger/words.ts';
 //
 //   4 bytes   widths: for each balance an ASCII digit, the number of its words that are stored
 //   entries   the 4 words before the balances, then the low words of each balance
-//   1 word    CRC-32 of all preceding bytes, seeded with the block's key (`position`)
+//   1 word    CRC-32 of all preceding bytes, seeded with the block's key (the column `place`)
 
 /**
  * Maximum size of a block of balances or transfers in 32-bit words, chosen so that 2 full blocks

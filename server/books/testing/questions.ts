@@ -15,7 +15,9 @@ const EVER = { fromTimestamp: 0n, toTimestamp: TIMESTAMP_MAX, limit: 99_999, rev
 
 export type Questions = Record<string, (reader: BooksReader) => unknown>;
 
-/** Gives all that a server may ask of these sound books: at a start, for clients, and for others. */
+/**
+ * Gives all that a server may ask of these sound books: at a start, for clients, and for others.
+ */
 export function questionsAbout(file: string): Questions {
   const sound = new BooksReader(file);
   const rows = sound.scan({ ...EVER, source: { kind: 'all' } });

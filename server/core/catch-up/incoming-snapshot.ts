@@ -250,8 +250,8 @@ export class IncomingSnapshot {
   }
 
   /**
-   * Whether the transfer waits for a peer, so that the silence timeout applies. Local work on the
-   * new books has no timeout.
+   * Whether the snapshot transfer waits for its source, or to be installed, so that the silence
+   * timeout applies. Local work on the new books has no timeout.
    */
   get #isWaiting(): boolean {
     return this.#phase === 'ready' || (this.#isAsking && this.#part.isIdle);

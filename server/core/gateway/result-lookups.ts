@@ -97,7 +97,10 @@ function missingBalances(context: GatewayContext, records: Uint32Array, results:
   return lookups;
 }
 
-/** Sends the lookups. `take` gets each id's offset with its account record, or null if there is none. */
+/**
+ * Sends the lookups. `take` gets each id's offset with its account record, or null if there is
+ * none.
+ */
 function lookUpAccounts(
   { router }: GatewayContext,
   records: Uint32Array,

@@ -78,7 +78,9 @@ export class RoundSchedule {
     return metUndecided && nowMs - this.#lastProgressMs >= UNDECIDED_MS_MAX ? 'timeOut' : 'backOff';
   }
 
-  /** Returns the pause before the next round: exponential backoff, with jitter from a random u32. */
+  /**
+   * Returns the pause before the next round: exponential backoff, with jitter from a random u32.
+   */
   backoffMs(nowMs: number, random: number): number {
     invariant(this.#idleRounds > 0, 'a request backs off after a round with results');
     const waitedMs = nowMs - this.#lastProgressMs;

@@ -54,8 +54,8 @@ export class LeaderLookup {
   }
 
   /**
-   * Whether the presumed leader comes from a "not leader" redirect or from trying the unit's
-   * servers in rotation, rather than from the local replica.
+   * Whether the presumed leader was named by a "not leader" redirect (even if the local replica now
+   * agrees), or comes from trying the unit's servers in rotation.
    */
   get isGuess(): boolean {
     const { current } = this;

@@ -11,7 +11,10 @@ export interface FeedProgress {
   readonly name: string;
   /** The time before which the feed's target has all events, in ms since 1970. */
   readonly beforeMs: number;
-  /** Wall-clock time of the report on the server that received it, in ms since 1970. */
+  /**
+   * Wall-clock time of the report on the server that received it, in ms since 1970. For a backup,
+   * the time of its last increment.
+   */
   readonly atMs: number;
 }
 

@@ -247,9 +247,9 @@ export class Crossings {
   }
 
   /**
-   * Whether the cross-unit transfer is a single post or void, which is stored as a linked chain of
-   * 1. Unlike a real chain it never waits for further units, so it may share a message with
-   * ordinary transfers.
+   * Whether the cross-unit transfer is a single post or void, stored as a linked chain of one, and
+   * is not sent only to confirm a refusal. Unlike a real chain it never waits for further units, so
+   * it may share a message with ordinary transfers.
    */
   #isLoneResolution(rows: Uint32Array, row: number): boolean {
     const isChain = crossingKindOf(rows, row) === CrossingKind.chain;

@@ -52,7 +52,7 @@ export function timeText(ms: number): string {
   return Number.isFinite(ms) ? new Date(ms).toISOString().replace(/\.\d+/, '') : 'no valid time';
 }
 
-// Each function named `…ErrorBody` below returns null, or text that continues "the certificate …".
+// Each function named `…Problem` below returns null, or text that continues "the certificate …".
 
 /**
  * Returns why the certificate can't be that of the server `certName`, or null. It checks the name

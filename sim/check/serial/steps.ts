@@ -30,7 +30,7 @@ const NO_STEPS: readonly HistoryStep[] = [];
  * - `booking`: it books a transaction for an attempt whose response was lost.
  * - `burning`: it refuses such an attempt, which explains a later `id_already_failed`.
  * - `expiry`: a pending transfer expires.
- * - `assumed`: it books transfers that are exempt from the check, as the final books have them.
+ * - `given`: it books transfers that are exempt from the check, as the final books have them.
  */
 export type HistoryStep = TimeSpan & {
   readonly events: readonly TransferFields[];

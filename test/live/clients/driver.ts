@@ -85,7 +85,9 @@ export class Driver {
     return answer.promise;
   }
 
-  /** Lets each caller book one transfer of 1 after the other. The function that it gives ends that. */
+  /**
+   * Lets each caller book one transfer of 1 after the other. The function that it gives ends that.
+   */
   load(callers: number, accounts: readonly bigint[]): () => Promise<Load> {
     const loaded = this.ask('load', callers, ...accounts);
     return async () => {

@@ -32,7 +32,10 @@ export async function linkTo(defer: Defer, address: string) {
   return link;
 }
 
-/** Ends each call of the bank with the next of `endings`, notes its connection, and knows no other call. */
+/**
+ * Ends each call of the bank with the next of `endings`, notes its connection, and knows no other
+ * call.
+ */
 export async function scriptedServer(defer: Defer) {
   const [endings, used] = [[] as OutgoingHttpHeaders[], new Set<unknown>()];
   const listener = createHttp2Server().on('stream', (stream: ServerHttp2Stream, headers) => {

@@ -25,7 +25,9 @@ const AT_ONCE = 12;
 const APART = ['feed', 'compare'];
 const [folder, servers, wait] = process.argv.slice(2) as [string, string, string];
 
-/** Required arguments get this, which names nothing in the cluster. So the cluster stays as it is. */
+/**
+ * Required arguments get this, which names nothing in the cluster. So the cluster stays as it is.
+ */
 const NOTHING = '99';
 
 /** These commands would refuse that before they ask a server. */

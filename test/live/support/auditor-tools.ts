@@ -21,7 +21,10 @@ const PARSE = `import json, sys
 from pycamt.parser import Camt053Parser
 parser = Camt053Parser.from_file(sys.argv[1])
 print(json.dumps({'statements': parser.get_statement_info(), 'entries': parser.get_transactions()}))`;
-/** These two print the servicer and each entry's amount in cents. The first reads only one statement. */
+/**
+ * These two print the servicer and each entry's amount in cents. The first reads only one
+ * statement.
+ */
 const IMPORTERS = {
   'ofxstatement-iso20022': [
     join(CAMT_TOOLS, 'bin/python'),

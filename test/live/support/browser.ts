@@ -89,7 +89,10 @@ export function region(page: Page, name: string): Locator {
   return page.locator(`section[aria-label=${JSON.stringify(name)}]`);
 }
 
-/** Lists what keeps somebody from using the page as it is now: axe's findings, and a width too great. */
+/**
+ * Lists what keeps somebody from using the page as it is now: axe's findings, and a width too
+ * great.
+ */
 export async function barriersOf(page: Page): Promise<string[]> {
   if (await page.evaluate('window.axe === undefined')) {
     await page.evaluate(

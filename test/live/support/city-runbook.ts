@@ -16,9 +16,14 @@ const linesOf = (page: string, heading: string): string[][] =>
 const installing = (): string[] =>
   linesOf('deploy.md', 'Three machines')[1]!.filter((line) => !line.includes('doctor'));
 
-/** Follows the manual on three machines, from their deployment to the way back after a promotion. */
+/**
+ * Follows the manual on three machines, from their deployment to the way back after a promotion.
+ */
 export class CityRunbook {
-  /** This is the office's folder. Each machine's /var is below it, under the name of its first server. */
+  /**
+   * This is the office's folder. Each machine's /var is below it, under the name of its first
+   * server.
+   */
   readonly root: string;
   readonly near: readonly Shell[];
   readonly far: Shell;

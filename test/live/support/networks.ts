@@ -2,7 +2,9 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { onTestFinished } from 'vitest';
 import { guard } from './guard.ts';
 
-/** Each zone has a network of its own. The office routes between them, and nothing leads outside. */
+/**
+ * Each zone has a network of its own. The office routes between them, and nothing leads outside.
+ */
 export const MACHINES = [
   { place: 'hangzhou/hz1', folder: 'hz1-1', network: '10.0.0' },
   { place: 'hangzhou/hz2', folder: 'hz2-2', network: '10.0.1' },

@@ -31,7 +31,9 @@ export async function idIn(client: EvenkeelClient, unit: number): Promise<bigint
   return accountId(await client.partyIn(unit));
 }
 
-/** Opens accounts in the given units. Their money comes from a spread account, so nothing crosses. */
+/**
+ * Opens accounts in the given units. Their money comes from a spread account, so nothing crosses.
+ */
 export async function openPlaced<Name extends string>(
   client: EvenkeelClient,
   openings: Readonly<Record<Name, Opening>>,

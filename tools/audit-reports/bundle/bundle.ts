@@ -17,7 +17,10 @@ const NS = z
   .regex(/^\d{1,19}$/)
   .transform(BigInt);
 
-/** The fields of bundle.json that reports need. docs/reference/audit-format.md describes all of them. */
+/**
+ * The fields of bundle.json that reports need. docs/reference/audit-format.md describes all of
+ * them.
+ */
 const BUNDLE_SCHEMA = z.object({
   version: z.literal([1, 2, 3, 4]),
   /**

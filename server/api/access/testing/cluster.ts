@@ -37,7 +37,9 @@ export type Limits = Partial<
   >
 >;
 
-/** Real servers in this process, with TLS and tokens. ROOT administers them unless told otherwise. */
+/**
+ * Real servers in this process, with TLS and tokens. ROOT administers them unless told otherwise.
+ */
 export class GuardedCluster {
   readonly pki = new TestPki();
   readonly provider = new TestProvider();

@@ -89,7 +89,9 @@ export class CheckedTable {
     return this.rows<Row>({ start: key, end: key, limit: 1 })[0];
   }
 
-  /** Returns the row of a single-row table. Throws `BooksCorruption` for any other number of rows. */
+  /**
+   * Returns the row of a single-row table. Throws `BooksCorruption` for any other number of rows.
+   */
   only<Row extends SqlValue[]>(): Row {
     const rows = this.rows<Row>();
     if (rows.length !== 1) throw this.#corrupt(`it has ${rows.length} rows instead of one`);
