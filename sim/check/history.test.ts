@@ -66,7 +66,7 @@ function withReading(
       accounts.length + transfers.length > 0,
   );
   const changed = readResults.with(at, { ...readResults[at]!, ...change(readResults[at]!) });
-  return { ...run, load: withMembers(run.load, { readings: changed }) };
+  return { ...run, load: withMembers(run.load, { readResults: changed }) };
 }
 
 describe('a contended run', () => {
@@ -177,8 +177,8 @@ describe('the checks of a history find', () => {
   });
 
   it('look-ups that miss what was acknowledged, or show another amount', () => {
-    const readings = run.load.readResults.map((reading) => ({ ...reading, transfers: [] }));
-    expect(wrongIn({ ...run, load: withMembers(run.load, { readings }) })).toContain(
+    const readResults = run.load.readResults.map((reading) => ({ ...reading, transfers: [] }));
+    expect(wrongIn({ ...run, load: withMembers(run.load, { readResults }) })).toContain(
       'was acknowledged, and is not found',
     );
     const change = ({ transfers }: LoadReadResult) => ({

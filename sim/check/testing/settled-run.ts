@@ -55,18 +55,21 @@ export function withReplica(
   return { ...run, world: { topology, hosts } as unknown as World };
 }
 
-function changed(replica: LedgerUnit, change: Partial<Record<string, object>>): LedgerUnit {
+function changed(
+  replica: LedgerUnit,
+  change: Partial<Record<keyof LedgerUnit, object>>,
+): LedgerUnit {
   return withMembers(replica, change) as LedgerUnit;
 }
 
 /** Returns a proxy of `object` in which the given members are replaced. */
 export function withMembers<T extends object>(
   object: T,
-  members: Partial<Record<string, unknown>>,
+  members: Partial<Record<keyof T, unknown>>,
 ): T {
   return new Proxy(object, {
     get(target, name) {
-      if (typeof name === 'string' && name in members) return members[name];
+      if (typeof name === 'string' && name in members) return members[name as keyof T];
       const value: unknown = Reflect.get(target, name, target);
       return typeof value === 'function' ? value.bind(target) : value;
     },
