@@ -42,7 +42,8 @@ async function bundle(entry: URL): Promise<string> {
     transform: { define: { IN_SERVER_BUNDLE: 'true' } },
     plugins: [{ name: 'evenkeel', load }],
   });
-  const { output } = await build.generate({ codeSplitting: false, keepNames: true });
+  // Even the minifier's default mode drops some of the comments that name each module's file.
+  const { output } = await build.generate({ codeSplitting: false, keepNames: true, minify: false });
   await build.close();
   return output[0].code;
 }

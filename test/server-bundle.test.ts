@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import { serverMain } from '../package/server-bundle.ts';
 import { makeCopies } from './mutants/copy.ts';
 
 it('a checkout runs its server from a bundle, and never from one of other sources', () => {
@@ -31,4 +32,18 @@ it('a checkout runs its server from a bundle, and never from one of other source
   edit('third');
   rmSync(path('package/bundler.ts'));
   expect(start()).toBe(`third ${source}\n`);
+});
+
+it("names the source of each function in the nearest path comment, as a stack trace's reader needs", () => {
+  const root = join(import.meta.dirname, '..');
+  const bundled = readFileSync(serverMain(), 'utf8');
+  const modules = bundled.split(/^\/\/ (?=\S+\.ts$)/m).slice(1);
+  expect(modules.length).toBeGreaterThan(100);
+  const misplaced = modules.flatMap((code) => {
+    const path = code.slice(0, code.indexOf('\n'));
+    const source = readFileSync(join(root, path), 'utf8');
+    const names = [...code.matchAll(/^(?:async )?function ([a-z]\w*)/gm)].map(([, name]) => name);
+    return names.filter((name) => !source.includes(name!)).map((name) => `${path}: ${name}`);
+  });
+  expect(misplaced).toEqual([]);
 });
