@@ -1,4 +1,4 @@
-// Payment allocation: which debts of an instalment loan a repayment pays.
+// Payment allocation (the payment waterfall): which debts of an instalment loan a repayment pays.
 import assert from 'node:assert/strict';
 import { min, sum } from '../basics/bigint.ts';
 import { DEBTS, type Debt, type Debts } from '../interest/terms.ts';
