@@ -1,6 +1,6 @@
 /**
- * Thrown when Raft reaches a state that the protocol rules out. It must not be caught in order to
- * continue: the process stops.
+ * Thrown when Raft or the server reaches a state that its design rules out. The message states what
+ * broke. It must not be caught in order to continue: the process stops.
  */
 export class InvariantError extends Error {
   override readonly name = 'InvariantError';

@@ -223,7 +223,7 @@ export function decodeMembership(bytes: Uint8Array): Membership {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   let at = 0;
   const word = (): number => {
-    if (at + 2 > bytes.byteLength) throw new InvariantError('a membership ends early');
+    if (at + 2 > bytes.byteLength) throw new InvariantError('an encoded membership is truncated');
     at += 2;
     return view.getUint16(at - 2, true);
   };
@@ -258,7 +258,7 @@ function formatOf({ follows, inTwoCities, waiver }: Membership): number {
 }
 
 function inWords(number: number): number[] {
-  invariant(number < NUMBER_END, 'the number of an entry or a waiver fits three words');
+  invariant(number < NUMBER_END, 'an entry or waiver number exceeds three words');
   return [number % WORD, Math.floor(number / WORD) % WORD, Math.floor(number / WORD ** 2)];
 }
 

@@ -158,7 +158,7 @@ export function settleMembership(core: Core): void {
   if (isJoint(log.membership)) {
     if (core.holdsJoint) return;
     const change = leaveJoint(log.membership);
-    invariant('membership' in change, 'a joint membership can be left');
+    invariant('membership' in change, 'leaving a joint membership was refused');
     appendMembership(core, change.membership);
   } else if (!isVoter(core, core.self)) {
     stepDownRemoved(core);

@@ -52,14 +52,14 @@ describe('roles', () => {
     expect(core.role).toBe(from);
     const change = () => CHANGES[to](core);
     if (legal) expect(change).not.toThrow();
-    else expect(change).toThrow(/never becomes|only a candidate/);
+    else expect(change).toThrow(/a leader became|a non-candidate/);
     expect(core.role).toBe(legal ? to : from);
   });
 
   it('C9 a term never falls', () => {
     const hard = { term: 5, vote: 0, commit: 0 };
     const core = createCore(testConfig(1, [1, 2, 3]), new ArrayLog(), hard, 0, null);
-    expect(() => becomeFollower(core, 4, 0)).toThrow('a term never falls');
+    expect(() => becomeFollower(core, 4, 0)).toThrow('the term went backwards');
   });
 
   // Each server draws one of 17 values, so that the first of four survivors shares its tick in one

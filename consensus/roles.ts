@@ -13,7 +13,7 @@ const NO_BYTES = new Uint8Array(0);
  * because only a conflicting append may truncate it.
  */
 export function becomeFollower(core: Core, term: number, leader: ServerId): void {
-  invariant(term >= core.term, 'a term never falls');
+  invariant(term >= core.term, 'the term went backwards');
   leaveRole(core);
   if (term !== core.term) {
     core.term = term;
@@ -27,7 +27,7 @@ export function becomeFollower(core: Core, term: number, leader: ServerId): void
 
 /** Becomes a pre-candidate, which keeps its term and vote, so that it disrupts nobody. */
 export function becomePreCandidate(core: Core): void {
-  invariant(core.role !== 'leader', 'a leader never becomes pre-candidate');
+  invariant(core.role !== 'leader', 'a leader became pre-candidate');
   leaveRole(core);
   core.role = 'preCandidate';
   core.leader = 0;
@@ -38,7 +38,7 @@ export function becomePreCandidate(core: Core): void {
  * Becomes a candidate in the next term, and votes for itself. That vote counts once it is durable.
  */
 export function becomeCandidate(core: Core): void {
-  invariant(core.role !== 'leader', 'a leader never becomes candidate');
+  invariant(core.role !== 'leader', 'a leader became candidate');
   leaveRole(core);
   core.term++;
   core.vote = core.self;
@@ -54,7 +54,7 @@ export function becomeCandidate(core: Core): void {
  * of the leader's own term.
  */
 export function becomeLeader(core: Core): void {
-  invariant(core.role === 'candidate', 'only a candidate becomes leader');
+  invariant(core.role === 'candidate', 'a non-candidate became leader');
   leaveRole(core);
   core.role = 'leader';
   core.leader = core.self;

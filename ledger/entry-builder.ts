@@ -228,7 +228,7 @@ export function sealSubBatch(epoch: number): Uint32Array {
  * generation, the new public key and the old key's signature.
  */
 export function keysSubBatch(body: Uint32Array): Uint32Array {
-  invariant(body.length === KEYS_WORDS, 'a key has another length');
+  invariant(body.length === KEYS_WORDS, 'a key has a wrong length');
   return itemsSubBatch(SubBatchKind.keys, body, KEYS_WORDS);
 }
 
@@ -243,7 +243,7 @@ export function horizonSubBatch(horizon: Horizon): Uint32Array {
  * to the unit that owns it.
  */
 export function unitInitSubBatch(unit: number, slots: Uint16Array): Uint32Array {
-  invariant(slots.length === SLOT_COUNT, 'a slot table is short');
+  invariant(slots.length === SLOT_COUNT, 'a slot table has a wrong size');
   const words = subBatch(SubBatchKind.unitInit, 0, SLOT_COUNT / 2, unit, 0);
   for (let slot = 0; slot < SLOT_COUNT; slot += 1) {
     const at = SUB_BATCH_HEADER_WORDS + (slot >>> 1);

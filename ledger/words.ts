@@ -50,7 +50,7 @@ export class WordBuffer {
 
   /** Drops everything after the first `length` words. */
   truncate(length: number): void {
-    invariant(length <= this.#length, 'rows to take back are gone');
+    invariant(length <= this.#length, 'rows to roll back are missing');
     this.#length = length;
   }
 

@@ -186,7 +186,7 @@ async function resultOf(
       throw new BankError('archived', `customer: ${was}, and its receipt is archived`);
     },
   );
-  assert(payout !== undefined, 'a closing has a payout, if only one of 0');
+  assert(payout !== undefined, 'a closing has no payout, not even of 0');
   if (payout.creditAccountId === to)
     return { accountId, day, interest, paidOut: payout.amount, to };
   throw new BankError(

@@ -95,7 +95,7 @@ export function setUpOf(rows: readonly Transfer[]): SetUp {
       );
     openings.push(entry);
   }
-  assert(openings.length > 0, 'the set-up has an opening');
+  assert(openings.length > 0, 'the set-up has no opening record');
   const { userData32: firstDay, userData128 } = openings.at(-1)!;
   return {
     firstDay,

@@ -104,7 +104,7 @@ export class DayProgress {
     // Calls may overlap, so the newest checkpoint need not be the furthest.
     const furthest = heads.reduce((a, b) => (a.userData128 > b.userData128 ? a : b));
     const [head, counts, refusals, strays, ...sums] = rows.slice(rows.indexOf(furthest));
-    assert(head && counts && refusals && strays, 'a note is booked whole');
+    assert(head && counts && refusals && strays, 'a progress record is incomplete');
     const { products, ...seen } = unpack(COUNTS, counts.userData128);
     this.#start = { position: head.userData128 >> 64n, from: BigInt.asUintN(64, head.userData128) };
     Object.assign(outcomes, seen);
@@ -173,7 +173,7 @@ export class DayProgress {
   }
 
   async #save(position: bigint, from: bigint): Promise<void> {
-    assert(position >= (this.#start?.position ?? 0n), 'the work never goes back');
+    assert(position >= (this.#start?.position ?? 0n), 'end-of-day progress went backwards');
     const { loans, deposits, refusals, strays } = this.#outcomes;
     const entry = (userData32: number, userData128: bigint, text = ''): ControlEntry => ({
       ...{ code: TransferCode.progress, page: PROGRESS_PAGE, userData32 },

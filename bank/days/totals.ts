@@ -105,7 +105,7 @@ export class DayInterest {
     const totals = productsOn(this.#terms, this.#day).map((product) => {
       const carriedIn = before.find((total) => total.product === product)?.carried ?? 0n;
       const { amount, carried } = rounded((this.exact.get(product) ?? 0n) + carriedIn, 'carry');
-      assert(carried >= 0n && carried < EXACT_UNIT, 'less than a minor unit is carried');
+      assert(carried >= 0n && carried < EXACT_UNIT, 'the carry is negative or a whole minor unit');
       return { product, amount, carried };
     });
     await Promise.all(totals.map((total) => bookTotal(institution, this.#day, total)));

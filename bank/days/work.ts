@@ -121,7 +121,7 @@ export async function* workDays(
 
 async function workDay(work: DayWork): Promise<WorkedDay> {
   const { institution, present, day, interest, outcomes, progress } = work;
-  assert(institution.hasClosed(day), 'only a closed day is worked');
+  assert(institution.hasClosed(day), 'end-of-day work began on an open day');
   if (present.backdated.some(({ enteredOn }) => enteredOn === day))
     await progress.scan(DayStage.repricing, BorrowerCode.principal, async (accounts) => {
       await repriceAmong(accounts, present, outcomes, work.pace);

@@ -91,7 +91,7 @@ export function postingAfter(
   );
   const taxes = taxesOn(gross, rulesThen!);
   const net = taxes.reduce((left, tax) => left - tax, gross);
-  assert(net >= 0n && net <= gross, 'a posting takes nothing from the customer');
+  assert(net >= 0n && net <= gross, 'net interest is negative or above gross');
   const renews = !hasEnded && termOn(contract, through + 1).start > first;
   return {
     first: Math.min(first, through),

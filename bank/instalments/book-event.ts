@@ -83,7 +83,7 @@ export function bookEvent(loan: Loan, order: EventOrder): Promise<BookedOrder & 
     const { day } = chain.event;
     await createMemoAccounts(loan, chain.transfers, state.accounts);
     const transfers = withNote(loan, chain.transfers, note, day);
-    assert(transfers[0]!.id === head.id, "the order's id leads its chain");
+    assert(transfers[0]!.id === head.id, "the chain does not begin with the order's id");
     const results = await sendAsVersion(loan, state.history.version, transfers, chain.record);
     if (results === READ_AGAIN) return READ_AGAIN;
     const { status, timestamp } = results[0]!;

@@ -166,7 +166,7 @@ export function applyEvent(amortization: Amortization, event: LoanEvent): Debts 
   const { kind, amount, change, shares, isV3 } = event;
   assert(
     amortization.day >= event.day,
-    'a loan is advanced to the day of an event before it applies',
+    'an event is applied before the loan is advanced to its day',
   );
   if (isV3) amortization.markV3();
   if (kind === 'fee') amortization.chargeFee(amount);

@@ -91,7 +91,7 @@ export function bookFeeEvent(loan: Loan, order: Order): Promise<BookedOrder> {
  */
 export function repaymentOrder(loan: Loan, repayment: Repayment, day?: Day): EventOrder {
   const { id, amount, note, paysIn = false, lowersInstalment = false } = repayment;
-  assert(amount > 0n, 'the amount of a repayment has been checked');
+  assert(amount > 0n, 'the amount of a repayment is not positive');
   const [cash, current] = [loan.institution.own('cash'), loan.account('current')];
   const what = day === undefined ? 'the repayment' : 'the correction';
   const head = {

@@ -73,7 +73,7 @@ export function settle(
   // 3. Apply the event.
   const events = eventsWith(state, event);
   const after = applyNewEvent(state, before, events.at(-1)!);
-  assert(after.day >= state.today, 'the loan is computed up to today');
+  assert(after.day >= state.today, 'the loan is not computed up to today');
 
   // 4. Post the difference from what is booked.
   const { loan, version, accruals } = state.history;

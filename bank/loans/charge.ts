@@ -156,7 +156,7 @@ export function chargeAfter(
   );
   assert(
     first <= through && through <= last,
-    'a charge has at least one day, and only closed ones',
+    'a charge covers no day, or a day that is not closed',
   );
   return { first, amount, next: { through, carried, dropped: charged.dropped + dropped } };
 }

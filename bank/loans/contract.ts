@@ -75,8 +75,8 @@ const ALL_ZERO = unpack(CONTRACT_LAYOUT, 0n);
  */
 export function checkedLayout<Field extends string>(bits: number, layout: BitLayout<Field>) {
   const widths = Object.values<number>(layout);
-  assert(widths.reduce((a, b) => a + b) <= bits, `the fields fit into ${bits} bits`);
-  assert(Math.min(...widths) >= 1 && Math.max(...widths) <= 53, 'a field has 1 to 53 bits');
+  assert(widths.reduce((a, b) => a + b) <= bits, `the fields do not fit into ${bits} bits`);
+  assert(Math.min(...widths) >= 1 && Math.max(...widths) <= 53, 'a field is not 1 to 53 bits');
   return layout;
 }
 

@@ -132,7 +132,7 @@ export function orderEventIn(loan: Loan, row: AccountTransfer, day: Day): Credit
   if (!ORDER_CODES.includes(kind)) return null;
   assert(
     row.amount === 0n || row.amount === row.userData128,
-    'all of an offer is paid in, or none',
+    'only part of a repayment was paid in',
   );
   // Clamp the value date, because it may be the bank's first business day, which has since been
   // corrected.

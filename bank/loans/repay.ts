@@ -52,7 +52,7 @@ function paymentsOf(
   { id, amount }: Repayment,
   { terms, today, owed, credit, exactUncharged }: LineState,
 ): NewTransfer[] {
-  assert(amount > 0n && credit.claim === null, 'a repayment has an amount, and is no recovery');
+  assert(amount > 0n && credit.claim === null, 'a repayment has no amount, or is a recovery');
   const { product } = loan.contract;
   const order = termsOn(terms, product, today)?.repayment ?? DEBTS;
   const rounding = roundingOn(terms, product, today);
@@ -62,8 +62,8 @@ function paymentsOf(
   const undue = exactUncharged < 0n ? -rounded(exactUncharged, rounding).amount : 0n;
   const open = { ...owed, interest: max(0n, owed.interest - undue) };
   const paid = allocate(amount, open, order);
-  assert(sum(Object.values(paid)) <= amount, 'no more is taken than was offered');
-  assert(!DEBTS.some((debt) => paid[debt] > open[debt]), 'no debt is overpaid');
+  assert(sum(Object.values(paid)) <= amount, 'more is taken than was offered');
+  assert(!DEBTS.some((debt) => paid[debt] > open[debt]), 'a debt is overpaid');
   return [
     ...order.map((debt) =>
       loan.transfer(

@@ -26,8 +26,8 @@ export function allocatePayment(loan: AmortizationState, amount: bigint): Debts 
   if (left > 0n) left = prepay(loan, left);
   capSuspended(loan);
   const since = (debt: Debt) => loan.paid[debt] - before[debt];
-  assert(sum(DEBTS.map(since)) === amount - left, 'the allocation sums to what was taken');
-  assert(left >= min(amount, 0n), 'no more is taken than was offered');
+  assert(sum(DEBTS.map(since)) === amount - left, 'the allocation differs from the amount taken');
+  assert(left >= min(amount, 0n), 'more is taken than was offered');
   return { fees: since('fees'), interest: since('interest'), principal: since('principal') };
 }
 

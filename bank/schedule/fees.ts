@@ -154,7 +154,7 @@ export class Fees {
     item[relief] += given;
     const freed = max(0n, -RELIEF_MAX.waived(item));
     item.paid -= freed;
-    assert(given >= 0n && item.paid >= 0n, 'no more of a fee is given up than there is');
+    assert(given >= 0n && item.paid >= 0n, 'a fee waiver or refund is out of range');
     return { given, freed };
   }
 

@@ -43,7 +43,7 @@ export function tryAccount(
   at: number,
   event: number,
 ): number {
-  invariant(state.chain.open, 'an account is tried where it cannot be undone');
+  invariant(state.chain.open, 'an account is tried outside an undoable chain');
   return isForUnit(state, record, at) ? createOwned(state, record, at, event) : CREATED;
 }
 

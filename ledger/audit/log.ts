@@ -275,7 +275,7 @@ export class AuditLog {
     const hash = bytesOf(record).subarray((BODY + SealBodyWord.contentHash) * 4);
     invariant(
       Buffer.compare(sha256(bytesOf(content)), hash.subarray(0, HASH_BYTES)) === 0,
-      'a seal comes with the content of another one',
+      'the content of a seal does not match its hash',
     );
     if (agrees) return;
     const epoch = record[BODY + SealBodyWord.epoch];

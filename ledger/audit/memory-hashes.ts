@@ -26,7 +26,7 @@ export class MemoryHashes implements HashStore {
   read(level: number, index: number, count: number): Uint8Array {
     const there = this.#levels[level];
     const end = (index + count) * HASH_BYTES;
-    invariant(there !== undefined && end <= there.length, 'hashes are read that are not there');
+    invariant(there !== undefined && end <= there.length, 'a read goes past the stored hashes');
     return there.bytes.subarray(index * HASH_BYTES, end);
   }
 }

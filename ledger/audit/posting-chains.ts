@@ -53,7 +53,7 @@ export class PostingChains {
   #openStep = 0;
 
   constructor(states: AccountStates, hasher: Hasher) {
-    invariant(END * 4 <= HASHER_START + HASHER_BYTES, 'the hasher has no room for the chains');
+    invariant(END * 4 <= HASHER_START + HASHER_BYTES, 'the chains exceed the hasher memory');
     this.#states = states;
     this.#hasher = hasher;
     this.#words = new Int32Array(hasher.words.buffer);

@@ -91,5 +91,5 @@ function addNumber(
     carry = sum > 0xffff_ffff ? 1 : 0;
   }
   // An overflow would otherwise go undetected.
-  invariant(carry === 0, 'a total is past its 160 bits');
+  invariant(carry === 0, 'a total overflows 160 bits');
 }

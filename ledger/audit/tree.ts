@@ -72,10 +72,7 @@ export function inclusionProof(store: HashStore, index: number, size: number): U
  * be at least 1 (PROOF in RFC 6962).
  */
 export function consistencyProof(store: HashStore, oldSize: number, size: number): Uint8Array[] {
-  invariant(
-    oldSize > 0 && oldSize <= size,
-    'a proof from a tree that this one does not begin with',
-  );
+  invariant(oldSize > 0 && oldSize <= size, 'the old size of a consistency proof is out of range');
   const proof: Uint8Array[] = [];
   let from = 0;
   let to = size;

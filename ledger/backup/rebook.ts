@@ -103,7 +103,7 @@ export class Rebooking {
       effect & clears ? accounts.find(clearingRecord, 0) : accounts.find(records, at + BODY + word);
     const debit = find(Effect.clearsDebit, TransferWord.debitAccountId);
     const credit = find(Effect.clearsCredit, TransferWord.creditAccountId);
-    invariant(debit >= 0 && credit >= 0, 'a record moves an account that is not there');
+    invariant(debit >= 0 && credit >= 0, 'a record posts to an unknown account');
     return { debit, credit, effect };
   }
 
@@ -150,7 +150,7 @@ export class Rebooking {
   #takePending(words: Uint32Array, id: number): Uint32Array {
     const key = idKey(words, id);
     const row = this.#pending.get(key);
-    invariant(row !== undefined, 'a record ends a transfer that is not pending');
+    invariant(row !== undefined, 'a record resolves a transfer that is not pending');
     this.#pending.delete(key);
     return row;
   }

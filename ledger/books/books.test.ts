@@ -312,7 +312,7 @@ describe('a look-up', () => {
     other[0] = 8;
     const again = fresh();
     again.missing(words);
-    expect(() => again.apply(1, 1, words, [other], [])).toThrow('another id');
+    expect(() => again.apply(1, 1, words, [other], [])).toThrow('a wrong id');
   });
 
   it('made before a further eviction is repeated', () => {

@@ -24,7 +24,7 @@ export function loadState(state: LedgerState, image: BooksImage): void {
   state.digest = Digest.parse(image.digest);
   state.ruleVersion = image.ruleVersion;
   if (image.slots !== null) {
-    invariant(image.slots.length === SLOT_COUNT, 'the books hold a short slot table');
+    invariant(image.slots.length === SLOT_COUNT, 'the stored slot table has a wrong size');
     state.slots = image.slots.slice();
   }
   state.accounts.reserve(image.accountCount);

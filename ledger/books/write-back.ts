@@ -185,7 +185,7 @@ export class WriteBack {
    */
   writtenBack(throughIndex: number): void {
     const count = this.#inFlight.findIndex((end) => end.throughIndex === throughIndex) + 1;
-    invariant(count > 0, 'the books hold a fold that was not taken');
+    invariant(count > 0, 'an unknown write batch was written back');
     this.#written = this.#inFlight[count - 1]!;
     this.#inFlight.splice(0, count);
     this.evict();

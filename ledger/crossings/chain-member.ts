@@ -141,7 +141,7 @@ export function tryMember(
   clearing: number,
   other: OtherSide,
 ): number {
-  invariant(state.chain.open, 'a chain member is tried where it cannot be undone');
+  invariant(state.chain.open, 'a chain member is tried outside an undoable chain');
   const debit = accountOfSide(state, record, at, true, clearing);
   if (debit === NO_ACCOUNT) return statusOfMissing(state, record, at, true);
   const credit = accountOfSide(state, record, at, false, clearing);
@@ -198,7 +198,7 @@ export function settleMember(
   const flags = openFlagsOf(words, row);
   invariant(
     decided !== CREATED || !hasAny(flags, OpenFlag.confirming),
-    'a doomed chain was booked',
+    'a confirming attempt booked its chain',
   );
   const isHere = touchesUnit(state, words, record) && !hasAny(flags, OpenFlag.noMoney);
   if (isHere && resolves(words, record)) settleResolution(state, slot, decided, event);

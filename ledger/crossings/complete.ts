@@ -57,7 +57,7 @@ export function completeCrossing(
   event: number,
 ): number {
   const { channels, outcome } = state;
-  invariant(!state.chain.open, 'a completion is final, but a chain could undo it');
+  invariant(!state.chain.open, 'a crossing is completed inside an undoable chain');
   outcome.crossing(channel.otherUnit, sequence);
   const slot = channels.findOpen(channel, sequence);
   if (slot < 0) return InternalStatus.already_complete;
@@ -65,7 +65,10 @@ export function completeCrossing(
   const row = channels.pool.offsetOf(slot);
   const record = row + OpenRowWord.record;
   invariant(words[row + OpenRowWord.farUnit] === channel.otherUnit, 'a crossing changed channel');
-  invariant(readSafeU64(words, row + OpenRowWord.sequence) === sequence, 'a crossing is misfiled');
+  invariant(
+    readSafeU64(words, row + OpenRowWord.sequence) === sequence,
+    'a crossing has a wrong sequence',
+  );
   outcome.takeTimestamp(words, record + W.timestamp);
   const kind = crossingKindOf(words, row);
   if (kind === CrossingKind.account) settleAccount(state, slot, farStatus);
@@ -73,7 +76,7 @@ export function completeCrossing(
   if (kind === CrossingKind.chain) settleMember(state, slot, farStatus, event);
   else if (isNewTransfer(kind)) settleTransfer(state, slot, farStatus, amount);
   else if (kind !== CrossingKind.account) {
-    invariant(farStatus === CREATED, 'the far unit refused what home had decided');
+    invariant(farStatus === CREATED, 'the far unit refused a committed crossing');
   }
   if (farStatus === CREATED && hasOpenFlag(words, row, OpenFlag.balances)) {
     const isCredit = isNewTransfer(kind) && startsAtCredit(words, record);
@@ -101,7 +104,7 @@ function settleTransfer(
   const row = state.channels.pool.offsetOf(slot);
   const isGivenUp = decided === InternalStatus.wrong_unit || decided === InternalStatus.gives_way;
   const decides = decided === CREATED || isRefusal(decided) || isGivenUp;
-  invariant(decides, 'a crossing was completed with a status that decides nothing');
+  invariant(decides, 'a crossing was completed with a status that is not final');
   if (crossingKindOf(words, row) === CrossingKind.transfer)
     settleReservation(state, words, row, decided);
   else if (decided === CREATED) bookEarmarked(state, slot, amount);
@@ -116,7 +119,7 @@ function bookEarmarked(state: LedgerState, slot: OpenSlot, amount: Uint32Array |
   const record = row + OpenRowWord.record;
   copyRecord(words, record, draft, 0);
   if (balancesBoth(draft)) {
-    invariant(amount !== null, 'nobody has told how much was booked');
+    invariant(amount !== null, 'the booked amount was not reported');
     invariant(!greater(amount, 0, draft, W.amount), 'more was booked than earmarked');
     copy(amount, 0, draft, W.amount);
   }

@@ -43,9 +43,9 @@ export function decideCrossing(
 ): number {
   const { outcome, time } = state;
   const { otherUnit } = channel;
-  invariant(!isChainMember(kind), 'a member of a chain is decided by itself');
+  invariant(!isChainMember(kind), 'a chain member is decided without its chain');
   invariant(sequence > 0, 'a crossing has no sequence');
-  invariant(!state.chain.open, 'a decision is final, but a chain could undo it');
+  invariant(!state.chain.open, 'a crossing is decided inside an undoable chain');
   outcome.crossing(otherUnit, sequence);
   if (sequence <= channel.forgottenThrough) return InternalStatus.decision_forgotten;
   const decidedAt = channel.decided.find(sequence);
@@ -67,8 +67,8 @@ export function decideCrossing(
     return status;
   }
   const isGivenUp = status === InternalStatus.wrong_unit || status === InternalStatus.gives_way;
-  invariant(isBooked || isRefusal(status) || isGivenUp, 'a decision decides nothing');
-  invariant(isBooked || isNew, 'the far unit refuses what home has decided');
+  invariant(isBooked || isRefusal(status) || isGivenUp, 'a decision has no final status');
+  invariant(isBooked || isNew, 'the far unit refuses a committed crossing');
   markFailedIfTransient(state, status, record, at);
   if (isBooked) reportLocal(state, record, at, isDebit);
   if (isBooked && isNew && balancesBoth(record, at)) outcome.amount = state.amount.slice();

@@ -38,9 +38,12 @@ export function followDebitUnit(
   const p = ids.foundAt;
   invariant(
     idStatus === IdStatus.row && rowKindOf(pending, p) === RowKind.creditSide,
-    'what has ended never crossed',
+    'a resolved transfer has no credit side here',
   );
-  invariant(ids.stateOf(pending, p) === PendingState.pending, 'a pending transfer has ended twice');
+  invariant(
+    ids.stateOf(pending, p) === PendingState.pending,
+    'a pending transfer is resolved twice',
+  );
   const credit = state.accounts.find(pending, p + TransferWord.creditAccountId);
   invariant(credit !== NO_ACCOUNT, 'a pending transfer lost its credit account');
   // Wait for the in-flight transfer that needs this account unchanged. It never waits itself, so

@@ -60,8 +60,8 @@ export function prepareCrossing(
 ): number {
   invariant(local !== NO_ACCOUNT, 'a crossing starts without an account in this unit');
   invariant(otherUnit !== state.unit, 'a crossing leads to its own unit');
-  invariant(!state.chain.open, 'a crossing opens where a chain could not undo it');
-  invariant(!resolves(event, eventAt), 'a post or void crosses as a new transfer');
+  invariant(!state.chain.open, 'a crossing opens inside an undoable chain');
+  invariant(!resolves(event, eventAt), 'a post or void is prepared as a new crossing');
   if (isEarmarked(event, eventAt) && state.ruleVersion < RuleVersion.common) {
     return InternalStatus.not_across_units;
   }

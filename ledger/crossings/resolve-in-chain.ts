@@ -38,7 +38,7 @@ export function tryResolve(
   at: number,
   event: number,
 ): number {
-  invariant(state.chain.open, 'a post or void is tried where it cannot be undone');
+  invariant(state.chain.open, 'a post or void is tried outside an undoable chain');
   const { ids } = state;
   const idStatus = ids.locatePending(words, at + W.pendingId, event);
   if (idStatus === IdStatus.open) return InternalStatus.in_flight;
@@ -70,8 +70,11 @@ export function openResolution(
 ): number {
   const { foundWords: pending, foundAt: p } = state.ids;
   const { draft } = state;
-  invariant(rowKindOf(pending, p) === RowKind.debitSide, 'a resolution starts away from home');
-  invariant(!state.chain.open, 'a crossing opens where a chain could not undo it');
+  invariant(
+    rowKindOf(pending, p) === RowKind.debitSide,
+    'a post or void starts off the debit side',
+  );
+  invariant(!state.chain.open, 'a crossing opens inside an undoable chain');
   const farUnit = otherUnitOf(pending, p);
   if (!mayOpen(state, farUnit)) return InternalStatus.in_flight;
   copyRecord(words, at, draft, 0);
@@ -99,7 +102,7 @@ export function describeResolution(
   const record = row + OpenRowWord.record;
   const idStatus = ids.locatePending(page, record + W.pendingId, event);
   const isFound = idStatus === IdStatus.row || idStatus === IdStatus.open;
-  invariant(isFound, 'a chain ends what was never pending');
+  invariant(isFound, 'a chain resolves an unknown transfer');
   copy(ids.foundWords, ids.foundAt + W.amount, page, row + OpenRowWord.released);
   page[record + W.ledger] = ids.foundWords[ids.foundAt + W.ledger]!;
 }
@@ -120,7 +123,7 @@ export function settleResolution(
   const record = channels.pool.offsetOf(slot) + OpenRowWord.record;
   const idStatus = ids.locatePending(words, record + W.pendingId, event);
   if (idStatus !== IdStatus.row) {
-    invariant(decided !== CREATED, 'a chain has ended what is not there');
+    invariant(decided !== CREATED, 'a committed chain resolves a missing transfer');
     return;
   }
   const pending = ids.foundWords;

@@ -434,9 +434,10 @@ export class KnownIds {
     if (result === 'burnt') return IdStatus.failed;
     if (result === 'archived') return IdStatus.archived;
     for (let word = 0; word < 4; word += 1) {
-      if (result[word] !== words[at + word]) throw new InvariantError('the books found another id');
+      if (result[word] !== words[at + word])
+        throw new InvariantError('a lookup returned a wrong id');
     }
-    invariant(result.length === TRANSFER_ROW_WORDS, 'the books found a row of another width');
+    invariant(result.length === TRANSFER_ROW_WORDS, 'a lookup returned a row of a wrong width');
     this.foundWords = result;
     this.foundAt = TransferRowWord.record;
     return IdStatus.row;

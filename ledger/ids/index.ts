@@ -77,7 +77,7 @@ export class IdIndex {
 
   /** Sizes an empty index for `size` entries, so that it need not grow. */
   reserve(size: number): void {
-    invariant(this.#size === 0 && this.#old === null, 'an index that is in use was sized anew');
+    invariant(this.#size === 0 && this.#old === null, 'an index was resized while in use');
     let capacity = CAPACITY_MIN;
     while (size * 2 >= capacity) capacity *= 2;
     this.#slots = new Int32Array(capacity * SLOT_WORDS);

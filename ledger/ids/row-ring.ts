@@ -78,7 +78,7 @@ export class RowRing {
   ): Uint32Array {
     invariant(
       serial >= this.#begin && serial <= this.#end,
-      'rows were dropped before they were folded',
+      'rows were dropped before their write-back',
     );
     const rows = allocate((this.#end - serial) * this.#rowWords);
     let to = 0;
@@ -95,7 +95,7 @@ export class RowRing {
 
   /** Drops the newest rows, from `serial` on. */
   truncate(serial: number): void {
-    invariant(serial >= this.#begin && serial <= this.#end, 'rows to take back are gone');
+    invariant(serial >= this.#begin && serial <= this.#end, 'rows to roll back are missing');
     this.#end = serial;
     const chunks = (serial - this.#base + CHUNK_MASK) >>> CHUNK_SHIFT;
     this.#chunks.length = Math.min(this.#chunks.length, Math.max(1, chunks));

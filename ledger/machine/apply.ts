@@ -189,7 +189,7 @@ function createAll(
 ): void {
   const { kind, count, flags, bodyAt } = subBatch;
   const { chain, deferred, lookAhead, time } = state;
-  invariant(!chain.open && deferred.isEmpty, 'a request inherits the work of another');
+  invariant(!chain.open && deferred.isEmpty, 'a previous request left unfinished work');
   const hintsAt = hintsOf(subBatch);
   let chainAt = bodyAt;
   let isDeferred = false;

@@ -58,13 +58,13 @@ export function prepareChain(
   const { lo, hi } = time;
   const { kind, words, count } = members;
   const next = nextUnit(state, members);
-  invariant(next !== state.unit, 'the route of a chain stays in its unit');
+  invariant(next !== state.unit, 'the next unit of a chain is the current one');
   state.ticket = members.ticket;
   chain.begin(state, results);
   const failure = tryChain(state, members, requester === null, next);
   const opens = failure === null && next !== NO_UNIT;
   if (failure !== null || opens) chain.undo(state);
-  else invariant(members.provisional === 0, 'a doomed chain is booked');
+  else invariant(members.provisional === 0, 'a confirming attempt is booked');
   chain.end();
   time.set(lo, hi);
   const isDeferred = requester === null && failure !== null && needsRetry(failure.status);

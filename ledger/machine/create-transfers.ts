@@ -120,7 +120,10 @@ function withoutAccount(
   debit: AccountHandle,
   credit: AccountHandle,
 ): number {
-  invariant(debit === NO_ACCOUNT || credit === NO_ACCOUNT, 'a local transfer is to cross');
+  invariant(
+    debit === NO_ACCOUNT || credit === NO_ACCOUNT,
+    'a local transfer is treated as a crossing',
+  );
   const { unit } = state;
   const debitOwner = state.debitUnitOf(words, at);
   const creditOwner = state.creditUnitOf(words, at);

@@ -80,7 +80,7 @@ export function tryChain(
   next: number,
 ): ChainFailure | null {
   const { outcome, draft, time } = state;
-  invariant(state.chain.open, 'a chain is tried where it cannot be undone');
+  invariant(state.chain.open, 'a chain is tried without an open undo log');
   const { words, at, stride, provisional } = members;
   const { lo, hi } = time;
   const waits = { member: 0, status: InternalStatus.in_flight, timestampLo: lo, timestampHi: hi };

@@ -380,7 +380,7 @@ export class AccountStore {
   #loadOne(rows: Uint32Array, at: number): void {
     const stored = rows[at + AccountRowWord.handle];
     if (stored !== this.#count) {
-      throw new InvariantError(`account ${stored} of the books stands at ${this.#count}`);
+      throw new InvariantError(`stored account ${stored} is loaded at index ${this.#count}`);
     }
     const handle = this.#append(rows, at);
     const page = this.pageOf(handle);

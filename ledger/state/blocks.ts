@@ -86,7 +86,10 @@ export class Blocks {
       amounts: 0,
     };
     const id = row.subarray(TransferWord.id, TransferWord.id + 4).join();
-    invariant(active.rows.has(id) === (sign === -1), 'a block is set twice, or lifted unset');
+    invariant(
+      active.rows.has(id) === (sign === -1),
+      'a block is set twice, or lifted while not set',
+    );
     if (sign === 1) active.rows.set(id, row);
     else active.rows.delete(id);
     const flags = flagsOf(row);

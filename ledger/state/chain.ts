@@ -113,7 +113,7 @@ export class ChainUndoLog {
    * changes their results to `linked_event_failed`.
    */
   break(state: Undoable, results: ChainResults): void {
-    invariant(this.open && !this.broken, 'there is no chain to break');
+    invariant(this.open && !this.broken, 'no open, intact chain to fail');
     this.broken = true;
     this.undo(state);
     this.#failResults(state, results);

@@ -369,7 +369,7 @@ export class Channels {
   loadOpen(rows: Uint32Array, at: number): OpenSlot {
     const channel = this.#loaded(rows[at + OpenRowWord.farUnit]!);
     const sequence = readSafeU64(rows, at + OpenRowWord.sequence);
-    invariant(sequence <= channel.lastSequence, 'an open crossing is past its channel');
+    invariant(sequence <= channel.lastSequence, 'a crossing has an unissued sequence');
     const slot = this.pool.take();
     const [page, row] = [this.pool.pageOf(slot), this.pool.offsetOf(slot)];
     page.set(rows.subarray(at, at + OPEN_ROW_WORDS), row);

@@ -83,8 +83,8 @@ export class AccountPriorities implements PriorityChanges {
   }
 
   grant(accounts: AccountStore, earmarks: Earmarks, handle: AccountHandle, priority: number): void {
-    invariant(handle < accounts.count && priority !== 0, 'a turn has no account or no ticket');
-    invariant(earmarks.count(handle, EarmarkWord.priority) === 0, 'an account has two turns');
+    invariant(handle < accounts.count && priority !== 0, 'a priority has no account or no ticket');
+    invariant(earmarks.count(handle, EarmarkWord.priority) === 0, 'an account has two priorities');
     const slot = earmarks.take(handle);
     earmarks.words[slot + EarmarkWord.priority] = priority;
     this.#granted.push(handle);

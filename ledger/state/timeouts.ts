@@ -78,7 +78,7 @@ export class Timeouts {
    */
   remove(timestampLo: number, timestampHi: number): void {
     const slot = this.#slotOf(timestampLo, timestampHi);
-    invariant(slot !== NONE, 'a pending transfer with a timeout is not known as such');
+    invariant(slot !== NONE, 'a pending transfer is missing from the timeout index');
     const timer = this.#index.valueAt(slot) - 1;
     const position = this.#pageOf(timer)[this.#offsetOf(timer) + RowWord.position]!;
     this.#index.removeAt(slot);

@@ -24,12 +24,12 @@ export function expirePending(
   const isFound = ids.locateRow(words, at, event);
   // The transfer was archived and deleted, so it has already ended: unresolved ones are kept.
   if (!isFound && readU64(words, at) <= (ids.horizon?.row ?? 0n)) return InternalStatus.not_expired;
-  invariant(isFound, 'what is to expire was never booked');
+  invariant(isFound, 'the transfer to expire was not found');
   const pending = ids.foundWords;
   const p = ids.foundAt;
 
   const timeout = timeoutOf(pending, p);
-  invariant(isPending(pending, p) && timeout !== 0, 'what is to expire never does');
+  invariant(isPending(pending, p) && timeout !== 0, 'the transfer to expire has no timeout');
   if (ids.stateOf(pending, p) !== PendingState.pending) return InternalStatus.not_expired;
   const timestamp = p + TransferWord.timestamp;
   deadline.set(pending[timestamp]!, pending[timestamp + 1]!, timeout);

@@ -42,7 +42,7 @@ export function bookHere(
   invariant(debit !== NO_ACCOUNT && credit !== NO_ACCOUNT, 'a local transfer lacks an account');
   invariant(debit !== credit, 'a transfer from an account to itself passed the field rules');
   invariant(!resolves(event, eventAt), 'a post or void is booked as a new transfer');
-  invariant(!state.prepares, 'a local transfer is to wait for the decision of another unit');
+  invariant(!state.prepares, 'a local transfer is booked while preparing a crossing');
 
   const ledger = accounts.ledgerOf(debit);
   if (ledger !== accounts.ledgerOf(credit)) return S.accounts_must_have_the_same_ledger;

@@ -119,7 +119,10 @@ export class SnapshotReader {
       throw error;
     }
     const isHeld = this.#file.database.inTransaction;
-    invariant(isHeld !== this.offer.isPart, 'only the last part of a copy is read from one state');
+    invariant(
+      isHeld !== this.offer.isPart,
+      'a snapshot part is read in the wrong transaction mode',
+    );
     this.#assertSameBase();
   }
 

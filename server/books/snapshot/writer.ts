@@ -164,7 +164,7 @@ export class SnapshotWriter {
     };
     const { transferCount, eventCount } = this.#has;
     const isWithin = transferCount <= state.transferCount && eventCount <= state.eventCount;
-    invariant(isWithin, 'a copy has more rows than its source');
+    invariant(isWithin, 'a snapshot has more rows than its source');
     this.#writeMeta(this.#has);
     this.#database.exec('COMMIT');
     this.#database.exec('BEGIN');
@@ -243,7 +243,10 @@ export class SnapshotWriter {
 
   #beginWithoutRuns(): void {
     const { transferCount, lacksRuns } = this.#has;
-    invariant(transferCount === 0 || lacksRuns === true, 'books with runs are to take others');
+    invariant(
+      transferCount === 0 || lacksRuns === true,
+      'snapshot runs are sent to books with runs',
+    );
     this.#indexes = null;
     this.#isWithoutRuns = true;
   }
@@ -288,7 +291,7 @@ export class SnapshotWriter {
   #addToBase({ table, rows }: BooksChunk): void {
     const database = this.#database;
     const { base } = this.#totals;
-    invariant(base !== null, 'parts of a base come before it');
+    invariant(base !== null, 'chunks of a base arrived before the base');
     // The sum of the rows needs the history before the new base, which the runs still to come don't
     // have.
     if (this.#indexes === null && !base.isStart)
@@ -313,7 +316,7 @@ export class SnapshotWriter {
     this.#totals.finish(state);
     this.#writeMeta(state);
     const isDense = tableOf(this.#database, 'account_row').count === countAccounts(this.#database);
-    invariant(isDense, 'a copy lacks accounts between others');
+    invariant(isDense, 'a snapshot has a gap in its accounts');
     this.#dropLiftedBlocks();
     this.#database.exec('COMMIT');
     this.#database.pragma('journal_mode = WAL');
@@ -342,7 +345,7 @@ export class SnapshotWriter {
       database: this.#database,
       reading: (_, read) => read(),
     });
-    invariant(written === lastRowTimestamp, 'rows of a copy were counted and not written');
+    invariant(written === lastRowTimestamp, 'snapshot rows were counted but not written');
     const list = tableOf(this.#database, 'run_list');
     if (lacksRuns) list.put(...list.only().with(1, LACKS_RUNS));
     else this.#indexes!.save(state.transferCount);

@@ -91,7 +91,7 @@ export class BalanceBlocks {
     }
     const next = this.#appendAll(this.#takeBackShort(span.next), balances);
     if (isCounted) this.#counted = next;
-    invariant(next - first >= added, 'new balances are dropped at once');
+    invariant(next - first >= added, 'newly written balances were dropped');
   }
 
   /**

@@ -102,8 +102,11 @@ function* pruneRows(database: Database, kept: KeptReader, last: bigint, stepBloc
     const through = u64At(all, all.length - TRANSFER_ROW_WORDS + TransferRowWord.rowTimestamp);
     if (rows.length < all.length) {
       const changes = table.delete([after + 1n], [through]);
-      invariant(changes === values.length, 'other blocks are deleted than were read');
-      invariant(countAfter(rows, last) === countAfter(all, last), 'a row after the horizon goes');
+      invariant(changes === values.length, 'deleted and read blocks differ in number');
+      invariant(
+        countAfter(rows, last) === countAfter(all, last),
+        'a row after the horizon is pruned',
+      );
       insertBlocks(database, rows);
     }
     after = through;
@@ -161,7 +164,7 @@ function* pruneFailedIds(walk: TableWalk, isIdGone: IsIdGone): Steps {
   for (const _ of pruneTable(walk, 'transfer_id', {}, isGone)) {
     const meta = readMeta(database);
     const burntCount = meta.burntCount - failed.length;
-    invariant(burntCount >= 0, 'more burnt ids are deleted than the books count');
+    invariant(burntCount >= 0, 'more failed ids are deleted than the books count');
     const sum = subtractSum(meta.burntSum, burntSum(concat(failed.splice(0))));
     yield writeMeta(database, { ...meta, burntCount, burntSum: sum });
   }

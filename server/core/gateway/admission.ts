@@ -234,7 +234,7 @@ export class Admission {
     for (const share of this.#loads.values()) {
       for (const [connection, queue] of share.queues) {
         invariant(queue.waiting === queue.entries.length, 'a queue has lost count of its requests');
-        invariant(queue.isActive || queue.waiting === 0, 'requests wait without a turn');
+        invariant(queue.isActive || queue.waiting === 0, 'requests wait in an inactive queue');
         if (queue.isActive) this.#refuseLate(queue, nowMs);
         else share.queues.delete(connection);
       }
@@ -243,7 +243,10 @@ export class Admission {
       share.rotation.current();
       const hasGone = share.cost === 0 && nowMs - share.activeMs >= CALLER_ACTIVE_MS;
       if (!hasGone) continue;
-      invariant(share.costUnderWay === 0 && share.waitingCost === 0, 'a caller goes with requests');
+      invariant(
+        share.costUnderWay === 0 && share.waitingCost === 0,
+        'a removed caller has requests',
+      );
       this.#loads.delete(share.caller);
     }
     this.#next();
@@ -374,7 +377,7 @@ export class Admission {
 
   #shrink(entry: Entry, cost: number, messages: number): void {
     if (entry.state === 'left') return;
-    invariant(entry.state !== 'waiting' && cost <= entry.cost, 'a part ends that has not begun');
+    invariant(entry.state !== 'waiting' && cost <= entry.cost, 'unadmitted cost is released');
     if (messages > 0) this.#recordLatency(entry, cost, messages);
     entry.cost -= cost;
     entry.share.cost -= cost;
@@ -419,7 +422,7 @@ export class Admission {
       const share = this.#rotation.current();
       if (share === undefined || !this.#mayBegin(share)) return;
       const queue = share.rotation.current();
-      invariant(queue !== undefined, 'a caller has its turn, and none of its connections waits');
+      invariant(queue !== undefined, 'a scheduled caller has no connection with waiting requests');
       const entry = queue.entries.shift()!;
       share.credit -= entry.cost;
       queue.credit -= entry.cost;

@@ -307,7 +307,7 @@ export class EventRequest implements RequestHandle {
   }
 
   #send({ unit, isOverUnits, provisional, events }: Group, release: () => void): void {
-    invariant(provisional === 0 || isOverUnits, 'a provisional refusal is confirmed by one unit');
+    invariant(provisional === 0 || isOverUnits, 'a confirming attempt is sent as a local one');
     const flags = this.#flags | (isOverUnits ? SubBatchFlag.overUnits : 0);
     this.#propose(unit, this.#packer.pack(events, flags, provisional, this.#retries), (results) => {
       release();
@@ -343,7 +343,7 @@ export class EventRequest implements RequestHandle {
     for (let i = 0; i < events.length; ) {
       const first = events[i]!;
       const count = this.#endOf(first) - first;
-      invariant(events[i + count - 1] === first + count - 1, 'a chain was sent in part');
+      invariant(events[i + count - 1] === first + count - 1, 'only part of a chain was sent');
       let isFinal = true;
       for (let k = i; k < i + count; k += 1) isFinal &&= !needsRetry(results[k * stride]!);
       if (isFinal || !this.#retries.record(first, count, results.subarray(i * stride), stride)) {

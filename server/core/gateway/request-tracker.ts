@@ -135,7 +135,10 @@ export class TrackedRequest<Answer> implements RequestHandle {
   releaseEarly(events: readonly number[], results: Uint32Array): void {
     const { messages } = this.#arrival;
     if (messages === 1) return;
-    invariant(events.length < this.#openMessages, 'the last transfer of a request ends early');
+    invariant(
+      events.length < this.#openMessages,
+      'the last transfer of a request is answered early',
+    );
     const answered = events.filter((event) => hasResult(results, messages, event)).length;
     this.#answeredEarly += answered;
     this.#openMessages -= events.length;

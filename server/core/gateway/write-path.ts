@@ -81,7 +81,7 @@ function dispatch(
     const request = new EventRequest(context, kind, records, count, balances, tracked.finish);
     return request.start(progress !== undefined);
   }
-  invariant(kind === 'transfers', 'accounts are coalesced');
+  invariant(kind === 'transfers', 'a coalesced request has accounts');
   invariant(!balances, 'a coalesced request with balances has several routes');
   const report: EarlyResults = (ended, results) => {
     tracked.releaseEarly(ended, results);

@@ -77,7 +77,7 @@ describe('LeaderBalancer', () => {
     const { units, moved } = setUp();
     const transfers = new LeadershipTransfers(SELF);
     transfers.begin(units[0]!, PREFERRED);
-    expect(() => transfers.begin(units[1]!, PREFERRED)).toThrow('begins beside another');
+    expect(() => transfers.begin(units[1]!, PREFERRED)).toThrow('overlaps another');
     expect(units[1]!.isPaused).toBe(false);
     transfers.begin(units[1]!, PREFERRED, true);
     expect(moved).toEqual([2]);

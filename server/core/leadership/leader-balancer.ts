@@ -142,7 +142,7 @@ export class LeaderBalancer {
   }
 
   #begin(unit: LedUnit, to: ServerId, nowMs: number): void {
-    invariant(this.#current === null, 'the balancer loses track of a transfer');
+    invariant(this.#current === null, 'the balancer starts a second transfer');
     this.#current = { unit, giveUpMs: nowMs + LEADER_BALANCE_GIVE_UP_MS };
     this.#options.transfers.begin(unit, to);
   }

@@ -57,8 +57,11 @@ export class LeadershipTransfers {
    * in flight, so some of them must be retried.
    */
   begin(unit: LedUnit, to: ServerId, isUrgent = false): void {
-    invariant(to !== 0 && to !== this.#self, 'leadership is moved to no other server');
-    invariant(isUrgent || this.#underWay.size === 0, 'a planned transfer begins beside another');
+    invariant(to !== 0 && to !== this.#self, 'leadership is moved to itself or nobody');
+    invariant(
+      isUrgent || this.#underWay.size === 0,
+      'a planned leadership transfer overlaps another',
+    );
     const { term } = unit.group.raft;
     unit.isPaused = true;
     this.#underWay.set(unit.unit, { unit, to, term, isRequested: isUrgent });
@@ -83,7 +86,7 @@ export class LeadershipTransfers {
   requestWhenQuiet(unit: LedUnit): void {
     const transfer = this.#underWay.get(unit.unit);
     if (transfer === undefined || transfer.isRequested || !unit.isQuiet) return;
-    invariant(isLeading(transfer), 'a transfer is asked for after its term of leadership');
+    invariant(isLeading(transfer), 'a leadership transfer is requested after its term');
     transfer.isRequested = true;
     unit.group.raft.transferLeadership(transfer.to);
   }
@@ -102,7 +105,7 @@ export class LeadershipTransfers {
 
   /** Steps down as the unit's leader without a successor, so that its servers hold an election. */
   resign(unit: LedUnit): void {
-    invariant(unit.group.raft.role === 'leader', 'a server resigns from what it does not lead');
+    invariant(unit.group.raft.role === 'leader', 'a server resigns a unit it does not lead');
     const transfer = this.#underWay.get(unit.unit);
     if (transfer !== undefined) this.#end(transfer);
     unit.group.raft.resign();

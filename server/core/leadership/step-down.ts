@@ -76,7 +76,7 @@ export class StepDown {
 
   #stay(unit: LedUnit): void {
     if (this.#giveUpMs.delete(unit.unit)) this.#transfers.cancel(unit);
-    invariant(this.#transfers.targetOf(unit) === 0, 'a sick server has a transfer without an end');
+    invariant(this.#transfers.targetOf(unit) === 0, 'a leadership transfer outlives its step-down');
   }
 }
 

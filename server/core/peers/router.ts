@@ -293,7 +293,7 @@ export class Router {
       const ref = (message.ref + i) >>> 0;
       const pending = this.#sent.get(ref);
       if (pending === undefined) continue; // The request was answered before, or cancelled.
-      invariant(pending.ref === ref, 'a request is kept under the ref of another');
+      invariant(pending.ref === ref, 'a request is stored under a wrong ref');
       invariant(pending.state !== 'ended', 'a request that has ended is answered');
       if (message.outcome === ReplyOutcome.done) {
         this.#end(pending);

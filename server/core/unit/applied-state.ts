@@ -329,7 +329,7 @@ export class AppliedState implements StateMachine {
   }
 
   #commit(writeBatch: WriteBatch, membership: Membership): void {
-    invariant(this.#isWritingBack, 'a write batch is committed that was not taken');
+    invariant(this.#isWritingBack, 'a write batch is committed outside a write-back');
     const machine = this.#machine;
     this.books.commit({ ...writeBatch, membership: encodeMembership(membership) }, (error) => {
       invariant(machine === this.#machine, 'the machine was replaced during a write-back');
