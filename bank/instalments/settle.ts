@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { formatId, type NewTransfer } from '../../client/index.ts';
+import { sum } from '../basics/bigint.ts';
 import { debitBalance, TransferCode } from '../basics/chart.ts';
 import { BankError } from '../basics/error.ts';
 import { rateOf } from '../interest/accrual.ts';
-import { DEBTS, type Debts, termsOn } from '../interest/terms.ts';
+import { DEBTS, type Debt, type Debts, termsOn } from '../interest/terms.ts';
 import { ACCOUNT_OF_DEBT } from '../loans/loan.ts';
 import { balanceOf } from '../loans/uncharged.ts';
 import { versionRecord } from '../loans/version.ts';
@@ -63,7 +64,7 @@ export function settle(
   const before = amortizationOn(state, lastDayOf(state.history));
   const mismatch = mismatchOf(state, before.owed);
   if (mismatch !== null) return mismatch;
-  const booked = totalsOf(before);
+  const [booked, owed] = [totalsOf(before), { ...before.owed }];
 
   // 2. Advance to today, and choose the event.
   const isBehind = advanceToToday(state, before);
@@ -89,6 +90,10 @@ export function settle(
     ]),
     ...(rate === undefined ? [] : [accrualTransfer(loan, rate)]),
   ]);
+  for (const debt of debtsToVerify(events)) {
+    const balance = owed[debt] + netDebit(transfers, loan.account(ACCOUNT_OF_DEBT[debt]));
+    assert(balance === after.owed[debt], `the postings leave ${debt} different from the schedule`);
+  }
 
   // 5. Pack the event into the transfer that takes the loan's next version number.
   const checkpoint = hasNewTerms || rate !== undefined ? null : checkpointOf(state, event, after);
@@ -115,6 +120,24 @@ function mismatchOf(state: LoanState, owed: Debts): BankError | null {
     'loan_differs',
     `loan: account ${formatId(loan.account(ACCOUNT_OF_DEBT[debt]))} has ${text(booked[debt])} of ${debt}, and the schedule ${text(owed[debt])}; reverse what another program has booked there`,
   );
+}
+
+/**
+ * Returns the debts that the postings for the last of `events` must, by themselves, bring to what
+ * is owed afterwards. That always holds for interest. It holds for principal after a payment, unless
+ * the loan has had a write-off, because the totals keep only the last one. Fees are left out: the
+ * postings don't cover the fees that events charge.
+ */
+function debtsToVerify(events: readonly LoanEvent[]): Debt[] {
+  const hasWriteOff = events.some(({ kind }) => kind === 'write-off');
+  return isPayment(events.at(-1)!) && !hasWriteOff ? ['interest', 'principal'] : ['interest'];
+}
+
+/** Returns the sum of the debits of `transfers` to `account`, less their credits to it. */
+function netDebit(transfers: readonly NewTransfer[], account: bigint): bigint {
+  const total = (side: 'debitAccountId' | 'creditAccountId') =>
+    sum(transfers.filter((one) => one[side] === account).map(({ amount }) => amount));
+  return total('debitAccountId') - total('creditAccountId');
 }
 
 /**
