@@ -8,6 +8,20 @@ const SIZES = Array.from({ length: NUMBER_BITS + 1 }, (_, bits) => 2 ** bits);
  */
 export type BitLayout<Field extends string> = Readonly<Record<Field, number>>;
 
+/**
+ * Validates a layout of bit fields and returns it. Throws if the fields need more than `bits`
+ * together, or one is too wide for a JavaScript number.
+ */
+export function checkedLayout<Field extends string>(bits: number, layout: BitLayout<Field>) {
+  const widths = Object.values<number>(layout);
+  assert(widths.reduce((a, b) => a + b) <= bits, `the fields do not fit into ${bits} bits`);
+  assert(
+    Math.min(...widths) >= 1 && Math.max(...widths) <= NUMBER_BITS,
+    'a field is not 1 to 53 bits',
+  );
+  return layout;
+}
+
 export function pack<Field extends string>(
   layout: BitLayout<Field>,
   values: Readonly<Record<NoInfer<Field>, number | bigint | boolean>>,

@@ -1,4 +1,4 @@
-import { pack, unpack } from '../basics/bits.ts';
+import { checkedLayout, pack, unpack } from '../basics/bits.ts';
 import type { BankState } from '../institution/institution.ts';
 import { type Pricing, rateOf } from '../interest/accrual.ts';
 import { DEBTS, EARLY, ROUNDINGS, withBackdated } from '../interest/terms.ts';
@@ -13,7 +13,7 @@ import type { LoanEvent } from './events.ts';
  * interest and principal. The balloon is in `userData128`, and the due days are on the principal
  * account.
  */
-const FIELDS = {
+const FIELDS = checkedLayout(64, {
   method: 2,
   interestOnly: 10,
   sizedOver: 11,
@@ -22,7 +22,7 @@ const FIELDS = {
   first: 2,
   second: 2,
   third: 2,
-} as const;
+});
 
 /**
  * Extracts the part of an instalment loan's agreement that interest accrual needs: its due days and

@@ -5,7 +5,7 @@
  * history.
  */
 import type { AccountTransfer, NewTransfer } from '../../client/index.ts';
-import { pack, unpack } from '../basics/bits.ts';
+import { checkedLayout, pack, unpack } from '../basics/bits.ts';
 import { TransferCode } from '../basics/chart.ts';
 import type { Day } from '../basics/dates.ts';
 import { isDerivedFrom } from '../basics/derived-id.ts';
@@ -115,7 +115,7 @@ export interface LoanEvent extends NewLoanEvent {
  * transfer that stores the event. The amount is in the bits above, and the booking day in
  * `userData64`.
  */
-const FIELDS = { kind: 4, day: 22 } as const;
+const FIELDS = checkedLayout(26, { kind: 4, day: 22 });
 const AMOUNT_SHIFT = 26n;
 /**
  * Flag in a stored loan event's `userData64`, above the booking day: the event was booked under
@@ -131,14 +131,19 @@ export const EVENT_AMOUNT_MAX = 2n ** (128n - AMOUNT_SHIFT) - 1n;
  * Bit layout of `userData128` for a stored collection that includes a snapshot of the loan
  * (checkpoint). The snapshot's rounding remainder of interest is in `userData64`.
  */
-const CHECKPOINT_FIELDS = { ...FIELDS, amount: 40, size: 40, principalCheck: 22 } as const;
+const CHECKPOINT_FIELDS = checkedLayout(128, {
+  ...FIELDS,
+  amount: 40,
+  size: 40,
+  principalCheck: 22,
+});
 const CHECK_PRIME = 4_194_301n;
 
 /**
  * Bit layout in which a change of a loan's terms is packed into a transfer's `userData128`. `rate`
  * holds the rate + 1, or with `isMargin` the margin + RATE_MAX + 1. A field of 0 means unchanged.
  */
-const CHANGE_FIELDS = {
+const CHANGE_FIELDS = checkedLayout(128, {
   day: 22,
   rate: 25,
   isMargin: 1,
@@ -149,7 +154,7 @@ const CHANGE_FIELDS = {
   pauseUntil: 22,
   arrears: 2,
   lowersInstalment: 1,
-} as const;
+});
 /**
  * Options of an instalment loan's repayment, stored as flags in its first transfer's `userData64`:
  * the money is paid in from cash, and a prepayment lowers the future instalments.

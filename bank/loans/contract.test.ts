@@ -1,12 +1,7 @@
 import { expect, it } from 'vitest';
+import { checkedLayout } from '../basics/bits.ts';
 import { parseDay } from '../basics/dates.ts';
-import {
-  CONTRACT_LAYOUT,
-  checkedLayout,
-  contractIn,
-  type LoanContract,
-  userDataOfContract,
-} from './contract.ts';
+import { CONTRACT_LAYOUT, contractIn, type LoanContract, userDataOfContract } from './contract.ts';
 
 const LINE: LoanContract = { product: 7, margin: 12_500, firstDay: 20_000, dueDate: 15 };
 const LOAN: LoanContract = {

@@ -1,6 +1,5 @@
-import assert from 'node:assert/strict';
 import type { Account } from '../../client/index.ts';
-import { type BitLayout, pack, unpack } from '../basics/bits.ts';
+import { checkedLayout, pack, unpack } from '../basics/bits.ts';
 import { LOAN_NUMBER_MAX } from '../basics/chart.ts';
 import { type Day, partsOf } from '../basics/dates.ts';
 import { GUARD_PRODUCT } from '../control-records/entries.ts';
@@ -68,17 +67,6 @@ export const CONTRACT_LAYOUT = checkedLayout(128, {
   isImported: 1,
 });
 const ALL_ZERO = unpack(CONTRACT_LAYOUT, 0n);
-
-/**
- * Validates a layout of bit fields and returns it. Throws if the fields need more than `bits`
- * together, or one is too wide for a JavaScript number.
- */
-export function checkedLayout<Field extends string>(bits: number, layout: BitLayout<Field>) {
-  const widths = Object.values<number>(layout);
-  assert(widths.reduce((a, b) => a + b) <= bits, `the fields do not fit into ${bits} bits`);
-  assert(Math.min(...widths) >= 1 && Math.max(...widths) <= 53, 'a field is not 1 to 53 bits');
-  return layout;
-}
 
 /**
  * Whether release 0.2.0 would misread this loan contract. If so, it is stored under an invalid
