@@ -1,4 +1,5 @@
 import { invariant } from '../../../consensus/invariant.ts';
+import { NO_UNIT } from '../../../ledger/crossings/chain-route.ts';
 import { flagsOf } from '../../../ledger/fields.ts';
 import {
   AccountFlag,
@@ -8,6 +9,7 @@ import {
   ResultWord,
   SubBatchFlag,
   TransferFlag,
+  UNIT_MAX,
   WORD_BYTES,
 } from '../../../ledger/layout.ts';
 import { LINKED_EVENT_CHAIN_OPEN, needsRetry, TransferStatus } from '../../../ledger/status.ts';
@@ -25,7 +27,7 @@ import { RequestOrder } from './request-order.ts';
 import { readMissingBalances } from './result-lookups.ts';
 import { RetryState } from './retry-state.ts';
 import { RoundSchedule } from './round-schedule.ts';
-import { chainEnd, type EventKind, isLinked, NO_UNIT, Routing } from './routing.ts';
+import { chainEnd, type EventKind, isLinked, Routing } from './routing.ts';
 import { SendPacer } from './send-pacer.ts';
 import { SubBatchPacker } from './sub-batch-packer.ts';
 
@@ -213,7 +215,8 @@ export class EventRequest implements RequestHandle {
 
   #addToGroup(groups: Map<number, Group>, first: number, unit: number, isOverUnits: boolean): void {
     const provisional = this.#retries.of(first)?.provisional ?? 0;
-    const key = provisional * 2 ** 17 + unit * 2 + Number(isOverUnits);
+    // Packs the 3 values that define a group into one number, which is a cheap Map key.
+    const key = (provisional * (UNIT_MAX + 1) + unit) * 2 + Number(isOverUnits);
     let group = groups.get(key);
     if (group === undefined) {
       group = { unit, isOverUnits, provisional, events: [] };
@@ -345,7 +348,8 @@ export class EventRequest implements RequestHandle {
       const count = this.#endOf(first) - first;
       invariant(events[i + count - 1] === first + count - 1, 'only part of a chain was sent');
       let isFinal = true;
-      for (let k = i; k < i + count; k += 1) isFinal &&= !needsRetry(results[k * stride]!);
+      for (let k = i; k < i + count; k += 1)
+        isFinal &&= !needsRetry(results[k * stride + ResultWord.status]!);
       if (isFinal || !this.#retries.record(first, count, results.subarray(i * stride), stride)) {
         this.#storeResults(first, count, results, i * stride);
       }
@@ -389,7 +393,9 @@ export class EventRequest implements RequestHandle {
     invariant(this.#sent.size === 0, 'a round ends while some of its events are in flight');
     this.#state = 'idle';
     const before = this.#unfinished.length;
-    this.#unfinished = this.#unfinished.filter((i) => this.#results[i * this.#stride] === 0);
+    this.#unfinished = this.#unfinished.filter(
+      (i) => this.#results[i * this.#stride + ResultWord.status] === 0,
+    );
     const nowMs = this.#context.nowMs();
     const next = this.#schedule.endRound(before - this.#unfinished.length, nowMs);
     if (next === 'retryNow') this.#beginRound();

@@ -1,14 +1,13 @@
+import { flagsOf, hasAny } from '../../../ledger/fields.ts';
 import { RECORD_WORDS, TransferFlag, TransferWord } from '../../../ledger/layout.ts';
 import { resolves } from '../../../ledger/row-kind.ts';
 
 const W = TransferWord;
 /**
- * Mask of the transfer flags that rule out the shortcut in keeping a request's transfers in order,
- * because later transfers may have to wait for one with such a flag. These are all flags except
- * `pending` and `noted` (has remittance information). Apply it to the word that holds a transfer's
- * code and flags.
+ * The only flags that a transfer may have for `unmarkLocal` to take its shortcut: `pending` and
+ * `noted` (has remittance information). With any other flag, later transfers may have to wait for it.
  */
-const SPECIAL = ~(((TransferFlag.pending | TransferFlag.noted) << 16) | 0xffff);
+const ORDINARY_FLAGS = TransferFlag.pending | TransferFlag.noted;
 /**
  * Counters per transfer in the counting Bloom filter that finds transfers which share an id or
  * account. With 3 ids in each transfer, about 1 transfer in 10 is a false positive.
@@ -81,7 +80,7 @@ export function unmarkLocal(
   for (let i = 0, at = 0; i < marks.length; i += 1, at += RECORD_WORDS) {
     if (marks[i] === 0) continue;
     const isOrdinary =
-      ((records[at + W.codeAndFlags]! & SPECIAL) | records[at + W.amount + 3]!) === 0;
+      !hasAny(flagsOf(records, at), ~ORDINARY_FLAGS) && records[at + W.amount + 3] === 0;
     if (!isOrdinary) return marks.length;
     const debit = at + W.debitAccountId;
     const credit = at + W.creditAccountId;

@@ -1,4 +1,5 @@
 import { invariant } from '../../../consensus/invariant.ts';
+import { highHalf } from '../../../ledger/fields.ts';
 import { RECORD_WORDS, ResultFlag, ResultWord, TransferWord } from '../../../ledger/layout.ts';
 import {
   isProvisional,
@@ -145,7 +146,7 @@ export class RetryState {
         if (count === 1 || this.of(first)?.crosses === true) return false;
         this.#item(first).crosses = true;
       } else if (!exists) {
-        this.#keepOldest(isGuess ? flags >>> 16 : ticketAt(timestamp[0]!, timestamp[1]!));
+        this.#keepOldest(isGuess ? highHalf(flags) : ticketAt(timestamp[0]!, timestamp[1]!));
       }
       if (isProvisional(status)) {
         this.#item(first).provisional = provisionalOf(status, member);

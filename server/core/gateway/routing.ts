@@ -1,20 +1,12 @@
-import { confirmingUnitAfter } from '../../../ledger/crossings/chain-route.ts';
-import { flagsOf, hasFlag } from '../../../ledger/fields.ts';
+import { confirmingUnitAfter, NO_UNIT } from '../../../ledger/crossings/chain-route.ts';
+import { flagsOf, hasFlag, RESOLVING } from '../../../ledger/fields.ts';
 import { AccountWord, RECORD_WORDS, TransferFlag } from '../../../ledger/layout.ts';
 import { omitsAccount } from '../../../ledger/provisional-refusal.ts';
 import { creditHome, debitHome, isSpreadId } from '../../../ledger/spread.ts';
 import { equal, isHighHalfMax, isZero } from '../../../ledger/u128.ts';
 import type { GatewayContext } from './context.ts';
 
-const RESOLVES = TransferFlag.postPendingTransfer | TransferFlag.voidPendingTransfer;
-
 export type EventKind = 'accounts' | 'transfers';
-
-/**
- * Placeholder for a unit number: the event's unit must be looked up first, or the id belongs to no
- * client's account.
- */
-export const NO_UNIT = 0;
 
 /**
  * What earlier attempts to book a transfer or linked chain have revealed, and what affects the unit
@@ -116,12 +108,12 @@ export class Routing {
     if (this.#kind === 'accounts') return this.#context.unitOf(this.#records, at + AccountWord.id);
     const flags = this.#flags(event);
     const home = debitHome(this.#records, at);
-    if ((flags & RESOLVES) !== 0 && isZero(this.#records, home)) {
+    if ((flags & RESOLVING) !== 0 && isZero(this.#records, home)) {
       const units = this.#context.units();
       return units.length === 1 ? units[0]! : NO_UNIT;
     }
     const startsAtCredit =
-      (flags & (RESOLVES | TransferFlag.balancingCredit)) === TransferFlag.balancingCredit;
+      (flags & (RESOLVING | TransferFlag.balancingCredit)) === TransferFlag.balancingCredit;
     const start = startsAtCredit ? creditHome(this.#records, at) : home;
     return this.#context.unitOf(this.#records, start);
   }
@@ -148,7 +140,7 @@ export class Routing {
    * void in a cluster of several units, whose pending transfer could be in any.
    */
   #mayBeAnywhere(event: number): boolean {
-    const isResolving = this.#kind === 'transfers' && (this.#flags(event) & RESOLVES) !== 0;
+    const isResolving = this.#kind === 'transfers' && (this.#flags(event) & RESOLVING) !== 0;
     return isResolving && this.#context.units().length > 1;
   }
 
