@@ -33,16 +33,16 @@ def is_posting_day(terms, start, maturity, day):
     return day.day == due and months % MONTHS[terms["post"]] == 0
 
 
-def live(deeds, terms_on, years, last_day, earned):
-    customer, product = deeds[0]["customer"], int(deeds[0]["product"])
-    start = date.fromisoformat(deeds[0]["day"])
-    maturity = deeds[0]["maturity"] and date.fromisoformat(deeds[0]["maturity"])
-    fixed = maturity and slices(terms_on(product, start), int(deeds[0]["amount"]))[0][1]
-    by_day = {date.fromisoformat(deed["day"]): deed for deed in deeds}
+def live(events, terms_on, years, last_day, earned):
+    customer, product = events[0]["customer"], int(events[0]["product"])
+    start = date.fromisoformat(events[0]["day"])
+    maturity = events[0]["maturity"] and date.fromisoformat(events[0]["maturity"])
+    fixed = maturity and slices(terms_on(product, start), int(events[0]["amount"]))[0][1]
+    by_day = {date.fromisoformat(event["day"]): event for event in events}
     balance, unposted, day = 0, defaultdict(Fraction), start
     while True:
-        deed = by_day.get(day, {"kind": "", "amount": 0})
-        is_end = day == maturity or deed["kind"] == "close"
+        event = by_day.get(day, {"kind": "", "amount": 0})
+        is_end = day == maturity or event["kind"] == "close"
         terms = terms_on(product, max(start, day - DAY))
         if is_end or is_posting_day(terms, start, maturity, day):
             gross, unposted = round(sum(unposted.values())), defaultdict(Fraction)
@@ -52,10 +52,10 @@ def live(deeds, terms_on, years, last_day, earned):
             if gross:
                 print(f"posting,{customer},{day - DAY},{gross},{tax}")
         if is_end:
-            return print(f"payout,{customer},{day},{balance - int(deed['amount'])}")
+            return print(f"payout,{customer},{day},{balance - int(event['amount'])}")
         if day > last_day:
             return print(f"savings,{customer},{balance}")
-        balance += int(deed["amount"])
+        balance += int(event["amount"])
         terms = terms_on(product, day)
         length = years(terms["dayCount"], day, day + DAY)
         for band, (amount, rate) in enumerate([(balance, fixed)] if maturity else slices(terms, balance)):
@@ -65,9 +65,9 @@ def live(deeds, terms_on, years, last_day, earned):
         day += DAY
 
 
-def work_out_deposits(deeds, *rules):
+def work_out_deposits(events, *rules):
     by_customer = defaultdict(list)
-    for deed in deeds:
-        by_customer[deed["customer"]].append(deed)
+    for event in events:
+        by_customer[event["customer"]].append(event)
     for own in by_customer.values():
         live(own, *rules)

@@ -239,7 +239,7 @@ class Fee:
         return self.amount - self.paid - self.waived
 
 
-class Course:
+class Amortization:
     """Is a loan on one day. `k` is the running period, so that k instalments have fallen due."""
 
     def __init__(self, contract: Contract, agreed: list[Step]) -> None:
@@ -599,8 +599,8 @@ class Course:
         ahead = self.finished()[0]
         return ahead.rows[: ahead.c.count]
 
-    def finished(self) -> tuple["Course", list[tuple[date, int]]]:
-        """Gives the course at its end, and what is asked for on each coming due day."""
+    def finished(self) -> tuple["Amortization", list[tuple[date, int]]]:
+        """Gives the amortization at its end, and what is asked for on each coming due day."""
         ahead, asked = copy(self), []
         ahead.rows, ahead.suspense, ahead.charges = deepcopy((self.rows, self.suspense, self.charges))
         while ahead.k < ahead.c.count:
@@ -616,42 +616,42 @@ class Loan:
 
     def __init__(self, contract: Contract) -> None:
         self.c, self.steps, self.agreed, self.claim = contract, [], [], None
-        self.course, self.numbers = Course(contract, self.agreed), count()
+        self.replay, self.numbers = Amortization(contract, self.agreed), count()
 
-    def worked_out(self, day: date) -> Course:
-        course = Course(self.c, self.agreed)
+    def worked_out(self, day: date) -> Amortization:
+        replay = Amortization(self.c, self.agreed)
         for step in sorted(self.steps, key=lambda step: step.day):
             if step.day <= day:
-                course.apply(step)
-        course.advance_to(day)
-        return course
+                replay.apply(step)
+        replay.advance_to(day)
+        return replay
 
     def add(self, kind: str, day: date, amount: int, terms: dict) -> None:
-        step, today = Step(kind, day, amount, next(self.numbers), terms), self.course.day
+        step, today = Step(kind, day, amount, next(self.numbers), terms), self.replay.day
         (self.agreed if day > today else self.steps).append(step)
         if day == today:
-            self.course.apply(step)
+            self.replay.apply(step)
         elif day < today:
-            self.course = self.worked_out(today)
+            self.replay = self.worked_out(today)
 
     def takes_terms(self, day: date, terms: dict) -> bool:
-        c, today = self.course.c, self.course.day
-        if not self.course.pay_off() or day > max(c.due(c.count - 1) - DAY, today):
+        c, today = self.replay.c, self.replay.day
+        if not self.replay.pay_off() or day > max(c.due(c.count - 1) - DAY, today):
             return False
         return not terms["arrears"] or bool(self.worked_out(day).overdue())
 
     def reverse_newest(self, *kinds: str) -> int:
         at = max((i for i, step in enumerate(self.steps) if step.kind in kinds), default=None)
         amount = 0 if at is None else self.steps.pop(at).amount
-        self.course = self.worked_out(self.course.day)
+        self.replay = self.worked_out(self.replay.day)
         return amount
 
     def part_of_total(self) -> Fraction:
         """Gives today's interest for the totals, which keep the periods of the agreement."""
-        course, day = self.course, self.course.day
-        if course.c.is_paused(day) or not course.accrues():
+        replay, day = self.replay, self.replay.day
+        if replay.c.is_paused(day) or not replay.accrues():
             return Fraction(0)
-        return course.principal * course.c.rate(day) * self.c.share_in_totals(day)
+        return replay.principal * replay.c.rate(day) * self.c.share_in_totals(day)
 
     def taken(self) -> int:
         return sum(sum(step.split.values()) for step in self.steps)
@@ -673,25 +673,25 @@ class Borrower:
         # What has come during a due day is on time.
         timely = {}
         for loan in self.live():
-            course = loan.course
-            if self.current() > 0 and any(row.day == course.day for row in course.unpaid()):
-                timely[loan] = self.collect(loan, course.payable() - course.late_charges())
+            replay = loan.replay
+            if self.current() > 0 and any(row.day == replay.day for row in replay.unpaid()):
+                timely[loan] = self.collect(loan, replay.payable() - replay.late_charges())
         for loan in self.live():
-            loan.course.advance_to(day)
+            loan.replay.advance_to(day)
         for loan in self.live():
-            if amount := timely.get(loan, 0) + self.collect(loan, self.collectable(loan.course)):
+            if amount := timely.get(loan, 0) + self.collect(loan, self.collectable(loan.replay)):
                 print(f"collection,{loan.c.name},{day},{amount}")
 
-    def collectable(self, own: Course) -> int:
+    def collectable(self, own: Amortization) -> int:
         """Beside another loan, late charges get only what the instalments leave."""
-        courses = [loan.course for loan in self.live()]
-        has_other = any(one is not own and one.pay_off() > one.late_charges() for one in courses)
+        replays = [loan.replay for loan in self.live()]
+        has_other = any(one is not own and one.pay_off() > one.late_charges() for one in replays)
         if not own.late_charges() or not has_other or self.current() == own.payable():
             return own.payable()
         left, later = self.current(), []
-        for course in courses:
-            asked = course.finished()[1]
-            left -= course.urgent() + sum(lack for _, lack in asked[:1])
+        for replay in replays:
+            asked = replay.finished()[1]
+            left -= replay.urgent() + sum(lack for _, lack in asked[:1])
             later += asked[1:]
         for _, lack in sorted(later, key=lambda one: one[0]):
             if lack > left:
@@ -700,10 +700,10 @@ class Borrower:
         return min(own.payable(), own.urgent() + max(0, left))
 
     def collect(self, loan: Loan, wanted: int) -> int:
-        day, amount = loan.course.day, wanted and min(wanted, self.current())
+        day, amount = loan.replay.day, wanted and min(wanted, self.current())
         if amount:
             loan.add("collection", day, amount, {})
-        for due, fee in loan.course.late_fees().items():
+        for due, fee in loan.replay.late_fees().items():
             loan.add("late fee", day, fee, {"due": due})
         return amount
 
@@ -713,13 +713,13 @@ class Borrower:
         if kind == "salary":
             self.came_in += amount
         elif kind == "draw":
-            is_late = any(one.course.days_past_due() for one in self.live())
+            is_late = any(one.replay.days_past_due() for one in self.live())
             if is_late or any(one.claim for one in self.loans.values()):
                 print(f"refused,{self.name},{day}")
         elif kind == "change" and not loan.takes_terms(counts_from, event):
             print(f"unchanged,{loan.c.name},{day}")
         elif kind == "waiver of fees":
-            loan.add(kind, counts_from, amount, {"shares": loan.course.shares(amount)})
+            loan.add(kind, counts_from, amount, {"shares": loan.replay.shares(amount)})
         elif kind in ("fee", "change", "waiver of interest"):
             loan.add(kind, counts_from, amount, event)
         elif kind == "repayment" and loan.claim is not None:
@@ -734,25 +734,25 @@ class Borrower:
         elif kind == "recall":
             loan.reverse_newest("collection")
         elif kind == "write-off":
-            loan.claim = loan.course.pay_off()
+            loan.claim = loan.replay.pay_off()
             print(f"write-off,{loan.c.name},{day},{loan.claim}")
         elif kind == "undo":
             loan.claim = None
-            loan.course.advance_to(day)
+            loan.replay.advance_to(day)
 
     def tell(self) -> None:
         print(f"current,{self.name},{self.current()}")
         for loan in self.loans.values():
-            name, course = loan.c.name, loan.course
+            name, replay = loan.c.name, loan.replay
             for step in (step for step in loan.steps if step.kind in PAYMENTS):
                 print("payment", name, step.day, step.amount, *step.split.values(), sep=",")
             if loan.claim is not None:
                 print(f"claim,{name},{loan.claim}")
                 continue
-            owed = course.fees, course.due("interest"), course.principal, course.pay_off()
-            suspense = sum(loan.c.rounded(exact) for exact in course.suspense.values())
-            print("loan", name, *owed, course.days_past_due(), suspense, sep=",")
-            for row in course.schedule():
+            owed = replay.fees, replay.due("interest"), replay.principal, replay.pay_off()
+            suspense = sum(loan.c.rounded(exact) for exact in replay.suspense.values())
+            print("loan", name, *owed, replay.days_past_due(), suspense, sep=",")
+            for row in replay.schedule():
                 print("instalment", name, row.day, *row.owes.values(), sep=",")
 
 
@@ -760,18 +760,18 @@ def work_out(
     rows: list[dict], events: list[dict], terms_on: Callable, last_day: date, earned: dict
 ) -> None:
     """Prints each borrower's lines, and adds the interest on the principal as booked to `earned`."""
-    contracts, deeds = {}, {}
+    contracts, by_day = {}, {}
     for row in rows:
         contracts.setdefault(row["borrower"], []).append(Contract(row, terms_on))
     for event in events:
-        deeds.setdefault((event["borrower"], event["day"]), []).append(event)
+        by_day.setdefault((event["borrower"], event["day"]), []).append(event)
     for name, own in contracts.items():
         borrower = Borrower(name, own)
         for day in (borrower.start + i * DAY for i in count()):
             borrower.begin(day)
             if day > last_day:
                 break
-            for event in deeds.get((name, day.isoformat()), []):
+            for event in by_day.get((name, day.isoformat()), []):
                 borrower.take(event, day)
             for loan in borrower.live():
                 earned[loan.c.product, day] += loan.part_of_total()

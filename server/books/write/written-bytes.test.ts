@@ -101,7 +101,7 @@ function records(set: (at: number, i: number) => [word: number, value: number]):
   return words;
 }
 
-test(`the books write at most ${BYTES_MAX} bytes a transfer, with folds as of a million accounts`, () => {
+test(`the books write at most ${BYTES_MAX} bytes a transfer, with write batches as for a million accounts`, () => {
   const unit = new Unit();
   const dropped = (): number =>
     Number(rowsIn(unit.file, 'SELECT min(place) FROM account_block')[0]);

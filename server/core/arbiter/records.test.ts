@@ -106,7 +106,7 @@ describe('a claim to be promoted', () => {
     expect(claim()).toMatchObject({ isLossless: false, isClaimed: true });
   });
 
-  it('loses to a first city that comes between its read and its create', () => {
+  it('fails if the first city writes a record between its read and its create', () => {
     const { bucket, claim, append } = setUp([BOTH]);
     bucket.beforeCreate = () => append(ALONE);
     expect(claim()).toMatchObject({ isClaimed: false, newest: { says: 'alone' } });

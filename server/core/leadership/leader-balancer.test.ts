@@ -141,7 +141,7 @@ describe('LeaderBalancer', () => {
     expect(units.some(({ isPaused }) => isPaused)).toBe(false);
   });
 
-  it('gives everything away at once before its server stops', () => {
+  it('transfers the leadership of all units at once before shutdown', () => {
     const { moved, run } = setUp();
     run(500, () => {}, true);
     expect(moved).toEqual([1, 2]);
