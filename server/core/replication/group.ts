@@ -2,6 +2,7 @@
  * Connects the pure Raft of consensus/ to the log, the network and a state machine. README.md in
  * this folder explains the design.
  */
+import { invariant } from '../../../consensus/invariant.ts';
 import { decodeMembership, votersOnly } from '../../../consensus/membership.ts';
 import { Raft, type RaftOutput, type RaftRefusal } from '../../../consensus/raft.ts';
 import {
@@ -291,6 +292,7 @@ export class Group {
     while (this.hasOutput) {
       const output = this.#nextOutput(defer);
       if (output === null) return FlushNeed.now;
+      invariant(output.mustSync || output.entries.length === 0, 'new entries would not be flushed');
       if (output.entries.length > 0) this.#log.append(this.unit, output.entries);
       if (output.hardState !== null) this.#log.setHardState(this.unit, output.hardState);
       // The end of a recovery is durable with the next flush. A restart before that just recovers
