@@ -124,9 +124,9 @@ function mismatchOf(state: LoanState, owed: Debts): BankError | null {
 
 /**
  * Returns the debts that the postings for the last of `events` must, by themselves, bring to what
- * is owed afterwards. That always holds for interest. It holds for principal after a payment, unless
- * the loan has had a write-off, because the totals keep only the last one. Fees are left out: the
- * postings don't cover the fees that events charge.
+ * is owed afterwards. That always holds for interest. It holds for principal after a payment,
+ * unless the loan has had a write-off, because the totals keep only the last one. Fees are left
+ * out: the postings don't cover the fees that events charge.
  */
 function debtsToVerify(events: readonly LoanEvent[]): Debt[] {
   const hasWriteOff = events.some(({ kind }) => kind === 'write-off');

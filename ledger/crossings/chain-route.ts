@@ -21,8 +21,8 @@ import type { ChainMembers } from './members.ts';
 
 /**
  * Means "no unit", before the first and after the last of the units that a chain of linked
- * transfers visits. In the gateway's routing, it means that an event's unit must be looked up first,
- * or that an id belongs to no client's account.
+ * transfers visits. In the gateway's routing, it means that an event's unit must be looked up
+ * first, or that an id belongs to no client's account.
  */
 export const NO_UNIT = 0;
 

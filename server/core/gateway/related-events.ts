@@ -5,7 +5,7 @@ import { resolves } from '../../../ledger/row-kind.ts';
 const W = TransferWord;
 /**
  * The only flags that a transfer may have for `unmarkLocal` to take its shortcut: `pending` and
- * `noted` (has remittance information). With any other flag, later transfers may have to wait for it.
+ * `noted` (has remittance information). With any other flag, later transfers may have to wait.
  */
 const ORDINARY_FLAGS = TransferFlag.pending | TransferFlag.noted;
 /**
