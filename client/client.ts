@@ -746,9 +746,10 @@ export class EvenkeelClient {
 
   /**
    * Starts enforcing grants, which cannot be undone. `keepLocal` grants all roles to the caller
-   * name `local`. With `fourEyes` a second person must approve every grant and revoke, and changes
-   * of servers, audit keys, unit placement and the commit rule (`survive`). Rejects with
-   * `failed_precondition` and the reason while a server is not ready.
+   * name `local`. With `fourEyes` a second person must approve every change of rights (including
+   * `reserveLedger`), archiving, erasing notes, and changes of servers, audit keys, unit placement
+   * and the commit rule (`survive`). Rejects with `failed_precondition` and the reason while a
+   * server is not ready.
    */
   enableRights(
     how: { readonly keepLocal?: boolean; readonly fourEyes?: boolean } = {},

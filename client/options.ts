@@ -42,8 +42,9 @@ export interface ClientOptions<Address = string> {
    */
   readonly maxInFlight?: number;
   /**
-   * Coalesces the `transfer` calls of one event-loop iteration into one message, if the server
-   * supports it. With false, each has its own message, as with generated clients, which is slower.
+   * Coalesces `transfer` calls that are sent together, usually those of one event-loop iteration,
+   * into shared messages, if the server supports it. With false, each has its own message, as with
+   * generated clients, which is slower.
    * @default true
    */
   readonly bundles?: boolean;

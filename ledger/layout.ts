@@ -83,7 +83,9 @@ export const TransferFlag = {
   noted: 1 << 9,
   /** Freezes the debits of the transfer's debit account while the transfer is pending. */
   blockingDebit: 1 << 10,
-  /** Freezes the credits of the transfer's debit account (not of its credit account). */
+  /**
+   * Refuses credits to the transfer's debit account (not its credit account) while it is pending.
+   */
   blockingCredit: 1 << 11,
   /** Exempts the transfer from its debit account's balance limit. */
   overdrawing: 1 << 12,
@@ -744,8 +746,8 @@ export const FAILED_ID_ROW_WORDS = 8;
 export const FailedIdRowWord = { id: 0, timestamp: 4 } as const;
 
 /**
- * Size in words of the row that a unit keeps for each cross-unit transfer in flight, from when it
- * prepares it until it commits or aborts it.
+ * Size in words of the row that a unit keeps for each cross-unit operation in flight (a transfer,
+ * an expiry or a linked account), from when it prepares it until it commits or aborts it.
  */
 export const OPEN_ROW_WORDS = 14 + RECORD_WORDS;
 export const OpenRowWord = {
@@ -921,8 +923,8 @@ export const SealWord = {
   /** Log index (u64) of the entry at which the unit took this balance snapshot. */
   index: 2,
   /**
-   * Time (u64, ns) of the balance snapshot. It includes exactly the operations with a lower
-   * timestamp.
+   * The unit's clock (u64, ns) at the balance snapshot, which includes exactly the operations
+   * applied before then. A later import may still have a lower timestamp.
    */
   timestamp: 4,
   totalCount: 6,

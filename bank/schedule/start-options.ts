@@ -8,7 +8,10 @@ import type { RuleDates } from './rule-versions.ts';
  * principal, it suffices to compute later instalments without replaying earlier events.
  */
 export interface LoanCheckpoint {
-  /** Size of the future instalments, except the last one and interest-only ones, in minor units. */
+  /**
+   * Size of the future instalments, except the last one and interest-only ones, in minor units, or
+   * 0 if there are none. For an equal-principal loan it excludes interest.
+   */
   readonly size: bigint;
   /**
    * Rounding remainder of interest that is added to the next instalment, in fixed-point fractions

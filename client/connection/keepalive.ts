@@ -17,7 +17,10 @@ const PINGS_PER_ANSWER_MAX = 3;
 export interface KeepaliveOptions {
   readonly session: Pick<ClientHttp2Session, 'destroyed' | 'ping'>;
   readonly socket: Pick<Socket, 'bytesRead'>;
-  /** The server is dead if a ping gets no reply, and no byte arrives, for this time. */
+  /**
+   * The server is dead if a ping gets no reply, and no byte arrives, for this time plus any
+   * extension from `pauses`.
+   */
   readonly silenceTimeoutMs: number;
   /**
    * The servers' recent pauses by address, kept across connections. They extend the timeout by up

@@ -33,8 +33,8 @@ export interface UnitRow extends UnitServers {
 }
 
 /**
- * Runs `unit list`. It fails only if no server responds, because operators need it when a zone is
- * down.
+ * Runs `unit list`. It fails only if no server returns its topology, because operators need it when
+ * a zone is down.
  */
 export async function printUnits(flags: ServersFlags & ListFlags): Promise<void> {
   const all = await queryAll(flags);

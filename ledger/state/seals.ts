@@ -102,7 +102,8 @@ export class Seals {
 export interface Seal {
   readonly epoch: number;
   /**
-   * Time (ns) of the balance snapshot. It includes exactly the operations with a lower timestamp.
+   * The unit's clock (ns) at the balance snapshot, which includes exactly the operations applied
+   * before then. A later import may still have a lower timestamp.
    */
   readonly timestamp: bigint;
   readonly totals: Uint32Array;

@@ -311,7 +311,8 @@ export class Audit {
   }
 
   /**
-   * Stops all audit work. Once it resolves, the audit thread no longer reads the units' databases.
+   * Stops the background audit work, but not running exports, which their callers close. Once it
+   * resolves, the audit thread no longer reads the units' databases.
    */
   async close(): Promise<void> {
     clearInterval(this.#sealTimer);

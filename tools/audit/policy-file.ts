@@ -14,8 +14,9 @@ const HEADER = `# Whose signatures make a checkpoint of this cluster's audit log
 `;
 
 /**
- * Number of zones whose servers must sign an audit-log checkpoint. As many zones must agree on the
- * key of a server that does not respond.
+ * Number of zones whose servers must respond before a policy is built, unless the cluster has
+ * fewer. It matches the policy's signing quorum. As many zones must agree on the key of a server
+ * that does not respond.
  */
 const ZONES_MIN = 2;
 

@@ -20,7 +20,10 @@ export interface AccessLogVerdict {
   readonly sound: boolean;
   readonly chains: readonly ChainVerdict[];
   readonly unread: readonly { readonly server: number; readonly error: Error }[];
-  /** Servers whose release has no access log, and of which no peer has ever recorded a head. */
+  /**
+   * Servers whose release has no access log, and of which none of the logs that were read records a
+   * head.
+   */
   readonly withoutLog: readonly number[];
   /** Servers whose logs peers have witnessed, but which were not among the sources to verify. */
   readonly notAsked: readonly number[];

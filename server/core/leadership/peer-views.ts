@@ -45,7 +45,7 @@ export interface PeerView {
 
 /**
  * Tracks the peers' health, clocks and log positions from their heartbeats. A peer counts as
- * unreachable after PEER_FRESH_MS of silence.
+ * unreachable once it has echoed none of this server's heartbeats for PEER_FRESH_MS.
  */
 export class PeerViews {
   /** All peers that were ever heard, sorted by server id. */

@@ -79,7 +79,7 @@ interface Round {
 interface HeldWriteBatch {
   /**
    * The number of the first poll of all leaders' commit indexes to begin after these changes were
-   * collected. They are written to SQLite once it completes.
+   * collected. They are written to SQLite at the latest when that poll or a later one completes.
    */
   readonly round: number;
   readonly commit: () => void;

@@ -1,8 +1,8 @@
 const NOTHING: readonly number[] = [];
 
 /**
- * The set of units that have work. Idle units cost an event-loop iteration nothing, however many
- * there are.
+ * The set of units that have work, so that an event-loop iteration's rounds skip idle units,
+ * however many there are.
  */
 export class WorkList {
   readonly #isMarked: Uint8Array;

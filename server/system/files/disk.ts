@@ -23,8 +23,8 @@ import { isDraft, OpenFile } from './open-file.ts';
 const CHUNKS_MAX = 1024;
 
 /**
- * The write-ahead log's `Disk` on a real folder. Files stay open, and the operations on each file
- * run in order.
+ * The write-ahead log's `Disk` on a real folder. Files stay open. Each file's writes, syncs and
+ * removal run in call order, while reads are synchronous and don't wait for them.
  */
 export class NodeDisk implements Disk {
   /** Receives the duration of each `writeAndSync`. */

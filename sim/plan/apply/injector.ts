@@ -40,7 +40,8 @@ interface Started extends ActiveFault {
   countBefore: number;
   /**
    * Value, when the fault ended, of the counter of its effects, such as dropped messages. Null
-   * while the fault lasts, or while its damage may still be found.
+   * while the fault lasts. It stays null for damage to a disk or database, which may be found
+   * later, unless `heal` ended the fault.
    */
   countAtEnd: number | null;
 }

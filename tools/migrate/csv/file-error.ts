@@ -3,7 +3,8 @@ import { MisuseError } from '../../terminal/exit.ts';
 const SHOWN_CHARACTERS_MAX = 40;
 
 /**
- * An input file can't be parsed. The message begins with the file's path and, if known, the line.
+ * An input file can't be read, or its content is invalid. The message begins with the file's path
+ * and, if known, the line.
  */
 export class FileError extends MisuseError {
   constructor(path: string, line: number | null, problem: string, options?: ErrorOptions) {
